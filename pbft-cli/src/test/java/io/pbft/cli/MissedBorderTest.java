@@ -13,6 +13,7 @@ import java.util.List;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
 import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -40,6 +41,7 @@ class MissedBorderTest {
     }
 
     @Test
+    @Tag("slow")
     void replicaStartsWithItsOldKeyAndSwitchesToTheNewKey() {
         ClusterConfig before = ClusterFixture.create(dir, 1);
         for (int id = 0; id < 4; id++) {

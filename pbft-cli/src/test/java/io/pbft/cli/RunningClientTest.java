@@ -32,6 +32,7 @@ import java.util.concurrent.TimeUnit;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
@@ -115,6 +116,7 @@ class RunningClientTest {
     }
 
     @Test
+    @Tag("slow")
     void watchesEndWhenTheirClientIsRevokedOrItsKeyIsRotated() {
         try (PbftClient revoked = connect(1);
                 PbftClient rotated = connect(2)) {

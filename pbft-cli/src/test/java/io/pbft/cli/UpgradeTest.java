@@ -113,6 +113,7 @@ class UpgradeTest {
     }
 
     @Test
+    @Tag("slow")
     void onlineUpgradeActivatesAdministrators() {
         for (int id = 0; id < 3; id++) {
             start(dir, id, ServerOptions.DEFAULT);

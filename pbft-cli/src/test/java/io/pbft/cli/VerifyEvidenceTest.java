@@ -27,6 +27,7 @@ import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -129,6 +130,7 @@ class VerifyEvidenceTest {
     }
 
     @Test
+    @Tag("slow")
     void tamperedEvidenceIsRejected() throws Exception {
         byte[] proof = proof();
         // Skip the magic number, because without it the file is not parsed as evidence at all.

@@ -23,6 +23,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.atomic.AtomicInteger;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -194,6 +195,7 @@ class ByzantineReplicaTest {
 
     @ParameterizedTest
     @EnumSource(Attack.class)
+    @Tag("slow")
     void attackIsInvisibleToTheApplication(Attack attack) throws InterruptedException {
         AtomicInteger changed = new AtomicInteger();
         List<Message> before = new ArrayList<>();

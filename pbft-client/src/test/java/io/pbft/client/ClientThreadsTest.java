@@ -17,6 +17,7 @@ import java.util.concurrent.CyclicBarrier;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.concurrent.Future;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
@@ -30,6 +31,7 @@ class ClientThreadsTest {
     private final ClientConfig config = ClientConfig.of(cluster.config(), 0, TestCluster.clientKey(0));
 
     @Test
+    @Tag("slow")
     void clientsShareThreadsAndAreClosedWithThem() {
         try (NetworkedReplicas replicas = NetworkedReplicas.correct(new FakeNetwork(cluster))) {
             ClientThreads threads = ClientThreads.of(1);
@@ -83,6 +85,7 @@ class ClientThreadsTest {
      * future must complete in a documented way, and no outcome may remain unknown.
      */
     @Test
+    @Tag("slow")
     void everyFutureCompletesDespiteRaces() throws Exception {
         int threads = 4;
         ExecutorService pool = Executors.newFixedThreadPool(threads);

@@ -10,6 +10,7 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.SplittableRandom;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
@@ -19,6 +20,7 @@ class RealTransportTest {
     private final TestCluster paper = new TestCluster(4);
 
     @Test
+    @Tag("slow")
     void operationsAndReadsSucceedDespiteAFloodingByzantineReplica() throws InterruptedException {
         FakeNetwork replicas = new FakeNetwork(paper).withLiar(1);
         SplittableRandom random = new SplittableRandom(7);

@@ -23,6 +23,7 @@ import java.util.SplittableRandom;
 import java.util.concurrent.TimeUnit;
 import java.util.stream.Collectors;
 import org.junit.jupiter.api.Assumptions;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
@@ -148,6 +149,7 @@ class ReceiptTest {
     }
 
     @Test
+    @Tag("slow")
     void theIndependentVerifierAgreesOnValidAndOnTamperedReceipts(@TempDir Path dir) throws Exception {
         Assumptions.assumeTrue(
                 pythonIsHere(), "python3 is not on this machine: the independent verifier was NOT tried");

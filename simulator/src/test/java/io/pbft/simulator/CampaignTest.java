@@ -9,6 +9,7 @@ import java.nio.charset.StandardCharsets;
 import java.util.List;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.stream.LongStream;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 class CampaignTest {
@@ -40,6 +41,7 @@ class CampaignTest {
     }
 
     @Test
+    @Tag("slow")
     void sevenReplicasPassAllChecksUnderRandomFaults() throws InterruptedException {
         assertThat(run("--replicas 7 --ops 32 --seeds 1.." + 15 * SCALE).count("seeds"))
                 .isEqualTo(15 * SCALE);
@@ -47,6 +49,7 @@ class CampaignTest {
 
     /** Clients are added and revoked, keys and permissions change, and old keys leak, alongside all other faults. */
     @Test
+    @Tag("slow")
     void accessChangesPassAllChecksUnderRandomFaults() throws InterruptedException {
         CampaignResult result = run("--administrators 2 --seeds 1.." + 25 * SCALE);
         assertThat(result.toJson().path("probes").path("fault ROTATE_CLIENT").asLong())
@@ -72,6 +75,7 @@ class CampaignTest {
     }
 
     @Test
+    @Tag("slow")
     void faultFreeRunsHaveNoViewChanges() throws InterruptedException {
         assertThat(run("--seeds 1..60 --plain").count("viewChanges")).isZero();
     }

@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.pbft.simulator.check.Check;
 import io.pbft.simulator.check.ViolationCollector;
 import java.util.List;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
@@ -59,6 +60,7 @@ class ProactiveRecoveryTest {
     }
 
     @Test
+    @Tag("slow")
     void sevenReplicasRecoverAlongsideAByzantineOneAndReconfigurations() {
         SimResult result = run(5, 7, 1, true, " --byzantine 3=mute --rotate-replica 5@2000 --replace-replica 1@5000");
 

@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import java.util.Collections;
 import java.util.List;
 import org.junit.jupiter.api.DisplayName;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** Tests a thousand concurrent sessions with capacity for fifty operations at a time. */
@@ -25,6 +26,7 @@ class ThousandClientsTest {
 
     @Test
     @DisplayName("All correct clients are served without a view change while one client floods the cluster")
+    @Tag("slow")
     void floodingClientDoesNotStarveOtherClients() {
         assertThat(run(" --byzantine-client 0=flood").replyCount())
                 .as("replies to correct clients")
@@ -33,6 +35,7 @@ class ThousandClientsTest {
 
     @Test
     @DisplayName("A client that sends as much as all other clients combined delays them only by its fair share")
+    @Tag("slow")
     void greedyClientGetsOnlyItsFairShare() {
         SimResult among = run("");
         SimResult beside = run(" --byzantine-client 0=greedy");

@@ -9,6 +9,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.pbft.crypto.Bytes;
 import java.nio.ByteBuffer;
 import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** Tests that a slow reader affects only its own connection. */
@@ -48,6 +49,7 @@ class LanesTest {
     }
 
     @Test
+    @Tag("slow")
     void priorityFrameOvertakesQueuedBulkFrames() throws Exception {
         StallingHandler receiver = new StallingHandler();
         RecordingHandler sending = new RecordingHandler();
@@ -77,6 +79,7 @@ class LanesTest {
     }
 
     @Test
+    @Tag("slow")
     void slowPeerLosesItsOldestFramesWithoutDelayingOtherPeers() throws Exception {
         StallingHandler slow = new StallingHandler();
         RecordingHandler quick = new RecordingHandler();
@@ -118,6 +121,7 @@ class LanesTest {
     }
 
     @Test
+    @Tag("slow")
     void slowClientReceivesAllReplies() throws Exception {
         TransportConfig.QueueLimits small = new TransportConfig.QueueLimits(16 * CHUNK_BYTES, 1_000);
         Transport replica = net.start(R0, new RespondingHandler(), config -> config.withQueues(small, small));

@@ -24,6 +24,7 @@ import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
 import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** Tests the transport between correct nodes. */
@@ -130,6 +131,7 @@ class TransportTest {
 
     /** A replica that missed a key rotation presents its retired key, both when it dials and when it is dialled. */
     @Test
+    @Tag("slow")
     void peerWithARetiredKeyReceivesTheFarewellButIsIgnored() throws Exception {
         Transport replica0 = net.start(R0, at0);
         Transport replica1 = net.start(R1, at1);
@@ -188,6 +190,7 @@ class TransportTest {
 
     /** Otherwise a few such connections could occupy all handshake slots. */
     @Test
+    @Tag("slow")
     void stalledPeerWithARetiredKeyLosesItsSlotAtTheHandshakeTimeout() throws Exception {
         Transport replica0 = net.start(R0, at0);
         RecordingHandler deaf = pausing();

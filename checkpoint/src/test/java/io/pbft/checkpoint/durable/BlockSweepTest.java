@@ -17,6 +17,7 @@ import java.util.List;
 import java.util.Random;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -85,6 +86,7 @@ class BlockSweepTest {
     /** The root splits and collapses repeatedly, so values change their paths during a sweep. */
     @ParameterizedTest
     @ValueSource(longs = {1, 2, 3})
+    @Tag("slow")
     void smallStepsBetweenCheckpointsKeepEveryRetainedTree(long seed) {
         Random random = new Random(seed);
         UnusedBlockSweep sweep = newSweep();

@@ -19,6 +19,7 @@ import java.util.Map;
 import java.util.Random;
 import java.util.Set;
 import java.util.concurrent.LinkedBlockingQueue;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -65,6 +66,7 @@ class CleaningTest {
     /** The state grows and shrinks, so that nodes split and collapse while they are patched and moved. */
     @ParameterizedTest
     @ValueSource(longs = {1, 2})
+    @Tag("slow")
     void randomHistoryMatchesTheModel(long seed) throws InterruptedException {
         Random random = new Random(seed);
         for (int phase = 0; phase < 6; phase++) {

@@ -26,6 +26,7 @@ import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.locks.LockSupport;
 import java.util.zip.GZIPInputStream;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -94,6 +95,7 @@ class ConversionTest {
     /** Interrupts the conversion after each transaction in turn. */
     @ParameterizedTest
     @ValueSource(strings = {"checkpoints", "installing-entries", "installing-nodes"})
+    @Tag("slow")
     void conversionKeepsAllCheckpointsAcrossCrashes(String name) throws IOException {
         int crashes = 0;
         for (boolean crashed = true; crashed; ) {

@@ -25,6 +25,7 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.Semaphore;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
@@ -206,12 +207,14 @@ class InstallCrashTest {
     }
 
     @Test
+    @Tag("slow")
     void resumesIfAllEntriesAreNew() throws Exception {
         assertThat(cutEverywhere(0, 600)).isGreaterThan(4);
     }
 
     /** Nodes staged for an earlier target occupy the paths of unchanged, added and removed nodes. */
     @Test
+    @Tag("slow")
     void resumesIfTheTargetChanged() throws Exception {
         put(source.state(), 0, 1_600, 3);
         for (int i = 0; i < 1_600; i += 5) {
@@ -225,6 +228,7 @@ class InstallCrashTest {
     }
 
     @Test
+    @Tag("slow")
     void resumesIfMostEntriesAreDeleted() throws Exception {
         assertThat(cutEverywhere(900, 6)).isGreaterThan(4);
     }

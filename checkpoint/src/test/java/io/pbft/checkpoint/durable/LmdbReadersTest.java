@@ -13,6 +13,7 @@ import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.locks.LockSupport;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
@@ -39,6 +40,7 @@ class LmdbReadersTest {
 
     @Test
     @Timeout(120)
+    @Tag("slow")
     void externalReaderKeepsItsSnapshotAcrossRestart() throws IOException, InterruptedException, ExecutionException {
         work(3);
         CompletableFuture<ChildProcess.Output> reader = CompletableFuture.supplyAsync(() -> {

@@ -29,6 +29,7 @@ import java.util.Optional;
 import java.util.Random;
 import java.util.Set;
 import java.util.concurrent.LinkedBlockingQueue;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
@@ -257,6 +258,7 @@ public class LmdbStateStoreTest extends StateStoreContract {
 
     /** Each target replaces all nodes staged for the previous target, whose pages must be reused. */
     @Test
+    @Tag("slow")
     void changingTargetKeepsFileSizeBounded() throws IOException {
         try (StateStore source = openOther();
                 LmdbStateStore target = open()) {
@@ -353,6 +355,7 @@ public class LmdbStateStoreTest extends StateStoreContract {
 
     /** After a kill, the store must contain one complete state that is no older than the last one reported. */
     @Test
+    @Tag("slow")
     void killedInstallLeavesOldOrNewState() throws IOException, InterruptedException {
         for (int round = 1; round <= 3; round++) {
             ChildProcess.Output said = ChildProcess.run("true", InstallChild.class, 12L * round, folder.resolve("one"));

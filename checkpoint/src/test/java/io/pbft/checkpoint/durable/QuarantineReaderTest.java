@@ -22,6 +22,7 @@ import java.util.Random;
 import java.util.Set;
 import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.locks.LockSupport;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
@@ -161,6 +162,7 @@ class QuarantineReaderTest {
     /** The target is older than the quarantined state's latest checkpoint. */
     @ParameterizedTest
     @EnumSource
+    @Tag("slow")
     void salvagedNodesAreNotFetched(CorruptionKind damage) throws Exception {
         Path other = folder.resolve("other");
         fill(other);

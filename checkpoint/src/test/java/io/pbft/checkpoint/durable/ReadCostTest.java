@@ -18,6 +18,7 @@ import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.LinkedBlockingQueue;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -91,6 +92,7 @@ class ReadCostTest {
 
     @ParameterizedTest
     @EnumSource
+    @Tag("slow")
     void queueIsLinear(Shape keys) throws InterruptedException {
         load(keys);
         for (int i = 0; i < KEYS; i++) {

@@ -17,6 +17,7 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
@@ -89,6 +90,7 @@ class StateSnapshotTest {
 
     @Test
     @Timeout(120)
+    @Tag("slow")
     void runningReplicaIsReadableAndDeadReaderIsCleared() throws Exception {
         try (LmdbStateStore store = open()) {
             Digest stable = checkpoint(store, 10, 500);

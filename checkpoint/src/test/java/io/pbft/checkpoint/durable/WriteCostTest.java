@@ -161,6 +161,7 @@ class WriteCostTest {
 
     @ParameterizedTest
     @ValueSource(longs = {1, 2, 3})
+    @Tag("slow")
     void massDeleteFreesItsSpaceWithoutRewritingOtherData(long seed) throws IOException {
         Random random = new Random(seed);
         load("cold/", 3 << 20, random, 20_000);

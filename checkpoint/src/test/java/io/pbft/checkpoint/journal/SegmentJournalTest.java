@@ -25,6 +25,7 @@ import java.util.concurrent.LinkedBlockingQueue;
 import java.util.stream.LongStream;
 import java.util.zip.CRC32C;
 import org.junit.jupiter.api.Assumptions;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
@@ -742,6 +743,7 @@ class SegmentJournalTest {
 
     /** Kills the process while it appends, truncates and grows segments. */
     @Test
+    @Tag("slow")
     void aKilledProcessLosesNothingItReportedDurable() throws IOException, InterruptedException {
         long first = 1;
         for (int round = 0; round < 3; round++) {

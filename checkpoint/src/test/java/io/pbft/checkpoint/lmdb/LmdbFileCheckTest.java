@@ -22,6 +22,7 @@ import java.util.Map;
 import java.util.Random;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -84,6 +85,7 @@ class LmdbFileCheckTest {
 
     /** Any change to the header of a live page must be detected. */
     @Test
+    @Tag("slow")
     void corruptLivePageHeaderIsDetected() throws IOException, LmdbFileCheck.CorruptionException {
         BulkLoad.load(folder, 11_000, 1);
         work(1, 4);
@@ -133,6 +135,7 @@ class LmdbFileCheckTest {
 
     /** A corrupt branch key would make LMDB search the wrong page and report a record as absent. */
     @Test
+    @Tag("slow")
     void corruptBranchKeyIsDetected() throws IOException {
         BulkLoad.load(folder, 9_000, 1);
         byte[] whole = Files.readAllBytes(data());
@@ -209,6 +212,7 @@ class LmdbFileCheckTest {
     }
 
     @Test
+    @Tag("slow")
     void truncatedFileIsDetected() throws IOException, LmdbFileCheck.CorruptionException {
         work(1, 2);
         byte[] whole = Files.readAllBytes(data());

@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import java.io.IOException;
 import java.nio.file.Path;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
@@ -16,6 +17,7 @@ class LmdbHistoryTest {
 
     @ParameterizedTest
     @ValueSource(ints = {512, 1024, 2048, 4096, 8192, 16_384, 32_768})
+    @Tag("slow")
     void pageCheckAgreesWithLmdbAfterEachCommit(int pageBytes) throws IOException, LmdbFileCheck.CorruptionException {
         for (int seed = 0; seed < 2; seed++) {
             try (LmdbHistory history = new LmdbHistory(folder.resolve("history-" + seed), seed, pageBytes, 600)) {

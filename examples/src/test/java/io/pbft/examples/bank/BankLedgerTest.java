@@ -10,6 +10,7 @@ import io.pbft.examples.bank.BankOperation.Transfer;
 import io.pbft.replica.Operation;
 import io.pbft.simulator.junit.SimulatedCluster;
 import io.pbft.testing.InMemoryState;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** Tests the bank without a real cluster. The tutorial docs/tutorial/first-service.md quotes these tests. */
@@ -26,6 +27,7 @@ class BankLedgerTest {
     }
 
     @Test
+    @Tag("slow")
     void ledgerIsDeterministicUnderFaults() {
         SimulatedCluster.of(BankLedger::new)
                 .operations((number, random) -> {

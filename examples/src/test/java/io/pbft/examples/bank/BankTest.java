@@ -24,6 +24,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
@@ -62,6 +63,7 @@ class BankTest {
     }
 
     @Test
+    @Tag("slow")
     void dailyLimitUsesTheAgreedTime() {
         try (TestCluster cluster = TestCluster.start(BankLedger::new)) {
             ServiceClient<BankOperation, Long> bank = new ServiceClient<>(cluster.client(), BANK);

@@ -27,6 +27,7 @@ import io.pbft.testing.TestCluster;
 import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.extension.RegisterExtension;
@@ -82,6 +83,7 @@ class LayeredBankTest {
     }
 
     @Test
+    @Tag("slow")
     void theLayersAreDeterministicUnderEveryFault() {
         SimulatedCluster.of(LayeredBankTest::layers)
                 .operations((number, random) -> {

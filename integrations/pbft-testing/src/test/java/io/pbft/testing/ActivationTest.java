@@ -15,6 +15,7 @@ import io.pbft.replica.service.Guard;
 import io.pbft.replica.service.Services;
 import io.pbft.replica.service.Timers;
 import java.util.List;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
@@ -80,6 +81,7 @@ class ActivationTest {
     }
 
     @Test
+    @Tag("slow")
     void clusterStartsAtVersionTwoMigratesAndSurvivesALongMigrationError() {
         Releases bank = Releases.of("bank", 2, new Ledger(1))
                 .with(3, new Ledger(100), Ledger::toCents)

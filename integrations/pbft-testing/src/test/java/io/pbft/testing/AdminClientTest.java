@@ -38,6 +38,7 @@ import java.util.concurrent.locks.LockSupport;
 import org.assertj.core.api.ThrowableAssert.ThrowingCallable;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
@@ -156,6 +157,7 @@ class AdminClientTest {
     }
 
     @Test
+    @Tag("slow")
     void memberMovesWithoutARestart(@TempDir Path spare) {
         int before = admin.config().replica(0).orElseThrow().port();
         int taken = admin.config().replica(1).orElseThrow().port();
@@ -189,6 +191,7 @@ class AdminClientTest {
     }
 
     @Test
+    @Tag("slow")
     void smallResultLimitCanBeRaisedAgain() {
         // Neither this registration nor the description of the next era fits into the small limit.
         admin.addClient(publicKey(newKey()), "", new Rights(false, List.of(Bytes.utf8("p".repeat(256)))));

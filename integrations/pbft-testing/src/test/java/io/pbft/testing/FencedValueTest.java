@@ -8,6 +8,7 @@ import io.pbft.client.kv.KvClient;
 import io.pbft.crypto.Bytes;
 import io.pbft.replica.kv.KvStateMachine;
 import java.util.Optional;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
@@ -24,6 +25,7 @@ class FencedValueTest {
     }
 
     @Test
+    @Tag("slow")
     void writeFromAFormerHolderIsRejected() {
         try (TestCluster cluster = TestCluster.of(KvStateMachine::new)
                 .withClients(2)

@@ -18,6 +18,7 @@ import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.stream.IntStream;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
@@ -57,6 +58,7 @@ class FollowingTest {
     }
 
     @Test
+    @Tag("slow")
     void deliversEachChangeOnceDespiteByzantineAndRestartingReplicas() {
         try (TestCluster cluster = TestCluster.of(KvStateMachine::new)
                 .withClients(2)
@@ -96,6 +98,7 @@ class FollowingTest {
     }
 
     @Test
+    @Tag("slow")
     void logSurvivesAFullRestartAndDiscardsItsOldestEvents() {
         ProtocolParameters little = ProtocolParameters.DEFAULT.withEventBytesMax(2_000);
         try (TestCluster cluster =

@@ -22,6 +22,7 @@ import java.util.Optional;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
@@ -60,6 +61,7 @@ class AdministratorHandoverTest {
     }
 
     @Test
+    @Tag("slow")
     void handoverCancelsThePlanAndAsksTheNewHolderToCheck() {
         String key = run("key", "generate").out().strip();
 
@@ -74,6 +76,7 @@ class AdministratorHandoverTest {
     }
 
     @Test
+    @Tag("slow")
     void handoverFailsIfTheCancellationFailed() {
         PrintWriter err = new PrintWriter(Writer.nullWriter());
         PendingPlanReview review = new PendingPlanReview(folder, Optional.empty(), err);

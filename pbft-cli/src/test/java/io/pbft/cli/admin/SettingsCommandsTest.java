@@ -90,6 +90,7 @@ class SettingsCommandsTest {
     }
 
     @Test
+    @Tag("slow")
     void administratorLimitsTheStateAndChoosesServices() {
         create("init", "--services", "kv,etcd");
         assertThat(succeed("config")).contains("state size limit: none", "disabled services: zookeeper, guest");

@@ -8,6 +8,7 @@ import io.pbft.cli.PbftProcess;
 import io.pbft.cli.support.Exit;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -16,6 +17,7 @@ class DemoIT {
     private Path temp;
 
     @Test
+    @Tag("slow")
     void timeoutIsNotReportedAsAFailedCheck() throws Exception {
         PbftProcess.Result run = PbftProcess.run("demo", "--time-limit", 0, "--clients", 1);
         assertThat(run.exit()).as(run.err()).isEqualTo(Exit.UNREACHABLE);

@@ -32,6 +32,7 @@ import java.util.List;
 import java.util.Map;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -69,6 +70,7 @@ class GuestCommandsTest {
     }
 
     @Test
+    @Tag("slow")
     void upgradedClusterManagesGuestsAfterTheActivation() {
         assertThat(failure("start", "web", "--image", image, "--", "/server"))
                 .contains("The guest service is not active", "pbft upgrade activate", "--service guest=3");

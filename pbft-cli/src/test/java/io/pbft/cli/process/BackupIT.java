@@ -17,6 +17,7 @@ import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
 import java.util.ArrayList;
 import java.util.List;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -34,6 +35,7 @@ class BackupIT {
     }
 
     @Test
+    @Tag("slow")
     void restoredClusterHasTheStateOfTheOriginal() throws Exception {
         Path dir = temp.resolve("former");
         ClusterFixture.create(dir, 1);

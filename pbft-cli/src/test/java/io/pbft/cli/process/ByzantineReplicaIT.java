@@ -107,6 +107,7 @@ class ByzantineReplicaIT {
     }
 
     @Test
+    @Tag("slow")
     void equivocatingPrimaryIsReplaced() throws Exception {
         startCluster(0, "equivocate");
         load();

@@ -106,6 +106,7 @@ class ClusterIT {
     }
 
     @Test
+    @Tag("slow")
     void watchReportsEveryChange() throws Exception {
         ok("put", "shop/apple", "green");
         ok("put", "tree", "oak");
@@ -124,6 +125,7 @@ class ClusterIT {
 
     @Test
     @Order(1) // It asserts that the shared cluster has never changed its view.
+    @Tag("slow")
     void clientsCanBeAddedAndRevokedOnline() throws Exception {
         ok("put", "k", "before");
         assertThat(ok("client add", "--name", "shop").strip()).isEqualTo("2");
@@ -216,6 +218,7 @@ class ClusterIT {
     }
 
     @Test
+    @Tag("slow")
     void upRefusesAPortThatIsInUse() throws IOException, Exception {
         PbftProcess.Result second = PbftProcess.run("up", "--dir", dir);
         assertThat(second.exit()).as(second.err()).isEqualTo(2);

@@ -111,6 +111,7 @@ class DiskIT {
      * restarted primary may have lost some of its proposals.
      */
     @Test
+    @Tag("slow")
     void killingAllReplicasNeitherLosesNorRepeatsOperations() throws Exception {
         cluster.start(0, 1, 2, 3);
         try (PbftClient client = cluster.client(0)) {
@@ -232,6 +233,7 @@ class DiskIT {
     }
 
     @Test
+    @Tag("slow")
     void replicaWithALostDiskRequiresRejoin() throws Exception {
         assertThat(cluster.inspect(3, 0).get("neverStarted").asBoolean()).isTrue();
         cluster.start(0, 1, 2, 3);

@@ -11,6 +11,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.concurrent.TimeUnit;
 import java.util.stream.StreamSupport;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** Changes replicas, their keys and the parameters under continuous load. */
@@ -28,6 +29,7 @@ class MembersIT extends ClusterUnderLoad {
     }
 
     @Test
+    @Tag("slow")
     void membersKeysAndParametersChangeUnderLoad() throws Exception {
         Path before = temp.resolve("before.receipt");
         run("put", "--dir", dir, "--client", 2, "--receipt", before, "k", "from before");

@@ -10,6 +10,7 @@ import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
 import java.util.function.UnaryOperator;
 import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -48,6 +49,7 @@ class TraceIT {
     }
 
     @Test
+    @Tag("slow")
     void killedAndReplacedReplicasConformToTheModel() throws Exception {
         dir = temp.resolve("cluster");
         cluster = new ReplicaProcesses(dir, UnaryOperator.identity());

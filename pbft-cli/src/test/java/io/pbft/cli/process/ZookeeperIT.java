@@ -16,6 +16,7 @@ import java.nio.file.Path;
 import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.TimeUnit;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -104,6 +105,7 @@ class ZookeeperIT {
     }
 
     @Test
+    @Tag("slow")
     void lockSurvivesTheLossOfItsFrontEnd() throws Exception {
         List<Integer> ports = FreePorts.reserveOn("127.0.0.1", 2);
         try (ReplicaProcesses cluster = new ReplicaProcesses(temp.resolve("cluster"))) {

@@ -11,6 +11,7 @@ import java.io.IOException;
 import java.nio.file.DirectoryStream;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -20,6 +21,7 @@ class JdkUpdateIT {
     Path temporary;
 
     @Test
+    @Tag("slow")
     void agentRunsItsCommandsWithoutTheJdkHelper() throws Exception {
         ClusterDirectory folder = new ClusterDirectory(temporary.resolve("cluster"));
         ClusterConfig cluster =

@@ -40,6 +40,7 @@ import java.util.concurrent.ScheduledExecutorService;
 import java.util.function.Consumer;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
@@ -125,6 +126,7 @@ class ReleasedDataTest {
     }
 
     @Test
+    @Tag("slow")
     void backupVerifiesExportsAndRestores() throws IOException {
         Path backup = temp.resolve("cluster.backup");
         run("verify", "--config", secondEra, backup);

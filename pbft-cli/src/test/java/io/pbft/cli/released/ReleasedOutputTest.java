@@ -10,6 +10,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
 import java.util.Set;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -19,6 +20,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 class ReleasedOutputTest {
     @ParameterizedTest
     @ValueSource(strings = {"0.1.0", "0.2.0", "0.3.0"})
+    @Tag("slow")
     void outputContainsEverythingThatTheReleaseProduced(String release, @TempDir Path temp) throws IOException {
         List<OutputScenario.Step> steps;
         try (InputStream in = Objects.requireNonNull(getClass().getResourceAsStream("/output-" + release + ".txt"))) {

@@ -18,6 +18,7 @@ import java.util.List;
 import java.util.Optional;
 import java.util.SplittableRandom;
 import java.util.TreeMap;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
@@ -186,6 +187,7 @@ class PromisesTest {
      * Each failure may cost at most {@link ClientCoreConfig#fetchDelayTicks}, 20 ms by default, plus one round trip.
      */
     @Test
+    @Tag("slow")
     void largeResultArrivesPromptlyDespiteFaultyRepliers() {
         int roundTrip = 2;
         for (int n : new int[] {4, 7}) {

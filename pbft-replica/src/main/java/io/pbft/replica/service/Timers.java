@@ -47,8 +47,7 @@ public final class Timers implements StateMachine {
     @Override
     public Bytes apply(Operation operation, State state) {
         // Each timer is checked against the size limit separately. Otherwise a timer that grows the state would make
-        // every
-        // later operation fail, including the deletes that free space.
+        // every later operation fail, including the deletes that free space.
         state.sizeLimit().exempt(() -> fireDueTimers(operation, state));
         return dispatchOperation(operation, state);
     }

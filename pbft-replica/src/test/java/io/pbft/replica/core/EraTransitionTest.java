@@ -15,6 +15,7 @@ import io.pbft.replica.core.monitor.PrimaryMonitor;
 import java.util.List;
 import java.util.Random;
 import java.util.TreeSet;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** Tests online reconfiguration, in which one era ends at a boundary and the next era starts there. */
@@ -164,6 +165,7 @@ class EraTransitionTest extends ReconfigurableCluster {
 
     /** Combines crashes, message loss and slow disks with repeated reconfigurations. */
     @Test
+    @Tag("slow")
     void operationsExecuteExactlyOnceAcrossEras() {
         for (int seed = 0; seed < 60; seed++) {
             new Walk(seed).run();

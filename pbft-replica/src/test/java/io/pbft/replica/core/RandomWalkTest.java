@@ -9,6 +9,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Random;
 import java.util.TreeMap;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
@@ -33,6 +34,7 @@ class RandomWalkTest {
     /** Covers larger clusters and sizes other than 3f + 1. */
     @ParameterizedTest
     @ValueSource(ints = {5, 8, 10, 13})
+    @Tag("slow")
     void replicasExecuteSameOperationsAtOtherClusterSizes(int n) {
         for (int seed = 0; seed < SEEDS_OF_OTHER_SIZES; seed++) {
             walk(n, seed);

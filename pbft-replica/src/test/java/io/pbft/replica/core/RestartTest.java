@@ -20,6 +20,7 @@ import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
@@ -118,6 +119,7 @@ public class RestartTest {
 
     @ParameterizedTest
     @ValueSource(ints = {0, 1, 2})
+    @Tag("slow")
     void crashAfterAnyPromiseCausesNoConflictingVote(int replica) {
         for (int promises = 1; promises <= 60; promises += 2) {
             for (boolean lastWords : new boolean[] {true, false}) {

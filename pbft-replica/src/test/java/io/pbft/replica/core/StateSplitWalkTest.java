@@ -6,6 +6,7 @@ import io.pbft.protocol.ProtocolParameters;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Random;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
@@ -162,6 +163,7 @@ class StateSplitWalkTest {
      */
     @ParameterizedTest
     @ValueSource(longs = {283, 438, 532, 666, 751, 1027, 1049, 1058, 1073, 1169, 1170})
+    @Tag("slow")
     void previouslyFailingSeedsPass(long seed) {
         new Walk(seed).run();
     }

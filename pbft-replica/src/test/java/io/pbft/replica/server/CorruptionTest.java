@@ -287,6 +287,7 @@ class CorruptionTest {
     }
 
     @Test
+    @Tag("slow")
     void truncatedFilesAreHandledSafely() throws IOException {
         forEachFile("cut", CASES / 3, (file, random) -> {
             try (FileChannel channel = FileChannel.open(file, StandardOpenOption.WRITE)) {
@@ -297,6 +298,7 @@ class CorruptionTest {
     }
 
     @Test
+    @Tag("slow")
     void zeroedPagesAreHandledSafely() throws IOException {
         forEachFile("zeros", CASES / 2, (file, random) -> {
             try (FileChannel channel = FileChannel.open(file, StandardOpenOption.READ, StandardOpenOption.WRITE)) {

@@ -19,6 +19,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.locks.LockSupport;
 import java.util.function.BooleanSupplier;
 import java.util.function.Predicate;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -83,6 +84,7 @@ class DivergedStatesTest {
      */
     @ParameterizedTest
     @ValueSource(booleans = {false, true})
+    @Tag("slow")
     void clusterRecoversWhenAllReplicasRunTheSameVersion(boolean withoutState) throws Exception {
         try (TestCluster cluster = new TestCluster(directory, true)) {
             for (int i = 0; i < 10; i++) {

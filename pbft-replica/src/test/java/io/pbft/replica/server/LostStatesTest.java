@@ -92,6 +92,7 @@ class LostStatesTest {
     }
 
     @Test
+    @Tag("slow")
     void clusterRecoversFromTheRemainsOfAllStates() throws Exception {
         try (TestCluster cluster = new TestCluster(directory, true)) {
             fillAndStop(cluster);

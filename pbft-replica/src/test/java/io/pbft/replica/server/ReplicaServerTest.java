@@ -35,6 +35,7 @@ import java.util.Locale;
 import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.TimeUnit;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
@@ -97,6 +98,7 @@ class ReplicaServerTest {
     }
 
     @Test
+    @Tag("slow")
     void replicaIsReadyOnlyIfConnectedToAQuorum() throws Exception {
         try (TestCluster cluster = new TestCluster(directory)) {
             run(cluster, new KvOperation.Put(KEY, Bytes.utf8("1")));
@@ -129,6 +131,7 @@ class ReplicaServerTest {
     /** With 0 verifier threads, the replica runs on a single thread. */
     @ParameterizedTest
     @ValueSource(ints = {0, 2})
+    @Tag("slow")
     void metricsReportPerStageLatency(int verifierThreads) throws Exception {
         try (TestCluster cluster = new TestCluster(directory, true, Duration.ZERO, verifierThreads)) {
             double queued = 0;
@@ -182,6 +185,7 @@ class ReplicaServerTest {
     }
 
     @Test
+    @Tag("slow")
     void diskFailureHaltsOneServerAndTheClusterContinues() throws Exception {
         try (TestCluster cluster = new TestCluster(directory)) {
             run(cluster, new KvOperation.Put(KEY, Bytes.utf8("1")));
@@ -200,6 +204,7 @@ class ReplicaServerTest {
 
     /** A member whose directory is marked as joining was restored from a copy that predates its votes. */
     @Test
+    @Tag("slow")
     void staleCopyOfALearnerDirectoryForcesARejoin() throws Exception {
         try (TestCluster cluster = new TestCluster(directory)) {
             run(cluster, new KvOperation.Increment(KEY, 1));
@@ -225,6 +230,7 @@ class ReplicaServerTest {
     }
 
     @Test
+    @Tag("slow")
     void rejoinContinuesAcrossRestarts() throws Exception {
         try (TestCluster cluster = new TestCluster(directory)) {
             run(cluster, new KvOperation.Increment(KEY, 1));
@@ -251,6 +257,7 @@ class ReplicaServerTest {
     /** With 0 verifier threads, the replica runs on a single thread. */
     @ParameterizedTest
     @ValueSource(ints = {0, 2})
+    @Tag("slow")
     void primaryHandsOverOnGracefulShutdown(int verifierThreads) throws Exception {
         try (TestCluster cluster = new TestCluster(directory, false, Duration.ZERO, verifierThreads)) {
             while (cluster.servers.get(0).status().connectedReplicas().size() < TestCluster.REPLICAS - 1) {
@@ -265,6 +272,7 @@ class ReplicaServerTest {
     }
 
     @Test
+    @Tag("slow")
     void stoppedPrimaryIsReplaced() throws Exception {
         try (TestCluster cluster = new TestCluster(directory)) {
             run(cluster, new KvOperation.Put(KEY, Bytes.utf8("1")));
@@ -275,6 +283,7 @@ class ReplicaServerTest {
     }
 
     @Test
+    @Tag("slow")
     void replicaThatMissedMoreThanAWindowFetchesTheState() throws Exception {
         try (TestCluster cluster = new TestCluster(directory)) {
             cluster.stop(3);
@@ -296,6 +305,7 @@ class ReplicaServerTest {
     }
 
     @Test
+    @Tag("slow")
     void acknowledgedOperationsSurviveFullRestartsOnDisk() throws Exception {
         try (TestCluster cluster = new TestCluster(directory, true)) {
             for (int round = 0; round < 2; round++) {
@@ -329,6 +339,7 @@ class ReplicaServerTest {
     }
 
     @Test
+    @Tag("slow")
     void configurationErrorsFailTheStart() throws Exception {
         ClusterConfig config = TestCluster.config(directory);
         refused(config, 4, ConfigException.class, "there is no replica 4; expected 0 to 3");

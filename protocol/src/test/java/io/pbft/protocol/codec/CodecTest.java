@@ -55,6 +55,7 @@ import java.util.List;
 import java.util.Optional;
 import java.util.Random;
 import java.util.function.Consumer;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
@@ -81,6 +82,7 @@ class CodecTest {
 
     @ParameterizedTest
     @EnumSource(MessageType.class)
+    @Tag("slow")
     void acceptedFramesAreCanonical(MessageType type) {
         Random random = new Random(type.code());
         Messages messages = new Messages(100 + type.code());

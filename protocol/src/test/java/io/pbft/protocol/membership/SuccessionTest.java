@@ -23,6 +23,7 @@ import java.util.Collections;
 import java.util.List;
 import java.util.Optional;
 import java.util.Random;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** Tests that a client with any earlier administrator keys can find the current ones, even if keys are reused. */
@@ -156,6 +157,7 @@ class SuccessionTest {
 
     /** Starts from every configuration in the history and follows it over several responses. */
     @Test
+    @Tag("slow")
     void everyStartingPointReachesTheEndOfRandomHistories() {
         for (int seed = 0; seed < 40; seed++) {
             Random random = new Random(seed);

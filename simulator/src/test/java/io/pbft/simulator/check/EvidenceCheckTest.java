@@ -7,6 +7,7 @@ import io.pbft.simulator.SimResult;
 import io.pbft.simulator.Simulation;
 import java.util.List;
 import org.junit.jupiter.api.DisplayName;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
@@ -32,6 +33,7 @@ class EvidenceCheckTest {
     @ParameterizedTest
     @CsvSource({"4, 0=equivocate", "5, 0=equivocate", "7, 0=equivocate --byzantine 1=equivocate"})
     @DisplayName("An equivocating primary is identified if no message is lost")
+    @Tag("slow")
     void equivocatingPrimaryIsIdentified(int n, String liars) {
         int splits = 0;
         for (int seed = 1; seed <= SEEDS / n; seed++) {
@@ -79,6 +81,7 @@ class EvidenceCheckTest {
 
     @Test
     @DisplayName("Crashes, restarts and lost messages produce no evidence")
+    @Tag("slow")
     void correctReplicasAreNotAccused() {
         for (int seed = 1; seed <= SEEDS; seed++) {
             int first = seed % 4;

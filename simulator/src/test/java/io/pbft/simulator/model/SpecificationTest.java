@@ -35,6 +35,7 @@ class SpecificationTest {
     }
 
     @Test
+    @Tag("slow")
     void agreementHoldsAcrossOneViewChange() throws IOException, InterruptedException {
         TlcResult checked = check("views");
         assertThat(checked.output()).contains("views: holds in all ");
@@ -42,6 +43,7 @@ class SpecificationTest {
     }
 
     @Test
+    @Tag("slow")
     void injectedBugIsReported() throws IOException, InterruptedException {
         TlcResult checked = check("views=quorum-one-less");
         assertThat(checked.output()).contains("Agreement does not hold").contains("PREPARE 0 1 a");

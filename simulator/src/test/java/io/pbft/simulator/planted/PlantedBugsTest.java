@@ -44,6 +44,7 @@ class PlantedBugsTest {
         "left-out-for-all, robustness",
         "recovery-key-changes-parameters, access",
     })
+    @Tag("slow")
     void bugsOfOtherKindsAreCaught(String name, String check) {
         assertThat(firstViolation(name, 200, check)).startsWith(check);
     }

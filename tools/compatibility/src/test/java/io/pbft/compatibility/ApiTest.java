@@ -16,6 +16,7 @@ import java.util.TreeSet;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.MethodSource;
@@ -68,6 +69,7 @@ class ApiTest {
                 "io.pbft.testing.TestCluster",
                 "io.pbft.zookeeper.ZookeeperFrontEnd"
             })
+    @Tag("slow")
     void removalOfATypeAddedInTheSecondReleaseIsDetected(String type) throws IOException {
         Map<String, byte[]> classes = ApiRecord.todaysClasses();
         classes.remove(type.replace('.', '/') + ".class");

@@ -37,6 +37,7 @@ import java.util.Map;
 import java.util.TreeMap;
 import java.util.concurrent.ConcurrentSkipListMap;
 import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
@@ -136,6 +137,7 @@ class MixedVersionsTest {
     }
 
     @Test
+    @Tag("slow")
     void firstReleaseAcceptsMessagesSentBeforeActivation() throws Exception {
         ClusterConfig cluster = cluster();
         for (int id = 0; id < REPLICAS; id++) {

@@ -12,6 +12,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.spi.ToolProvider;
 import java.util.stream.Stream;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
@@ -26,6 +27,7 @@ class ReleasedProgramTest {
 
     /** Starts the program without JVM flags, as a user would. */
     @Test
+    @Tag("slow")
     void aProgramCompiledAgainstTheFirstReleaseRuns() throws Exception {
         Path released = folder.resolve("api.jar");
         Files.write(released, ApiRecord.jar(ApiRecord.recorded("0.1.0")));

@@ -15,6 +15,7 @@ import io.pbft.replica.server.ServerOptions;
 import io.pbft.testing.TestCluster;
 import java.nio.file.Path;
 import java.util.concurrent.CompletableFuture;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
@@ -99,6 +100,7 @@ class ReplicaLifecycleTest {
     }
 
     @Test
+    @Tag("slow")
     void haltDuringStartupIsStillReportedAfterStartup() {
         try (TestCluster cluster = TestCluster.start(KvStateMachine::new)) {
             cluster.stop(3);

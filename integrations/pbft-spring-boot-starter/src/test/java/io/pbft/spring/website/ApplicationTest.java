@@ -14,6 +14,7 @@ import io.pbft.testing.ClusterExtension;
 import io.pbft.testing.TestCluster;
 import java.util.List;
 import java.util.concurrent.CopyOnWriteArrayList;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.extension.RegisterExtension;
@@ -79,6 +80,7 @@ class ApplicationTest {
     }
 
     @Test
+    @Tag("slow")
     void aReplicaRunsInTheApplication(TestCluster cluster) {
         cluster.stop(3);
         try (ConfigurableApplicationContext website = start(cluster, "--pbft.replica=3")) {

@@ -16,6 +16,7 @@ import io.pbft.replica.core.Promise;
 import io.pbft.replica.core.execution.Execution;
 import io.pbft.replica.core.monitor.PrimaryMonitor;
 import java.util.List;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** Tests the byte limit of the log, which is needed because a window of large batches would not fit into memory. */
@@ -54,6 +55,7 @@ class LogSizeTest {
     }
 
     @Test
+    @Tag("slow")
     void primaryPadsFullLogToNextCheckpoint() {
         submit(1, FILL_THE_LOG - 1);
         world.tick(1);
@@ -73,6 +75,7 @@ class LogSizeTest {
 
     /** While the checkpoint is not durable, nothing is ordered above it, not even null requests. */
     @Test
+    @Tag("slow")
     void aFullLogWaitsForItsCheckpoint() {
         world.nodes.forEach(node -> node.store = false);
         submit(1, FILL_THE_LOG + 5);
@@ -86,6 +89,7 @@ class LogSizeTest {
     }
 
     @Test
+    @Tag("slow")
     void slowCheckpointExtendsRequestTimeoutByBoundedTime() {
         int timeout = world.ticks(PARAMETERS.requestTimeoutMillis());
         world.nodes.forEach(node -> node.store = false);
@@ -240,6 +244,7 @@ class LogSizeTest {
     }
 
     @Test
+    @Tag("slow")
     void proposalsThatAreNotYetDurableCountTowardLimit() {
         CoreHarness deep = new CoreHarness(4, parameters(2 * INTERVAL, 2 * INTERVAL));
         CoreHarness.Node primary = deep.node(0);
@@ -274,6 +279,7 @@ class LogSizeTest {
     }
 
     @Test
+    @Tag("slow")
     void noNullRequestsAreOrderedWhileCheckpointIsPending() {
         CoreHarness wide = new CoreHarness(4, parameters(8, 3 * INTERVAL));
         wide.nodes.forEach(node -> node.store = false);

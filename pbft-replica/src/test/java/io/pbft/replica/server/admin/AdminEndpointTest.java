@@ -16,6 +16,7 @@ import java.util.List;
 import java.util.Optional;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -83,6 +84,7 @@ class AdminEndpointTest {
     }
 
     @Test
+    @Tag("slow")
     void otherMethodsAreRejectedWithTheAllowedOnes() throws IOException {
         assertThat(request("DELETE", "/status")).startsWith("HTTP/1.1 405").contains("Allow: GET, HEAD");
     }

@@ -10,6 +10,7 @@ import java.util.List;
 import java.util.Set;
 import java.util.TreeSet;
 import java.util.concurrent.TimeUnit;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.condition.EnabledOnOs;
 import org.junit.jupiter.api.condition.OS;
@@ -61,6 +62,7 @@ class JitCompilerThreadsTest {
     }
 
     @Test
+    @Tag("slow")
     void onlyCompilerThreadsAreReniced(@TempDir Path folder) throws Exception {
         Path said = folder.resolve("said");
         int own = niceness();

@@ -26,6 +26,7 @@ import io.pbft.simulator.junit.SimulatedCluster;
 import java.util.Collections;
 import java.util.List;
 import java.util.Random;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** Sends the state machine commands that no correct front end would send. */
@@ -97,6 +98,7 @@ class HostileClientTest {
     }
 
     @Test
+    @Tag("slow")
     void stateMachineIsDeterministicUnderRandomFaults() {
         SimulatedCluster.of(() -> new EtcdMachine())
                 .operations((number, generator) -> {

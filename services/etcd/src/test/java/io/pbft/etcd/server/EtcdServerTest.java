@@ -179,6 +179,7 @@ class EtcdServerTest {
 
     /** Each stalled client is due 20 MB, which exceeds its flow-control window, socket buffers and the server's limit. */
     @Test
+    @Tag("slow")
     void stalledWatchersBufferBoundedBytesDelayNoOtherStreamAndMissNoEvent() throws Exception {
         int watchers = 20;
         int valueBytes = 50_000;
@@ -218,6 +219,7 @@ class EtcdServerTest {
 
     @ParameterizedTest
     @ValueSource(strings = {"unread ranges", "unread watches", "incomplete requests"})
+    @Tag("slow")
     void connectionThatExceedsTheBufferLimitIsClosedAndOthersContinue(String cause) throws Exception {
         Bytes key = Bytes.utf8("hoard");
         long revision = put("hoard", Bytes.wrap(new byte[500_000]));
@@ -455,6 +457,7 @@ class EtcdServerTest {
     }
 
     @Test
+    @Tag("slow")
     void tlsAcceptsOnlyClientsWithATrustedCertificate(@TempDir Path directory) throws Exception {
         TestCertificate own = new TestCertificate(directory, "server");
         TestCertificate trusted = new TestCertificate(directory, "trusted");

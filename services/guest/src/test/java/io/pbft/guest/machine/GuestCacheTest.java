@@ -16,6 +16,7 @@ import io.pbft.replica.Operation;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Random;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
@@ -33,6 +34,7 @@ class GuestCacheTest {
 
     @ParameterizedTest
     @ValueSource(longs = {1, 2, 3, 4})
+    @Tag("slow")
     void droppedCachesUndoneOperationsAndRollbacksChangeNoResultOrRoot(long seed) {
         Random random = new Random(seed);
         startBoth();
