@@ -82,17 +82,17 @@ public final class Transport implements AutoCloseable {
 
     private final Object lifecycleLock = new Object();
 
-    @GuardedBy("lifecycle")
+    @GuardedBy("lifecycleLock")
     private State state = State.NEW;
 
     /** The currently registered keys. */
-    @GuardedBy("lifecycle")
+    @GuardedBy("lifecycleLock")
     private Map<NodeId, PublicKey> registeredKeys;
 
-    @GuardedBy("lifecycle")
+    @GuardedBy("lifecycleLock")
     private final List<Dialer> dialers = new ArrayList<>();
 
-    @GuardedBy("lifecycle")
+    @GuardedBy("lifecycleLock")
     private @Nullable Channel serverChannel;
 
     /** Creates a transport with its own threads. It does not use the network until {@link #start}. */
@@ -150,7 +150,7 @@ public final class Transport implements AutoCloseable {
     }
 
     /** Starts a dialer for each replica that needs one and has none. */
-    @GuardedBy("lifecycle")
+    @GuardedBy("lifecycleLock")
     private void startMissingDialers() {
         config.replicaAddresses().forEach((replica, address) -> {
             if (config.shouldDial(replica)

@@ -44,10 +44,10 @@ public final class ReplicaServer implements AutoCloseable {
     private final Storage storage;
     private final Object lifecycleLock = new Object();
 
-    @GuardedBy("lifecycle")
+    @GuardedBy("lifecycleLock")
     private ServerOptions options;
 
-    @GuardedBy("lifecycle")
+    @GuardedBy("lifecycleLock")
     private boolean closed;
 
     private volatile EraServer currentServer;
@@ -213,7 +213,7 @@ public final class ReplicaServer implements AutoCloseable {
     }
 
     /** Ends the current era and starts the next. */
-    @GuardedBy("lifecycle")
+    @GuardedBy("lifecycleLock")
     private EraServer startNextEra(EraServer before, ClusterConfig next, boolean skips) {
         InetSocketAddress listening = before.listenAddress();
         boolean keepsAddress = ReplicaIdentity.address(before.cluster(), id, replicaDirectory)
