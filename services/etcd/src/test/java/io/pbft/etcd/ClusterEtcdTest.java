@@ -29,7 +29,6 @@ import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.MethodOrderer;
 import org.junit.jupiter.api.Order;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.TestMethodOrder;
 
@@ -69,7 +68,6 @@ class ClusterEtcdTest {
 
     @Test
     @Order(1) // It activates the service.
-    @Tag("slow")
     void frontEndsShareTheStoreOnceTheServiceIsActive() throws Exception {
         Bytes key = utf8("k");
         Bytes value = utf8("0123456".repeat(100_000));

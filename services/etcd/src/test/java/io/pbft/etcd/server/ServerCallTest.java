@@ -54,7 +54,7 @@ class ServerCallTest {
     }
 
     @ParameterizedTest
-    @EnumSource(names = {"UNARY", "PAIRED"})
+    @EnumSource(names = {"UNARY", "PAIRED_STREAM"})
     void errorWhileEncodingAResponseEndsTheCall(Method.Kind kind) {
         start(kind, request -> completedFuture(UNENCODABLE));
         assertInternalError();
@@ -69,7 +69,7 @@ class ServerCallTest {
 
     /** A watch that continued after a lost response would miss events without noticing. */
     @ParameterizedTest
-    @EnumSource(names = {"UNARY", "OPEN_ENDED"})
+    @EnumSource(names = {"UNARY", "OPEN_ENDED_STREAM"})
     void failedWriteClosesTheConnection(Method.Kind kind) {
         channel.pipeline().addLast(new ChannelOutboundHandlerAdapter() {
             @Override
