@@ -57,7 +57,7 @@ class ParameterReferenceTest {
             String description = find(source, "@param " + name + " (.+?)\\.? (?:@param|\\*/)")
                     .group(1)
                     .replaceAll("\\{@(?:code|link) ([^}]+)}", "`$1`");
-            Matcher range = find(source, "Range\\.check\\( ?\"" + name + "\", " + name + ", ([^,]+), ([^;]+)\\);");
+            Matcher range = find(source, "RangeCheck\\.check\\( ?\"" + name + "\", " + name + ", ([^,]+), ([^;]+)\\);");
             table.append(row(
                     "`" + name + "`",
                     number((int) parameter.getAccessor().invoke(ProtocolParameters.DEFAULT)),
