@@ -11,6 +11,7 @@ module io.pbft.protocol {
 
     // Internal, but the signatures of API types mention them.
     exports io.pbft.protocol.codec;
+    exports io.pbft.protocol.ledger;
     exports io.pbft.protocol.membership;
     exports io.pbft.protocol.message;
     exports io.pbft.protocol.message.client;

@@ -319,6 +319,8 @@ public final class ReplicaDriver {
             dependencies.listener().onProposalReconstructed(e.from(), e.proposal());
         } else if (effect instanceof Effect.Execute e) {
             executeBatch(e);
+        } else if (effect instanceof Effect.AppendLedger e) {
+            dependencies.listener().onLedgerEntry(e);
         } else if (effect instanceof Effect.SendReplies e) {
             sendReplies(e);
         } else if (effect instanceof Effect.SubmitRequest e) {

@@ -1,16 +1,15 @@
 package io.pbft.replica;
 
 import io.pbft.crypto.Bytes;
-import io.pbft.crypto.Digest;
 import io.pbft.crypto.MerkleTree;
 import io.pbft.protocol.NodeId;
 import io.pbft.protocol.ReplyLeaf;
 import io.pbft.protocol.ReplyRoot;
 import io.pbft.protocol.Sealer;
-import io.pbft.protocol.codec.Codec;
 import io.pbft.protocol.message.Signed;
 import io.pbft.protocol.message.client.Reply;
 import io.pbft.replica.core.Effect;
+import io.pbft.replica.core.ReplyTree;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
@@ -42,18 +41,9 @@ public final class ReplySealer {
         if (unsignedReplies.isEmpty()) {
             return;
         }
-        List<ReplyLeaf> leaves = new ArrayList<>(unsignedReplies.size());
-        List<Digest> hashes = new ArrayList<>(unsignedReplies.size());
-        for (int i = 0; i < unsignedReplies.size(); i++) {
-            Bytes result = unsignedReplies.get(i).result();
-            // Consecutive writes usually have the same result, so reuse its digest.
-            boolean again = i > 0 && result.equals(unsignedReplies.get(i - 1).result());
-            ReplyLeaf leaf =
-                    leaf(unsignedReplies.get(i), again ? leaves.get(i - 1).result() : Digest.of(result));
-            leaves.add(leaf);
-            hashes.add(MerkleTree.leafHash(Codec.encodeLeaf(leaf)));
-        }
-        MerkleTree tree = MerkleTree.of(hashes);
+        ReplyTree hashed = replies.tree().orElseGet(() -> ReplyTree.of(unsignedReplies));
+        List<ReplyLeaf> leaves = hashed.leaves();
+        MerkleTree tree = hashed.tree();
         Signed<ReplyRoot> root = sealer.seal(new ReplyRoot(replies.view(), tree.root(), tree.size(), self))
                 .message();
         Map<Integer, List<Integer>> indexesByClient = new TreeMap<>();
@@ -71,18 +61,6 @@ public final class ReplySealer {
             }
             parts.flush();
         });
-    }
-
-    private static ReplyLeaf leaf(Effect.UnsignedReply reply, Digest result) {
-        return new ReplyLeaf(
-                reply.client(),
-                reply.epoch(),
-                reply.number(),
-                reply.seq(),
-                reply.timeMillis(),
-                reply.operation(),
-                reply.outcome(),
-                result);
     }
 
     /** Splits one client's replies into messages of bounded size. */

@@ -42,6 +42,8 @@ package io.pbft.protocol;
  * @param eventBytesMax the total size of the events ({@link Emitted}) that each replica retains for watches, in memory
  *     and in the state. The oldest events are discarded first, and 0 disables events. {@code pbft init} sets 16 MiB.
  *     Raise it if subscribers stay offline for long, or set 0 if there are none
+ * @param ledger 1 if replicas store every batch in a verifiable ledger, and otherwise 0. The ledger grows until an
+ *     operator prunes it, and it cannot be disabled again
  */
 public record ProtocolParameters(
         int checkpointInterval,
@@ -60,7 +62,8 @@ public record ProtocolParameters(
         int sessionWindow,
         int sessionsPerClient,
         int resultBytesMax,
-        int eventBytesMax) {
+        int eventBytesMax,
+        int ledger) {
 
     /** The values for parameters that {@code cluster.json} omits. Events are off, because older clusters have none. */
     public static final ProtocolParameters DEFAULT = new ProtocolParameters(
@@ -87,6 +90,47 @@ public record ProtocolParameters(
         RangeCheck.check("sessionsPerClient", sessionsPerClient, 1, Limits.SESSIONS_PER_CLIENT_MAX);
         RangeCheck.check("resultBytesMax", resultBytesMax, Limits.KEPT_RESULT_BYTES_MIN, Limits.KEPT_RESULT_BYTES_MAX);
         RangeCheck.check("eventBytesMax", eventBytesMax, 0, Limits.KEPT_EVENT_BYTES_MAX);
+        RangeCheck.check("ledger", ledger, 0, 1);
+    }
+
+    /** Creates parameters for a cluster without a ledger. */
+    public ProtocolParameters(
+            int checkpointInterval,
+            int window,
+            int pipelineDepth,
+            int batchOperationsMax,
+            int batchBytesMax,
+            int tickMillis,
+            int requestTimeoutMillis,
+            int disconnectedTimeoutMillis,
+            int fairnessTimeoutMillis,
+            int viewChangeTimeoutMillis,
+            int viewChangeTimeoutMaxMillis,
+            int statusIntervalMillis,
+            int clockSkewMillis,
+            int sessionWindow,
+            int sessionsPerClient,
+            int resultBytesMax,
+            int eventBytesMax) {
+        this(
+                checkpointInterval,
+                window,
+                pipelineDepth,
+                batchOperationsMax,
+                batchBytesMax,
+                tickMillis,
+                requestTimeoutMillis,
+                disconnectedTimeoutMillis,
+                fairnessTimeoutMillis,
+                viewChangeTimeoutMillis,
+                viewChangeTimeoutMaxMillis,
+                statusIntervalMillis,
+                clockSkewMillis,
+                sessionWindow,
+                sessionsPerClient,
+                resultBytesMax,
+                eventBytesMax,
+                0);
     }
 
     /** Creates parameters for a cluster that retains no events. */
@@ -132,6 +176,11 @@ public record ProtocolParameters(
         return toBuilder().eventBytesMax(bytes).build();
     }
 
+    /** Returns whether replicas store every batch in a verifiable ledger. */
+    public boolean hasLedger() {
+        return ledger == 1;
+    }
+
     /** Returns a builder initialized with {@link #DEFAULT}. */
     public static Builder builder() {
         return DEFAULT.toBuilder();
@@ -164,6 +213,7 @@ public record ProtocolParameters(
         private int sessionsPerClient;
         private int resultBytesMax;
         private int eventBytesMax;
+        private int ledger;
 
         private Builder(ProtocolParameters from) {
             checkpointInterval = from.checkpointInterval;
@@ -183,6 +233,7 @@ public record ProtocolParameters(
             sessionsPerClient = from.sessionsPerClient;
             resultBytesMax = from.resultBytesMax;
             eventBytesMax = from.eventBytesMax;
+            ledger = from.ledger;
         }
 
         public Builder checkpointInterval(int value) {
@@ -270,6 +321,11 @@ public record ProtocolParameters(
             return this;
         }
 
+        public Builder ledger(int value) {
+            ledger = value;
+            return this;
+        }
+
         /**
          * Validates the values and creates the parameters.
          *
@@ -293,7 +349,8 @@ public record ProtocolParameters(
                     sessionWindow,
                     sessionsPerClient,
                     resultBytesMax,
-                    eventBytesMax);
+                    eventBytesMax,
+                    ledger);
         }
     }
 }

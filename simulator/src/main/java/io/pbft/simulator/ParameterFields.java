@@ -34,6 +34,7 @@ final class ParameterFields {
         fields.put("sessionsPerClient", p.sessionsPerClient());
         fields.put("resultBytesMax", p.resultBytesMax());
         fields.put("eventBytesMax", p.eventBytesMax());
+        fields.put("ledger", p.ledger());
         return fields;
     }
 
@@ -67,6 +68,7 @@ final class ParameterFields {
                 fields.getOrDefault("sessionWindow", 0),
                 fields.getOrDefault("sessionsPerClient", 0),
                 fields.getOrDefault("resultBytesMax", 0),
-                fields.getOrDefault("eventBytesMax", 0));
+                fields.getOrDefault("eventBytesMax", 0),
+                fields.getOrDefault("ledger", 0));
     }
 }

@@ -6,8 +6,11 @@ import io.pbft.crypto.PublicKey;
 import io.pbft.protocol.Link;
 import io.pbft.protocol.NodeId;
 import io.pbft.protocol.Outcome;
+import io.pbft.protocol.ReplyLeaf;
 import io.pbft.protocol.Rights;
+import io.pbft.protocol.ledger.LedgerEntry;
 import io.pbft.protocol.membership.Succession;
+import io.pbft.protocol.message.Batch;
 import io.pbft.protocol.message.CheckpointCertificate;
 import io.pbft.protocol.message.Message;
 import io.pbft.protocol.message.Proposal;
@@ -63,10 +66,28 @@ public sealed interface Effect {
      */
     record SubmitRequest(Request request) implements Effect {}
 
-    /** Signs one Merkle tree over these replies and sends each client its part. */
-    record SendReplies(long view, List<UnsignedReply> replies) implements Effect {
+    /**
+     * Stores the ledger's entry at {@code index}, with the batch and the reply leaves that it commits to. The entry must
+     * be durable before the next {@link TakeSnapshot} is. After a restart or a rollback, an index may be emitted again.
+     */
+    record AppendLedger(long index, LedgerEntry entry, Batch batch, List<ReplyLeaf> outcomes) implements Effect {
+        public AppendLedger {
+            outcomes = List.copyOf(outcomes);
+        }
+    }
+
+    /**
+     * Signs one Merkle tree over these replies and sends each client its part.
+     *
+     * @param tree that tree, if the core has already built it for the ledger
+     */
+    record SendReplies(long view, List<UnsignedReply> replies, Optional<ReplyTree> tree) implements Effect {
         public SendReplies {
             replies = List.copyOf(replies);
+        }
+
+        public SendReplies(long view, List<UnsignedReply> replies) {
+            this(view, replies, Optional.empty());
         }
     }
 

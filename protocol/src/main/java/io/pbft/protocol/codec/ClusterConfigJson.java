@@ -402,8 +402,8 @@ public final class ClusterConfigJson {
         int[] values = ParameterValues.toArray(config.parameters());
         for (int i = 0; i < values.length; i++) {
             String name = ParameterValues.names().get(i);
-            // Builds that predate events reject a file that contains this field.
-            if (!name.equals("eventBytesMax") || values[i] > 0) {
+            // Builds that predate events or the ledger reject a file that contains these fields.
+            if (!(name.equals("eventBytesMax") || name.equals("ledger")) || values[i] > 0) {
                 parameters.put(name, values[i]);
             }
         }

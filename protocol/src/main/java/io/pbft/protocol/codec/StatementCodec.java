@@ -5,6 +5,7 @@ import io.pbft.protocol.Limits;
 import io.pbft.protocol.MalformedMessage.Reason;
 import io.pbft.protocol.ReplyRoot;
 import io.pbft.protocol.Statement;
+import io.pbft.protocol.ledger.LedgerHead;
 import io.pbft.protocol.message.Checkpoint;
 import io.pbft.protocol.message.CheckpointCertificate;
 import io.pbft.protocol.message.Commit;
@@ -33,6 +34,9 @@ import java.util.function.ToIntFunction;
 final class StatementCodec {
     /** Added to the replica ID of a CHECKPOINT that names an era or an era boundary. */
     private static final int HAS_ERA = 0x80;
+
+    /** Added to the replica ID of a CHECKPOINT that ends with a ledger head. */
+    private static final int HAS_LEDGER = 0x40;
 
     private StatementCodec() {}
 
@@ -142,7 +146,9 @@ final class StatementCodec {
         out.i64(checkpoint.seq());
         out.digest(checkpoint.state());
         boolean more = checkpoint.era() > 0 || checkpoint.boundary().isPresent();
-        out.u8(checkpoint.replica() + (more ? HAS_ERA : 0));
+        out.u8(checkpoint.replica()
+                + (more ? HAS_ERA : 0)
+                + (checkpoint.ledger().isPresent() ? HAS_LEDGER : 0));
         if (more) {
             out.i64(checkpoint.era());
             out.bool(checkpoint.boundary().isPresent());
@@ -151,6 +157,7 @@ final class StatementCodec {
                 out.digest(boundary.planDigest());
             });
         }
+        checkpoint.ledger().ifPresent(head -> head.put(out));
     }
 
     static Signed<Checkpoint> readSignedCheckpoint(WireReader in) {
@@ -158,21 +165,19 @@ final class StatementCodec {
         Digest state = in.digest("state");
         int head = in.rawByte("replica") & 0xff;
         boolean more = head >= HAS_ERA;
-        int replica = more ? head - HAS_ERA : head;
+        int replica = head & ~(HAS_ERA | HAS_LEDGER);
         if (replica >= Limits.REPLICAS_MAX) {
             throw in.malformed(Reason.OUT_OF_RANGE, "replica", "0 to " + (Limits.REPLICAS_MAX - 1), replica);
         }
-        if (!more) {
-            return attachSignature(in, new Checkpoint(seq, state, replica));
-        }
-        long era = in.i64("era");
-        Optional<Checkpoint.Boundary> boundary = in.bool("border present")
+        long era = more ? in.i64("era") : 0;
+        Optional<Checkpoint.Boundary> boundary = more && in.bool("border present")
                 ? Optional.of(new Checkpoint.Boundary(in.i64("border"), in.digest("plan")))
                 : Optional.empty();
-        if (era == 0 && boundary.isEmpty()) {
+        if (more && era == 0 && boundary.isEmpty()) {
             throw in.malformed(Reason.OUT_OF_RANGE, "era", "1 or more where no border is named", era);
         }
-        return attachSignature(in, new Checkpoint(seq, state, replica, era, boundary));
+        Optional<LedgerHead> ledger = (head & HAS_LEDGER) == 0 ? Optional.empty() : Optional.of(LedgerHead.read(in));
+        return attachSignature(in, new Checkpoint(seq, state, replica, era, boundary, ledger));
     }
 
     private static void putReplyRoot(WireWriter out, ReplyRoot root) {

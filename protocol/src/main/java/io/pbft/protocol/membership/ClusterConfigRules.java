@@ -9,6 +9,7 @@ import io.pbft.protocol.ConfigException;
 import io.pbft.protocol.Limits;
 import io.pbft.protocol.ProtocolParameters;
 import io.pbft.protocol.Quorum;
+import io.pbft.protocol.ledger.LedgerHead;
 import io.pbft.protocol.wire.EncodedSizes;
 import java.util.List;
 import java.util.Map;
@@ -144,7 +145,9 @@ public final class ClusterConfigRules {
      * @param changes whether CHECKPOINTs may name an era and its boundary
      */
     static void checkNewViewFits(String file, Quorum quorum, ProtocolParameters parameters, boolean changes) {
-        int capacityBytes = Limits.FRAME_BYTES_MAX - (changes ? ERA_OVERHEAD_BYTES : 0);
+        int capacityBytes = Limits.FRAME_BYTES_MAX
+                - (changes ? ERA_OVERHEAD_BYTES : 0)
+                - (parameters.hasLedger() ? quorum.quorum() * quorum.quorum() * LedgerHead.BYTES : 0);
         long bytes = EncodedSizes.newViewBytesMax(quorum, parameters.window());
         if (bytes > capacityBytes) {
             int fits = parameters.window();

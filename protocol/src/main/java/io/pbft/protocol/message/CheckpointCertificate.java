@@ -1,6 +1,7 @@
 package io.pbft.protocol.message;
 
 import io.pbft.crypto.Digest;
+import io.pbft.protocol.ledger.LedgerHead;
 import java.util.List;
 import java.util.Optional;
 
@@ -18,6 +19,11 @@ public record CheckpointCertificate(long seq, Digest state, List<Signed<Checkpoi
     /** Returns the era boundary, if the state at this checkpoint contains one. */
     public Optional<Checkpoint.Boundary> boundary() {
         return proof.isEmpty() ? Optional.empty() : proof.get(0).statement().boundary();
+    }
+
+    /** Returns the certified head of the ledger, or empty if the era has no ledger or this certificate has no proof. */
+    public Optional<LedgerHead> ledger() {
+        return proof.isEmpty() ? Optional.empty() : proof.get(0).statement().ledger();
     }
 
     /** Returns whether this is the last checkpoint of its era. */

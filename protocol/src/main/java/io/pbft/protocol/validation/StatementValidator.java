@@ -329,7 +329,8 @@ public final class StatementValidator {
             previous = checkAscending("CHECKPOINTs of a certificate", previous, vote.replica());
             if (vote.seq() != certificate.seq()
                     || !vote.state().equals(certificate.state())
-                    || !vote.boundary().equals(certificate.boundary())) {
+                    || !vote.boundary().equals(certificate.boundary())
+                    || !vote.ledger().equals(certificate.ledger())) {
                 throw new ValidationFailure(
                         Rejection.VOTE_MISMATCH,
                         "certificate of (" + certificate.seq() + ", " + certificate.state() + ") with " + vote);

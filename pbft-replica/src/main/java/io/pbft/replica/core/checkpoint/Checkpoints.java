@@ -108,7 +108,8 @@ public final class Checkpoints {
                     root,
                     state.self,
                     state.config.era().number(),
-                    state.registry.reconfiguration().boundaryAt(seq));
+                    state.registry.reconfiguration().boundaryAt(seq),
+                    execution.ledger().headAt(seq));
             out.add(new Effect.JournalAndSend(new Promise.SendCheckpoint(checkpoint)));
         }
     }
@@ -376,11 +377,12 @@ public final class Checkpoints {
     }
 
     /**
-     * Returns the stable checkpoint that divergence recovery or an external task is waiting for, or 0 if there is none.
+     * Returns the stable checkpoint that divergence recovery, the ledger or an external task is waiting for, or 0 if
+     * there is none.
      */
     public long awaitedCheckpointSeq() {
         return Math.max(
-                divergenceRecovery.awaitedSeq(),
+                Math.max(divergenceRecovery.awaitedSeq(), execution.ledger().overdueCheckpointSeq()),
                 externallyAwaitedSeq > state.lowWaterMark() ? externallyAwaitedSeq : 0);
     }
 

@@ -17,6 +17,7 @@ import io.pbft.replica.core.ExecutionParameters;
 import io.pbft.replica.core.IgnoreReason;
 import io.pbft.replica.core.Input;
 import io.pbft.replica.core.InvariantViolation;
+import io.pbft.replica.core.ReplyTree;
 import io.pbft.replica.core.ResultBudget;
 import io.pbft.replica.core.replicated.AdminOutcome;
 import io.pbft.replica.core.replicated.ClientTable;
@@ -68,12 +69,18 @@ public final class Execution {
     private long nullRunStartTick;
 
     private final WriteThrottle throttle;
+    private final LedgerCommitment ledger;
 
     public Execution(ReplicaState state, Replies replies) {
         this.state = state;
         this.replies = replies;
         this.keyChanges = new ClientKeyChanges(state);
         this.throttle = new WriteThrottle(state);
+        this.ledger = new LedgerCommitment(state);
+    }
+
+    public LedgerCommitment ledger() {
+        return ledger;
     }
 
     public boolean isWritingSnapshot() {
@@ -253,9 +260,7 @@ public final class Execution {
         if (progress || isNullRequestProgress(done.seq(), done.batch())) {
             state.progress.recordProgress();
         }
-        if (!unsignedReplies.isEmpty()) {
-            out.add(new Effect.SendReplies(state.view(), unsignedReplies));
-        }
+        publishOutcomes(done, unsignedReplies, out);
         if (state.config.isCheckpoint(done.seq())) {
             Map<Bytes, Optional<Bytes>> changes = state.clientTable.evictIdleAndDrainChanges(state.agreedTimeMillis());
             state.eventLog.trim();
@@ -267,9 +272,24 @@ public final class Execution {
         }
     }
 
+    /** Adds the outcomes of a batch to the ledger, if there is one, and sends them to the clients. */
+    private void publishOutcomes(RunningBatch done, List<Effect.UnsignedReply> outcomes, Effects out) {
+        Optional<ReplyTree> tree = Optional.empty();
+        if (state.parameters.hasLedger() && !done.batch().requests().isEmpty()) {
+            tree = Optional.of(ReplyTree.of(outcomes));
+            ledger.append(done.seq(), done.digest(), done.batch(), tree.get(), out);
+        }
+        if (!outcomes.isEmpty()) {
+            out.add(new Effect.SendReplies(state.view(), outcomes, tree));
+        }
+    }
+
     private void takeSnapshot(long seq, Map<Bytes, Optional<Bytes>> changes, Effects out) {
         state.registry.drainChanges(seq, changes);
         state.eventLog.drainChanges(changes);
+        if (state.parameters.hasLedger()) {
+            ledger.drainChanges(seq, changes);
+        }
         changes.put(AGREED_TIME_KEY, Optional.of(ClientTable.encodeLongs(state.agreedTimeMillis())));
         throttle.onCheckpointStarted(seq);
         out.add(new Effect.TakeSnapshot(seq, changes));
@@ -321,6 +341,7 @@ public final class Execution {
         state.resumeFromCheckpoint(seq, agreedTimeMillis(system));
         state.clientTable.load(system);
         state.eventLog.load(system);
+        ledger.load(seq, system);
         state.eventLog.setRetention(
                 ExecutionParameters.activeAt(state.config.terms(), seq + 1).eventBytesMax(), seq + 1);
         if (state.registry.hasAdministrators()) {

@@ -134,6 +134,9 @@ public final class ReconfigurationState {
         if (plan.era() != era() + 1) {
             return AdminResult.Verdict.OUTDATED;
         }
+        if (config.parameters().hasLedger() && !plan.parameters().hasLedger()) {
+            return AdminResult.Verdict.NOT_POSSIBLE;
+        }
         // New replicas have no state and may never start, so the retained replicas must form a quorum by themselves.
         Map<Integer, PublicKey> members = memberKeys(era());
         long staying = plan.replicas().stream()

@@ -46,6 +46,9 @@ public final class Greeting {
     private static final String SERVICE_KEY = "service";
     private static final String JARS_KEY = "jars";
 
+    /** Sent only if the ledger is enabled. */
+    private static final String LEDGER_KEY = "parameters.ledger";
+
     /** The prefix that distinguishes a service difference from a configuration difference. */
     private static final String SERVICE_DIFFERENCE_PREFIX = "it runs ";
 
@@ -73,6 +76,7 @@ public final class Greeting {
         for (RecordComponent parameter : ProtocolParameters.class.getRecordComponents()) {
             values.put("parameters." + parameter.getName(), parameterValue(cluster.parameters(), parameter));
         }
+        values.remove(LEDGER_KEY, "0");
         values.put(EXECUTION_PARAMETERS_KEY, ExecutionParametersFile.formatLine(now));
         if (cluster.era().number() > 0) {
             values.put(ERA_KEY, Long.toString(cluster.era().number()));
@@ -299,7 +303,7 @@ public final class Greeting {
             return differences;
         }
         local.values.forEach((name, localValue) -> {
-            String remoteValue = values.get(name);
+            String remoteValue = values.getOrDefault(name, name.equals(LEDGER_KEY) ? "0" : null);
             boolean isLeft = !name.startsWith("clients")
                     && !name.equals(EXECUTION_PARAMETERS_KEY)
                     && !name.equals(GENESIS_REGISTRY_KEY)

@@ -1,0 +1,110 @@
+package io.pbft.replica.core.execution;
+
+import io.pbft.checkpoint.StateView;
+import io.pbft.crypto.Bytes;
+import io.pbft.crypto.Digest;
+import io.pbft.protocol.ledger.LedgerEntry;
+import io.pbft.protocol.ledger.LedgerFrontier;
+import io.pbft.protocol.ledger.LedgerHead;
+import io.pbft.protocol.message.Batch;
+import io.pbft.replica.core.Effect;
+import io.pbft.replica.core.Effects;
+import io.pbft.replica.core.InvariantViolation;
+import io.pbft.replica.core.ReplyTree;
+import io.pbft.replica.core.state.ReplicaState;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.TreeMap;
+
+/**
+ * Maintains the ledger's commitment: one {@link LedgerEntry} for each executed batch, in a Merkle tree whose right edge
+ * is part of the replicated state. It is used only in an era with a ledger. Not thread-safe.
+ */
+public final class LedgerCommitment {
+    /** The key of the system entry with the {@link LedgerFrontier}. */
+    public static final Bytes KEY = Bytes.utf8("L");
+
+    /** How long an entry may stay uncertified before the replica requests a checkpoint. */
+    static final int UNCERTIFIED_MILLIS_MAX = 5_000;
+
+    private final ReplicaState state;
+
+    /** The heads of the local checkpoints that may still need a CHECKPOINT. */
+    private final TreeMap<Long, LedgerHead> headsBySeq = new TreeMap<>();
+
+    private LedgerFrontier frontier = LedgerFrontier.EMPTY;
+
+    /** The checkpoint that will certify the oldest uncertified entry, and the tick at which that entry was added. */
+    private long awaitedSeq;
+
+    private long awaitedSinceTick;
+
+    /** The checkpoint that will certify the newest entry. */
+    private long lastCoveringSeq;
+
+    LedgerCommitment(ReplicaState state) {
+        this.state = state;
+    }
+
+    /** Returns the frontier in the system entries of a state. It is empty if the ledger has not started. */
+    public static LedgerFrontier frontier(List<StateView.Entry> system) {
+        return system.stream()
+                .filter(entry -> entry.key().equals(KEY))
+                .map(entry -> LedgerFrontier.decode(entry.value()))
+                .findFirst()
+                .orElse(LedgerFrontier.EMPTY);
+    }
+
+    /** Adds the entry of a batch that has just been executed. */
+    void append(long seq, Digest digest, Batch batch, ReplyTree outcomes, Effects out) {
+        LedgerEntry entry = new LedgerEntry(
+                seq,
+                state.agreedTimeMillis(),
+                digest,
+                outcomes.tree().root(),
+                outcomes.tree().size());
+        out.add(new Effect.AppendLedger(frontier.size(), entry, batch, outcomes.leaves()));
+        frontier = frontier.append(entry.leafHash());
+        lastCoveringSeq = state.config.checkpointFrom(seq);
+        startWaiting();
+    }
+
+    /** Adds the frontier to the system changes of the checkpoint at {@code seq}. */
+    void drainChanges(long seq, Map<Bytes, Optional<Bytes>> changes) {
+        changes.put(KEY, Optional.of(frontier.encode()));
+        headsBySeq.headMap(state.lowWaterMark()).clear();
+        headsBySeq.put(seq, frontier.head());
+    }
+
+    /** Continues from the checkpoint at {@code seq}. */
+    void load(long seq, List<StateView.Entry> system) {
+        frontier = frontier(system);
+        headsBySeq.put(seq, frontier.head());
+        lastCoveringSeq = 0;
+        awaitedSeq = 0;
+    }
+
+    /** Returns the head for a CHECKPOINT at {@code seq}, or empty if this era has no ledger. */
+    public Optional<LedgerHead> headAt(long seq) {
+        return state.parameters.hasLedger()
+                ? Optional.of(
+                        InvariantViolation.checkNotNull(headsBySeq.get(seq), "a local checkpoint has no ledger head"))
+                : Optional.empty();
+    }
+
+    /** Returns the checkpoint that an overdue entry is waiting for, or 0 if there is none. */
+    public long overdueCheckpointSeq() {
+        startWaiting();
+        boolean overdue = state.currentTick() - awaitedSinceTick >= state.toTicks(UNCERTIFIED_MILLIS_MAX);
+        // While states differ, the remaining sequence numbers are reserved for divergence recovery.
+        return overdue && awaitedSeq > state.lowWaterMark() && !state.statesDiffer() ? awaitedSeq : 0;
+    }
+
+    private void startWaiting() {
+        if (awaitedSeq <= state.lowWaterMark()) {
+            awaitedSeq = lastCoveringSeq;
+            awaitedSinceTick = state.currentTick();
+        }
+    }
+}
