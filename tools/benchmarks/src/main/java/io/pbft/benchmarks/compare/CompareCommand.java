@@ -6,6 +6,7 @@ import java.util.List;
 import java.util.concurrent.Callable;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.ParameterException;
@@ -22,7 +23,7 @@ import picocli.CommandLine.Spec;
             "pbft-transferM (state transfer of M MB, default 200), pbft-followed (a client receives all events),",
             "pbft-no-events (no events stored); front-end and front-end-liar (pbft zookeeper in front of such",
             "clusters, accessed with the ZooKeeper client).",
-            "The service etcd (3 members) is downloaded from Debian on first use.",
+            "The service etcd (3 members) is downloaded from Debian on first use, and etcd-front-end is pbft etcd.",
             "OUT/raw.jsonl has one line per cell (workload). An interrupted run resumes from that file.",
             "OUT/report.json, OUT/report.md and OUT/report.html have the medians.",
             "PBFT_JAVA_OPTS passes JVM options to the replicas."
@@ -33,6 +34,7 @@ import picocli.CommandLine.Spec;
             "  tools/benchmarks/run compare --quick --out report                a sample: a few minutes",
             "  tools/benchmarks/run compare --preset identities --out report    see --preset",
             "  tools/benchmarks/run compare --keys 1000000 --out report         a large key space, beside etcd",
+            "  tools/benchmarks/run compare --preset sites --out report         distant sites, beside etcd",
         })
 public final class CompareCommand implements Callable<Integer> {
     private static final int OUTSTANDING_MAX = 16_384;
@@ -54,7 +56,9 @@ public final class CompareCommand implements Callable<Integer> {
         /** Throughput with larger clusters. */
         GROWTH,
         /** Memory use after half an hour of load. */
-        MEMORY
+        MEMORY,
+        /** Latency, throughput, large values and the loss of the primary across distant sites, beside etcd. */
+        SITES
     }
 
     @Option(
@@ -154,6 +158,9 @@ public final class CompareCommand implements Callable<Integer> {
     @Option(names = "--report-only", description = "Generate the report from existing results.")
     private boolean reportOnly;
 
+    @Mixin
+    private SiteOptions sites;
+
     @Spec
     private CommandSpec spec;
 
@@ -206,6 +213,13 @@ public final class CompareCommand implements Callable<Integer> {
         Defaults defaults = Defaults.of(preset, quick);
         int identities = orDefault(clients, defaults.clients());
         List<WorkloadCell> cells = keys == null ? buildCells(defaults, identities) : cellsForPhases(keys, identities);
+        cells = preset == Preset.SITES ? sitesPreset(identities) : sites.place(cells, identities);
+        List<String> defaultServices = keys == null ? defaults.services() : List.of("pbft", "etcd", "zookeeper");
+        List<String> names = orDefault(services, sites.hasRoundTrip() ? List.of("pbft", "etcd") : defaultServices);
+        WorkloadCell.Distance distance = cells.get(0).distance();
+        if (distance != null) {
+            checkSites(names, distance.clientSite(), orDefault(openLoopShare, defaults.openLoopShare()));
+        }
         if (cells.stream().anyMatch(cell -> cell.outstanding() > OUTSTANDING_MAX)) {
             throw new IllegalArgumentException("At most " + OUTSTANDING_MAX + " operations can be outstanding");
         }
@@ -213,7 +227,7 @@ public final class CompareCommand implements Callable<Integer> {
             throw new IllegalArgumentException("--restart cannot be combined with --at-share or its preset");
         }
         return new Plan(
-                orDefault(services, keys == null ? defaults.services() : List.of("pbft", "etcd", "zookeeper")),
+                names,
                 orDefault(rounds, defaults.rounds()),
                 cells,
                 identities,
@@ -224,6 +238,27 @@ public final class CompareCommand implements Callable<Integer> {
                 orDefault(budget, Integer.MAX_VALUE),
                 restart,
                 flightRecordings);
+    }
+
+    private List<WorkloadCell> sitesPreset(int identities) {
+        if (operations != null || valueSizes != null || outstanding != null || !rates.isEmpty()) {
+            throw new IllegalArgumentException(
+                    "--preset sites has fixed workloads. To choose others, use --round-trip without the preset.");
+        }
+        return sites.preset(identities);
+    }
+
+    private void checkSites(List<String> names, int clientSite, double share) {
+        if (restart || share > 0) {
+            throw new IllegalArgumentException("--restart and --at-share are not available across sites");
+        }
+        for (String name : names) {
+            int count = Service.siteCount(name);
+            if (clientSite < 0 || clientSite >= count) {
+                throw new IllegalArgumentException(
+                        "--client-site: " + name + " has the sites 0 to " + (count - 1) + ", found " + clientSite);
+            }
+        }
     }
 
     private List<WorkloadCell> cellsForPhases(int keyCount, int identities) {
@@ -332,6 +367,7 @@ public final class CompareCommand implements Callable<Integer> {
                             1,
                             0,
                             seconds);
+                case SITES -> new Defaults(List.of("pbft", "etcd"), 1, puts, small, many, 1, 0, 2 * seconds);
                 case MEMORY -> new Defaults(List.of("pbft"), 1, puts, small, many, 1, 0, quick ? 60 : 1_800);
             };
         }

@@ -3,6 +3,8 @@ package io.pbft.benchmarks.compare;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import com.fasterxml.jackson.databind.node.ObjectNode;
+import io.pbft.benchmarks.sites.Hosts;
+import io.pbft.benchmarks.sites.Sites;
 import io.pbft.cli.load.MachineCpuUsage;
 import io.pbft.cli.load.ProcessUsage;
 import java.io.IOException;
@@ -17,6 +19,7 @@ import java.util.List;
 import java.util.Locale;
 import java.util.Optional;
 import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Runs the rounds of a comparison. In each round, every service is started, warmed up to a steady throughput, measured
@@ -29,6 +32,9 @@ final class Comparison {
     private static final int SERVICE_WARM_UP_SECONDS_MIN = 45;
 
     private static final int CELL_WARM_UP_SECONDS_MIN = 3;
+
+    /** Across sites, 100 operations in flight would complete too slowly to warm up the JIT compilers. */
+    private static final int WARM_UP_IN_FLIGHT_ACROSS_SITES = 1_000;
 
     /** A flight recording covers the first primary and one backup. */
     private static final int FLIGHT_RECORDED_REPLICAS = 2;
@@ -96,26 +102,32 @@ final class Comparison {
         }
         Path directory = Files.createTempDirectory("pbft-compare-");
         progress.accept("round " + round + ": " + name + " starts");
-        try (Service service = Service.start(name, directory, plan.clients());
-                Subprocess client = startLoadClient(service, directory)) {
+        WorkloadCell.Distance distance = plan.cells().get(0).distance();
+        int clientSite = distance == null ? 0 : distance.clientSite();
+        try (Sites sites = distance == null ? null : new Sites(Service.siteCount(name), distance.link());
+                Service service = sites == null
+                        ? Service.start(name, directory, plan.clients())
+                        : Service.start(name, directory, plan.clients(), sites, clientSite);
+                Subprocess client =
+                        startLoadClient(service, directory, sites == null ? Hosts.LOOPBACK : sites, clientSite)) {
             client.awaitLine("READY");
             for (long pid : service.pids()) {
                 if (!ProcessHandle.of(pid).map(ProcessHandle::isAlive).orElse(false)) {
                     throw new IOException("a server of " + name + " has ended; its log is in " + directory);
                 }
             }
-            warmUpService(client);
+            warmUpService(client, sites == null ? 100 : WARM_UP_IN_FLIGHT_ACROSS_SITES);
             for (WorkloadCell cell : missingCells(round, name)) {
                 if (!fitsTimeBudget(cellSeconds())) {
                     return false;
                 }
-                measure(round, name, service, client, cell);
+                measure(round, name, service, client, cell, sites);
             }
             if (plan.openLoopShare() > 0) {
                 if (!fitsTimeBudget(cellSeconds())) {
                     return false;
                 }
-                measure(round, name, service, client, openLoopCell(round, name));
+                measure(round, name, service, client, openLoopCell(round, name), sites);
             }
         }
         try (DirectoryStream<Path> logs = Files.newDirectoryStream(directory, "*.log")) {
@@ -130,17 +142,17 @@ final class Comparison {
         return true;
     }
 
-    private Subprocess startLoadClient(Service service, Path directory) throws IOException {
+    private Subprocess startLoadClient(Service service, Path directory, Hosts hosts, int host) throws IOException {
         List<String> arguments = new ArrayList<>(List.of("load"));
         arguments.addAll(service.clientArguments());
         arguments.addAll(List.of("--clients", Integer.toString(plan.clients())));
         return Subprocess.startPiped(
-                Subprocess.javaCommand(List.of("-Xmx1g"), arguments), directory.resolve("client.log"));
+                hosts, host, Subprocess.javaCommand(List.of("-Xmx1g"), arguments), directory.resolve("client.log"));
     }
 
-    private void warmUpService(Subprocess client) throws IOException {
-        WorkloadCell hot =
-                new WorkloadCell(WorkloadCell.Operation.PUT, 100, plan.clients(), Math.max(100, plan.clients()), 0);
+    private void warmUpService(Subprocess client, int inFlight) throws IOException {
+        WorkloadCell hot = new WorkloadCell(
+                WorkloadCell.Operation.PUT, 100, plan.clients(), Math.max(inFlight, plan.clients()), 0);
         client.sendLine(Math.min(SERVICE_WARM_UP_SECONDS_MIN, plan.warmUpSecondsMax()) + " " + plan.warmUpSecondsMax()
                 + " 0.1 " + hot.encode());
         String[] steady = client.awaitLine("STEADY").split(" ", -1);
@@ -151,7 +163,8 @@ final class Comparison {
                 Locale.ROOT, "  warm after %s s (%.0f operations/s, steady: %s)", steady[1], perSecond, steady[0]));
     }
 
-    private void measure(int round, String name, Service service, Subprocess client, WorkloadCell cell)
+    private void measure(
+            int round, String name, Service service, Subprocess client, WorkloadCell cell, @Nullable Sites sites)
             throws Exception {
         List<FlightRecording> recordings = new ArrayList<>();
         for (int id = 0; plan.flightRecordings() && name.startsWith("pbft") && id < FLIGHT_RECORDED_REPLICAS; id++) {
@@ -162,7 +175,7 @@ final class Comparison {
             recordings.get(id).start();
         }
         try (FootprintMeter meter = new FootprintMeter(service)) {
-            ObjectNode line = runLoad(service, client, cell);
+            ObjectNode line = runLoad(service, client, cell, sites);
             Optional<String> note = service.afterMeasuring();
             for (FlightRecording recording : recordings) {
                 recording.stop();
@@ -181,7 +194,12 @@ final class Comparison {
         }
     }
 
-    private ObjectNode runLoad(Service service, Subprocess client, WorkloadCell cell) throws Exception {
+    private ObjectNode runLoad(Service service, Subprocess client, WorkloadCell cell, @Nullable Sites sites)
+            throws Exception {
+        WorkloadCell.Distance distance = cell.distance();
+        if (sites != null && distance != null) {
+            sites.setLink(distance.link());
+        }
         client.sendLine(CELL_WARM_UP_SECONDS_MIN + " " + plan.cellWarmUpSecondsMax() + " " + plan.seconds() + " "
                 + cell.encode());
         String[] steady = client.awaitLine("STEADY").split(" ", -1);
@@ -193,8 +211,16 @@ final class Comparison {
         ProcessUsage clientBefore = ProcessUsage.of(client.pid());
         Path data = Path.of(System.getProperty("java.io.tmpdir"));
         long deviceBefore = BlockDevice.writtenBytes(data);
+        ProcessUsage harnessBefore = ProcessUsage.of(ProcessHandle.current().pid());
+        boolean cutOff = distance != null && distance.cutOff();
+        if (sites != null) {
+            sites.takeLatenessMicros();
+            if (cutOff) {
+                sites.setCutOff(leaderAwayFromClient(service, cell), true);
+            }
+        }
         long from = System.nanoTime();
-        client.sendLine("go");
+        client.sendLine(cutOff ? "drain" : "go");
         client.awaitLine("END");
         ProcessUsage servers = ProcessUsage.ofAll(pids).since(serversBefore);
         long deviceBytes = BlockDevice.writtenBytes(data) - deviceBefore;
@@ -207,6 +233,15 @@ final class Comparison {
                 .max()
                 .orElse(0);
         ObjectNode line = (ObjectNode) JSON.readTree(client.awaitLine("RESULT"));
+        double used = servers.cpuSeconds() + own.cpuSeconds();
+        if (sites != null) {
+            double emulator = ProcessUsage.of(ProcessHandle.current().pid())
+                    .since(harnessBefore)
+                    .cpuSeconds();
+            used += emulator;
+            line.put("emulatorShare", emulator / processorSeconds)
+                    .put("emulatorLateMillis", sites.takeLatenessMicros().getValueAtPercentile(99) / 1e3);
+        }
         return line.put("started", started)
                 .put("steady", Boolean.parseBoolean(steady[0]))
                 .put("warmUpSeconds", Long.parseLong(steady[1]))
@@ -217,7 +252,16 @@ final class Comparison {
                 .put("writtenBytes", servers.writtenBytes())
                 .put("deviceBytes", deviceBytes)
                 .put("clientCpuSeconds", own.cpuSeconds())
-                .put("foreignShare", Math.max(0, busy - (servers.cpuSeconds() + own.cpuSeconds()) / processorSeconds));
+                .put("foreignShare", Math.max(0, busy - used / processorSeconds));
+    }
+
+    private static int leaderAwayFromClient(Service service, WorkloadCell cell) throws IOException {
+        int leader = service.leader();
+        if (cell.distance() != null && cell.distance().clientSite() == leader) {
+            throw new IOException(
+                    "Cannot cut off the primary, because it has moved to the client's site. Run the same command again to resume.");
+        }
+        return leader;
     }
 
     private static String describe(Outcome outcome) {

@@ -1,6 +1,7 @@
 package io.pbft.benchmarks.compare;
 
 import io.pbft.benchmarks.programs.EtcdCluster;
+import io.pbft.benchmarks.sites.Hosts;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -8,7 +9,7 @@ import java.util.List;
 import java.util.Optional;
 import java.util.stream.IntStream;
 
-/** Three etcd members. The load generator connects to the leader. */
+/** Three etcd members. The load generator connects to the leader, or across sites to the member at its own site. */
 final class EtcdService implements Service {
     /**
      * Production settings instead of two defaults that would end a long run: a quota of 2 GiB, and a history that is
@@ -17,9 +18,21 @@ final class EtcdService implements Service {
     private static final String[] FLAGS = {"--quota-backend-bytes=" + (8L << 30), "--auto-compaction-retention=5m"};
 
     private final EtcdCluster cluster;
+    private final int clientMember;
 
     EtcdService(Path directory) throws IOException, InterruptedException {
         cluster = EtcdCluster.start(directory, Services.SERVER_COUNT, FLAGS);
+        clientMember = leader();
+    }
+
+    /** Starts one member per site, and moves the leader to site 0, which also has pbft's first primary. */
+    EtcdService(Path directory, Hosts sites, int clientSite) throws IOException, InterruptedException {
+        Path binary = EtcdCluster.installBinaries().resolve("etcd");
+        cluster = EtcdCluster.start(sites, binary, directory, Services.SERVER_COUNT, FLAGS);
+        clientMember = clientSite;
+        if (leader() != 0) {
+            cluster.moveLeader(leader(), 0);
+        }
     }
 
     @Override
@@ -28,15 +41,16 @@ final class EtcdService implements Service {
     }
 
     @Override
-    public List<String> clientArguments() throws IOException {
+    public List<String> clientArguments() {
         return List.of(
                 "--service",
                 "etcd",
                 "--ports",
-                cluster.clientPorts().get(leader()).toString());
+                cluster.clientPorts().get(clientMember).toString());
     }
 
-    private int leader() throws IOException {
+    @Override
+    public int leader() throws IOException {
         for (int member = 0; member < Services.SERVER_COUNT; member++) {
             if (cluster.metric(member, "etcd_server_is_leader") == 1) {
                 return member;

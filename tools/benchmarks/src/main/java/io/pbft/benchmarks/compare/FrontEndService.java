@@ -1,42 +1,46 @@
 package io.pbft.benchmarks.compare;
 
+import io.pbft.benchmarks.sites.Hosts;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 
-/** A pbft cluster behind {@code pbft zookeeper}, for ZooKeeper clients. */
+/** A pbft cluster behind {@code pbft zookeeper} or {@code pbft etcd}. Closing it also closes the cluster. */
 final class FrontEndService implements Service {
-    private final PbftService cluster;
+    private final Service cluster;
     private final Subprocess frontEnd;
-    private final int port;
+    private final String protocol;
+    private final int port = Ports.reserveConsecutive(1).get(0);
 
-    private FrontEndService(PbftService cluster, Subprocess frontEnd, int port) {
+    private FrontEndService(Service cluster, String protocol, Path directory, Hosts hosts, int host)
+            throws IOException, InterruptedException {
         this.cluster = cluster;
-        this.frontEnd = frontEnd;
-        this.port = port;
-    }
-
-    /**
-     * Starts a front end.
-     *
-     * @param cluster the cluster, which is closed together with the front end
-     * @param directory the cluster directory
-     */
-    static FrontEndService of(PbftService cluster, Path directory) throws IOException, InterruptedException {
-        int port = Ports.reserveConsecutive(1).get(0);
-        Path log = directory.resolve("zookeeper.log");
+        this.protocol = protocol;
+        Path log = directory.resolve(protocol + ".log");
         List<String> command = List.of(
-                Subprocess.launcherPath(), "zookeeper", "--dir", directory.toString(), "--listen", "127.0.0.1:" + port);
-        Subprocess frontEnd = Subprocess.startLogged(command, log);
-        FrontEndService service = new FrontEndService(cluster, frontEnd, port);
+                Subprocess.launcherPath(), protocol, "--dir", directory.toString(), "--listen", "127.0.0.1:" + port);
+        frontEnd = Subprocess.startLogged(hosts, host, command, log);
         try {
-            PbftService.awaitLine(log, "ZooKeeper clients on 127.0.0.1:" + port);
-            return service;
+            PbftService.awaitLine(log, "127.0.0.1:" + port);
         } catch (IOException | InterruptedException | RuntimeException e) {
-            service.close();
+            close();
             throw e;
         }
+    }
+
+    static Service zooKeeper(Service cluster, Path directory) throws IOException, InterruptedException {
+        return new FrontEndService(cluster, "zookeeper", directory, Hosts.LOOPBACK, 0);
+    }
+
+    static Service etcd(Service cluster, Path directory, Hosts hosts, int host)
+            throws IOException, InterruptedException {
+        return new FrontEndService(cluster, "etcd", directory, hosts, host);
+    }
+
+    @Override
+    public int leader() throws IOException {
+        return cluster.leader();
     }
 
     /** Returns the process IDs of the replicas and the front end. */
@@ -49,7 +53,7 @@ final class FrontEndService implements Service {
 
     @Override
     public List<String> clientArguments() {
-        return List.of("--service", "zookeeper", "--ports", Integer.toString(port));
+        return List.of("--service", protocol, "--ports", Integer.toString(port));
     }
 
     @Override

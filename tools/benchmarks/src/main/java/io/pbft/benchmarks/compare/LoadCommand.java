@@ -21,10 +21,12 @@ import java.util.ArrayDeque;
 import java.util.Deque;
 import java.util.List;
 import java.util.concurrent.Callable;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ThreadLocalRandom;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.IntFunction;
+import java.util.stream.IntStream;
 import org.HdrHistogram.Histogram;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
@@ -36,7 +38,7 @@ import picocli.CommandLine.Option;
  * <pre>
  * in:   min max seconds cell      warm up until steady, for min to max seconds
  * out:  STEADY true|false s       false if not steady within max; the load continues
- * in:   (any line)                start measuring
+ * in:   go|drain                  start measuring; drain includes the operations in flight at the end
  * out:  END                       the measurement time is over
  * out:  RESULT {...}
  * </pre>
@@ -53,6 +55,8 @@ public final class LoadCommand implements Callable<Integer> {
     static final int STEADY_WINDOW_SECONDS = 3;
 
     static final double STEADY_TOLERANCE = 0.05;
+
+    private static final double MIXED_BYTES_MIN = 100;
 
     private static final int WRITE_KIND = 0;
     private static final int READ_KIND = 1;
@@ -123,7 +127,8 @@ public final class LoadCommand implements Callable<Integer> {
         if (cell.keyCount() > insertedKeyCount) {
             insertMissingKeys(
                     driver,
-                    new WorkloadCell(WorkloadCell.Operation.INSERT, cell.size(), 1, PRELOAD_IN_FLIGHT, 0, space, 0),
+                    new WorkloadCell(
+                            WorkloadCell.Operation.INSERT, cell.size(), 1, PRELOAD_IN_FLIGHT, 0, space, 0, null),
                     KeySpace.keysInAscendingOrder(insertedKeyCount, cell.keyCount()));
         }
         try (LoadGenerator load = new LoadGenerator(
@@ -136,12 +141,13 @@ public final class LoadCommand implements Callable<Integer> {
             long begun = System.nanoTime();
             boolean steady = warmUp(load, min, max);
             out.println("STEADY " + steady + " " + TimeUnit.NANOSECONDS.toSeconds(System.nanoTime() - begun));
-            if (in.readLine() == null) {
+            String start = in.readLine();
+            if (start == null) {
                 return;
             }
             load.beginMeasuring();
             TimeUnit.NANOSECONDS.sleep((long) (Double.parseDouble(seconds) * 1e9));
-            if (space != null) {
+            if (space != null || start.equals("drain")) {
                 // Without the operations in flight, the longest wait would miss a stall at the end of the interval.
                 load.stop();
             }
@@ -187,10 +193,11 @@ public final class LoadCommand implements Callable<Integer> {
 
     private static LoadGenerator.OperationSource perWorkerKeys(Driver driver, WorkloadCell cell) {
         Bytes value = KeySpace.randomValue(cell.size());
-        if (cell.operation() != WorkloadCell.Operation.PUT) {
-            for (int i = 0; i < cell.outstanding(); i++) {
-                driver.put(i, value).join();
-            }
+        if (cell.operation() != WorkloadCell.Operation.PUT && cell.operation() != WorkloadCell.Operation.MIXED_PUT) {
+            IntStream.range(0, cell.outstanding())
+                    .mapToObj(worker -> driver.put(worker, value))
+                    .toList()
+                    .forEach(CompletableFuture::join);
         }
         return worker -> startOperation(driver, cell, worker, value);
     }
@@ -199,6 +206,13 @@ public final class LoadCommand implements Callable<Integer> {
             Driver driver, WorkloadCell cell, int worker, Bytes value) {
         return switch (cell.operation()) {
             case PUT -> new LoadGenerator.PendingOperation(WRITE_KIND, driver.put(worker, value));
+            case MIXED_PUT -> {
+                double scale = Math.pow(
+                        cell.size() / MIXED_BYTES_MIN,
+                        ThreadLocalRandom.current().nextDouble());
+                yield new LoadGenerator.PendingOperation(
+                        WRITE_KIND, driver.put(worker, KeySpace.randomValue((int) (MIXED_BYTES_MIN * scale))));
+            }
             case FAST_READ ->
                 new LoadGenerator.PendingOperation(
                         READ_KIND, driver.read(worker, Driver.workerKey(worker), Driver.ReadConsistency.FAST));

@@ -3,6 +3,7 @@ package io.pbft.benchmarks.compare;
 import com.fasterxml.jackson.annotation.JsonIgnoreProperties;
 import java.util.Map;
 import java.util.Objects;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The result of one service for one cell in one round, stored as a line of {@code raw.jsonl}.
@@ -18,6 +19,8 @@ import java.util.Objects;
  * @param clientCpuSeconds the CPU time of the client process
  * @param foreignShare the fraction of all CPUs used by unrelated processes, which is small in an undisturbed run
  * @param errors the number of failed operations by kind
+ * @param emulatorShare the fraction of all CPUs that the emulation of sites used, or null on loopback
+ * @param emulatorLateMillis the 99th percentile of the unintended delay of packets, or null on loopback
  */
 @JsonIgnoreProperties(ignoreUnknown = true)
 record Outcome(
@@ -45,7 +48,9 @@ record Outcome(
         double clientCpuSeconds,
         double foreignShare,
         Map<String, Long> errors,
-        Footprint footprint) {
+        Footprint footprint,
+        @Nullable Double emulatorShare,
+        @Nullable Double emulatorLateMillis) {
     Outcome {
         errors = Map.copyOf(errors);
         // The results of earlier releases have no footprint.

@@ -56,7 +56,9 @@ final class ReportTables {
                     spread -> formatNumber(spread.max())),
             new Column("Server CPU (\u00b5s)", (o, f) -> o.serverMicrosPerOperation()),
             new Column("Client CPU (\u00b5s)", (o, f) -> o.clientMicrosPerOperation()),
-            new Column("Restart (s)", (o, f) -> f.restartSeconds()));
+            new Column("Restart (s)", (o, f) -> f.restartSeconds()),
+            new Column("Emulator CPU share", (o, f) -> o.emulatorShare()),
+            new Column("Emulator p99 delay (ms)", (o, f) -> o.emulatorLateMillis()));
 
     private ReportTables() {}
 

@@ -1,5 +1,6 @@
 package io.pbft.benchmarks.compare;
 
+import io.pbft.benchmarks.sites.Hosts;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.List;
@@ -35,6 +36,11 @@ interface Service extends AutoCloseable {
         return Optional.empty();
     }
 
+    /** Returns the number of the server that is the primary or leader. Only services that run across sites have it. */
+    default int leader() throws IOException {
+        throw new UnsupportedOperationException("This service does not report its leader");
+    }
+
     /** Called when the load is steady, immediately before the measurement. */
     default void beforeMeasuring() throws Exception {
         // Most services need no preparation.
@@ -61,12 +67,42 @@ interface Service extends AutoCloseable {
             case "etcd" -> new EtcdService(directory);
             case "ratis" -> Services.startRatis(directory);
             case "floor" -> Services.startUnreplicated(directory, clients);
+            case "etcd-front-end" ->
+                FrontEndService.etcd(
+                        PbftService.start(PbftService.Variant.of("pbft"), directory, clients),
+                        directory,
+                        Hosts.LOOPBACK,
+                        0);
             case "front-end", "front-end-liar" -> {
                 String replicas = name.replace("front-end", "pbft");
                 PbftService cluster = PbftService.start(PbftService.Variant.of(replicas), directory, clients);
-                yield FrontEndService.of(cluster, directory);
+                yield FrontEndService.zooKeeper(cluster, directory);
             }
             default -> PbftService.start(PbftService.Variant.of(name), directory, clients);
+        };
+    }
+
+    /** Starts a service with one server per site. A front end runs at the client's site. */
+    static Service start(String name, Path directory, int clients, Hosts sites, int clientSite)
+            throws IOException, InterruptedException {
+        if (name.equals("etcd")) {
+            return new EtcdService(directory, sites, clientSite);
+        }
+        Service cluster = new DistantPbftService(directory, siteCount(name), clients, sites);
+        return name.equals("etcd-front-end") ? FrontEndService.etcd(cluster, directory, sites, clientSite) : cluster;
+    }
+
+    /** @throws IllegalArgumentException if the service cannot run across sites */
+    static int siteCount(String name) {
+        if (name.matches("pbft-n\\d{1,2}")) {
+            return PbftService.Variant.of(name).replicas();
+        }
+        return switch (name) {
+            case "etcd" -> Services.SERVER_COUNT;
+            case "pbft", "etcd-front-end" -> 4;
+            default ->
+                throw new IllegalArgumentException(
+                        "--services: across sites, expected pbft, pbft-nN, etcd or etcd-front-end, found " + name);
         };
     }
 }

@@ -1,5 +1,6 @@
 package io.pbft.benchmarks.compare;
 
+import io.pbft.benchmarks.sites.Hosts;
 import java.io.BufferedReader;
 import java.io.File;
 import java.io.IOException;
@@ -32,19 +33,25 @@ public final class Subprocess implements AutoCloseable {
 
     /** Starts a server and redirects all its output to {@code log}. */
     public static Subprocess startLogged(List<String> command, Path log) throws IOException {
+        return startLogged(Hosts.LOOPBACK, 0, command, log);
+    }
+
+    public static Subprocess startLogged(Hosts hosts, int host, List<String> command, Path log) throws IOException {
         ProcessBuilder.Redirect toLog = ProcessBuilder.Redirect.appendTo(log.toFile());
         return new Subprocess(
-                new ProcessBuilder(command)
-                        .redirectOutput(toLog)
-                        .redirectError(toLog)
-                        .start(),
+                hosts.start(
+                        host, new ProcessBuilder(command).redirectOutput(toLog).redirectError(toLog)),
                 log);
     }
 
     /** Starts a client whose standard output is read with {@link #awaitLine}. */
     public static Subprocess startPiped(List<String> command, Path log) throws IOException {
+        return startPiped(Hosts.LOOPBACK, 0, command, log);
+    }
+
+    public static Subprocess startPiped(Hosts hosts, int host, List<String> command, Path log) throws IOException {
         ProcessBuilder.Redirect toLog = ProcessBuilder.Redirect.appendTo(log.toFile());
-        return new Subprocess(new ProcessBuilder(command).redirectError(toLog).start(), log);
+        return new Subprocess(hosts.start(host, new ProcessBuilder(command).redirectError(toLog)), log);
     }
 
     /** Kills all child processes when this JVM exits, including after an interrupt. */

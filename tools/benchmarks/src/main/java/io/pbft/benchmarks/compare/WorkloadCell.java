@@ -1,5 +1,6 @@
 package io.pbft.benchmarks.compare;
 
+import io.pbft.benchmarks.sites.Link;
 import io.pbft.cli.load.KeySpace;
 import java.math.BigDecimal;
 import java.util.Locale;
@@ -15,6 +16,7 @@ import org.jspecify.annotations.Nullable;
  * @param rate the operations started per second, or 0 for a closed loop
  * @param keySpace the keys from which operations choose, or null if each worker uses its own key
  * @param readShare the fraction of puts in a key space that are replaced with fast reads
+ * @param distance the network between the sites, or null on loopback
  */
 public record WorkloadCell(
         Operation operation,
@@ -23,19 +25,33 @@ public record WorkloadCell(
         int outstanding,
         double rate,
         @Nullable KeySpace keySpace,
-        double readShare) {
+        double readShare,
+        @Nullable Distance distance) {
     /** The number of workers in a fixed-rate open loop. No preset uses this number for a closed loop. */
     private static final int FIXED_RATE_WORKERS = 1_024;
 
     /** The operation that the clients submit. */
     public enum Operation {
         PUT,
+        /** Writes values whose sizes are distributed log-uniformly from 100 bytes to the cell's size. */
+        MIXED_PUT,
         FAST_READ,
         ORDERED_READ,
         /** Creates ZooKeeper nodes. */
         CREATE,
         /** Writes each key of the key space that does not exist yet, however long that takes. */
         INSERT
+    }
+
+    /**
+     * The conditions of a cell that runs across sites.
+     *
+     * @param cutOff whether the site of the primary or leader is cut off when the measurement starts
+     */
+    public record Distance(Link link, int clientSite, boolean cutOff) {
+        String describe() {
+            return link.describe() + ", client at site " + clientSite + (cutOff ? ", primary cut off" : "");
+        }
     }
 
     public WorkloadCell {
@@ -47,15 +63,19 @@ public record WorkloadCell(
 
     /** Creates a workload in which each worker uses its own key. */
     public WorkloadCell(Operation operation, int size, int clients, int outstanding, double rate) {
-        this(operation, size, clients, outstanding, rate, null, 0);
+        this(operation, size, clients, outstanding, rate, null, 0, null);
     }
 
     WorkloadCell withKeySpace(KeySpace space, double reads) {
-        return new WorkloadCell(operation, size, clients, outstanding, rate, space, reads);
+        return new WorkloadCell(operation, size, clients, outstanding, rate, space, reads, distance);
     }
 
     WorkloadCell withRate(double perSecond) {
-        return new WorkloadCell(operation, size, clients, outstanding, perSecond, keySpace, readShare);
+        return new WorkloadCell(operation, size, clients, outstanding, perSecond, keySpace, readShare, distance);
+    }
+
+    WorkloadCell across(@Nullable Distance sites) {
+        return new WorkloadCell(operation, size, clients, outstanding, rate, keySpace, readShare, sites);
     }
 
     /** Returns the size of the key space, or 0 if there is none. */
@@ -72,7 +92,7 @@ public record WorkloadCell(
         return rate > 0 && outstanding == Math.max(clients, FIXED_RATE_WORKERS);
     }
 
-    /** Encodes the cell as one line for the load generator. */
+    /** Encodes the cell as one line for the load generator, which does not need the distance. */
     public String encode() {
         return String.format(Locale.ROOT, "%s %d %d %d %f", operation, size, clients, outstanding, rate)
                 + (keySpace == null ? "" : " " + keySpace.keys() + " " + keySpace.distribution() + " " + readShare);
@@ -105,7 +125,8 @@ public record WorkloadCell(
                 + (readShare > 0
                         ? ", " + BigDecimal.valueOf(readShare).movePointRight(2).toPlainString() + "% reads"
                         : "")
-                + (clients > 1 ? ", " + clients + " clients" : "");
+                + (clients > 1 ? ", " + clients + " clients" : "")
+                + (distance == null ? "" : ", " + distance.describe());
     }
 
     /** Returns a human-readable description. */

@@ -2,6 +2,7 @@ package io.pbft.benchmarks.programs;
 
 import io.pbft.benchmarks.compare.Ports;
 import io.pbft.benchmarks.compare.Subprocess;
+import io.pbft.benchmarks.sites.Hosts;
 import java.io.IOException;
 import java.io.InputStream;
 import java.net.Proxy;
@@ -13,15 +14,18 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 
-/** Runs etcd members on 127.0.0.1, without TLS and with etcd's default settings. */
+/** Runs etcd members without TLS and with etcd's default settings. */
 public final class EtcdCluster implements AutoCloseable {
     private static final Poll STARTUP_POLL = Poll.everyMillis(50, Duration.ofSeconds(60));
     private static final int PROBE_TIMEOUT_MILLIS = 2_000;
     private static final int METRICS_TIMEOUT_MILLIS = 30_000;
 
+    private final Hosts hosts;
     private final Path binary;
     private final Path directory;
     private final List<String> flags;
@@ -29,7 +33,8 @@ public final class EtcdCluster implements AutoCloseable {
     private final List<Integer> peerPorts;
     private final List<Subprocess> members = new ArrayList<>();
 
-    private EtcdCluster(Path binary, Path directory, int size, List<String> flags) {
+    private EtcdCluster(Hosts hosts, Path binary, Path directory, int size, List<String> flags) {
+        this.hosts = hosts;
         this.binary = binary;
         this.directory = directory;
         this.flags = flags;
@@ -53,7 +58,13 @@ public final class EtcdCluster implements AutoCloseable {
     /** Like {@link #start(Path, int, String...)}, but runs the given binary. */
     public static EtcdCluster start(Path binary, Path directory, int size, String... flags)
             throws IOException, InterruptedException {
-        EtcdCluster cluster = new EtcdCluster(binary, Files.createDirectories(directory), size, List.of(flags));
+        return start(Hosts.LOOPBACK, binary, directory, size, flags);
+    }
+
+    /** Runs member i on host i. Each member serves clients on the 127.0.0.1 of its host. */
+    public static EtcdCluster start(Hosts hosts, Path binary, Path directory, int size, String... flags)
+            throws IOException, InterruptedException {
+        EtcdCluster cluster = new EtcdCluster(hosts, binary, Files.createDirectories(directory), size, List.of(flags));
         try {
             for (int member = 0; member < size; member++) {
                 cluster.members.add(cluster.launch(member));
@@ -95,6 +106,28 @@ public final class EtcdCluster implements AutoCloseable {
                 .orElseThrow(() -> new IOException("etcd does not export the metric " + name));
     }
 
+    /** Transfers the leadership from one member to a different one. */
+    public void moveLeader(int from, int to) throws IOException, InterruptedException {
+        Matcher id = Pattern.compile("etcd_server_id\\{server_id=\"(\\w+)")
+                .matcher(get(to, "/metrics", METRICS_TIMEOUT_MILLIS));
+        if (!id.find()) {
+            throw new IOException("etcd does not export the metric etcd_server_id");
+        }
+        List<String> command = List.of(
+                binary.resolveSibling("etcdctl").toString(),
+                "--endpoints=" + endpoints().get(from),
+                "move-leader",
+                id.group(1));
+        Subprocess etcdctl = Subprocess.startLogged(hosts, from, command, log(from));
+        try {
+            STARTUP_POLL.until(
+                    "etcd member " + to + " is the leader; see " + log(from),
+                    () -> metric(to, "etcd_server_is_leader") == 1);
+        } finally {
+            etcdctl.kill();
+        }
+    }
+
     /** Sends SIGKILL to a member and waits for it to exit. */
     public void kill(int member) {
         members.get(member).kill();
@@ -119,7 +152,7 @@ public final class EtcdCluster implements AutoCloseable {
 
     private Subprocess launch(int member) throws IOException {
         String peers = IntStream.range(0, peerPorts.size())
-                .mapToObj(i -> "etcd-" + i + "=" + url(peerPorts.get(i)))
+                .mapToObj(i -> "etcd-" + i + "=" + peerUrl(i))
                 .collect(Collectors.joining(","));
         List<String> command = new ArrayList<>(List.of(
                 binary.toString(),
@@ -127,11 +160,11 @@ public final class EtcdCluster implements AutoCloseable {
                 "--data-dir=" + dataDirectory(member),
                 "--listen-client-urls=" + url(clientPorts.get(member)),
                 "--advertise-client-urls=" + url(clientPorts.get(member)),
-                "--listen-peer-urls=" + url(peerPorts.get(member)),
-                "--initial-advertise-peer-urls=" + url(peerPorts.get(member)),
+                "--listen-peer-urls=" + peerUrl(member),
+                "--initial-advertise-peer-urls=" + peerUrl(member),
                 "--initial-cluster=" + peers));
         command.addAll(flags);
-        return Subprocess.startLogged(command, log(member));
+        return Subprocess.startLogged(hosts, member, command, log(member));
     }
 
     private Path log(int member) {
@@ -159,9 +192,15 @@ public final class EtcdCluster implements AutoCloseable {
                 URI.create(url(clientPorts.get(member)) + route).toURL().openConnection(Proxy.NO_PROXY);
         connection.setConnectTimeout(timeoutMillis);
         connection.setReadTimeout(timeoutMillis);
-        try (InputStream body = connection.getInputStream()) {
-            return new String(body.readAllBytes(), StandardCharsets.UTF_8);
-        }
+        return hosts.call(member, () -> {
+            try (InputStream body = connection.getInputStream()) {
+                return new String(body.readAllBytes(), StandardCharsets.UTF_8);
+            }
+        });
+    }
+
+    private String peerUrl(int member) {
+        return "http://" + hosts.address(member) + ":" + peerPorts.get(member);
     }
 
     private static String url(int port) {

@@ -132,6 +132,8 @@ class ReportTest {
                 0.5,
                 foreign,
                 Map.of(),
-                new Footprint(2, 10_000_000, 300_000_000, 50_000_000, 35_000_000L, round - 1L, null));
+                new Footprint(2, 10_000_000, 300_000_000, 50_000_000, 35_000_000L, round - 1L, null),
+                null,
+                null);
     }
 }
