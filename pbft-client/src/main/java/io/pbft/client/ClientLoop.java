@@ -22,6 +22,7 @@ import io.pbft.protocol.Sealer;
 import io.pbft.protocol.Verifier;
 import io.pbft.protocol.VerifierResult;
 import io.pbft.protocol.codec.Codec;
+import io.pbft.protocol.codec.CompactReplyCodec;
 import io.pbft.protocol.message.Message;
 import io.pbft.protocol.message.Signed;
 import io.pbft.protocol.message.client.BroadcastRequest;
@@ -429,7 +430,7 @@ final class ClientLoop implements Network.Listener, Following.SubscriptionContro
         }
         Message message;
         try {
-            message = Codec.decode(frame);
+            message = CompactReplyCodec.decode(frame);
         } catch (MalformedMessage e) {
             logInvalidFrame(replica, String.valueOf(e.getMessage()));
             return;

@@ -56,6 +56,7 @@ final class PeerConnection extends ByteToMessageDecoder implements InboundConnec
     private final ConnectionRegistry connections;
     private final TransportCounters counters;
     private final Bytes greeting;
+    private final boolean compactReplies;
 
     /** Whether this connection's key is still registered for its peer. */
     private final BooleanSupplier isKeyRegistered;
@@ -93,6 +94,7 @@ final class PeerConnection extends ByteToMessageDecoder implements InboundConnec
             TransportCounters counters,
             SharedSendBudget capacity,
             Bytes greeting,
+            boolean compactReplies,
             BooleanSupplier isKeyRegistered) {
         this.peer = peer;
         this.outgoing = outgoing;
@@ -105,6 +107,7 @@ final class PeerConnection extends ByteToMessageDecoder implements InboundConnec
         this.connections = connections;
         this.counters = counters;
         this.greeting = greeting;
+        this.compactReplies = compactReplies;
         this.isKeyRegistered = isKeyRegistered;
     }
 
@@ -116,6 +119,10 @@ final class PeerConnection extends ByteToMessageDecoder implements InboundConnec
     @Override
     public void recordRequest(long requestId) {
         requestIds.add(requestId);
+    }
+
+    boolean allowsCompactReplies() {
+        return compactReplies;
     }
 
     boolean hasRequest(long requestId) {

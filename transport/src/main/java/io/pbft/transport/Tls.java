@@ -36,6 +36,7 @@ import java.util.function.Supplier;
 import javax.net.ssl.KeyManager;
 import javax.net.ssl.SSLContext;
 import javax.net.ssl.SSLEngine;
+import javax.net.ssl.SSLParameters;
 import javax.net.ssl.SSLPeerUnverifiedException;
 import javax.net.ssl.SSLSession;
 import javax.net.ssl.TrustManager;
@@ -73,6 +74,12 @@ final class Tls {
     /** The private certificate extension for the greeting. Its OID is a UUID under arc 2.25 (ITU-T X.667). */
     private static final ASN1ObjectIdentifier GREETING_OID =
             new ASN1ObjectIdentifier("2.25.180542637169126751259920706748495824072");
+
+    /**
+     * The application protocol (RFC 7301) of connections that may carry compact replies. Releases up to 0.3.0 neither
+     * offer nor select a protocol.
+     */
+    static final String COMPACT_REPLIES_PROTOCOL = "pbft/2";
 
     private final NodeId self;
     private volatile Set<NodeId> dialledNodes;
@@ -218,8 +225,16 @@ final class Tls {
             engine.setNeedClientAuth(!dials);
             engine.setEnabledProtocols(new String[] {"TLSv1.3"});
             engine.setEnabledCipherSuites(CIPHERS.toArray(new String[0]));
+            SSLParameters parameters = engine.getSSLParameters();
+            parameters.setApplicationProtocols(new String[] {COMPACT_REPLIES_PROTOCOL});
+            engine.setSSLParameters(parameters);
             return engine;
         };
+    }
+
+    /** Returns whether both sides of a finished handshake support compact replies. */
+    static boolean allowsCompactReplies(SSLEngine engine) {
+        return COMPACT_REPLIES_PROTOCOL.equals(engine.getApplicationProtocol());
     }
 
     /** Returns whether {@code peer} may dial this node. Only one node of each pair dials. */

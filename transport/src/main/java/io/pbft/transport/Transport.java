@@ -251,15 +251,35 @@ public final class Transport implements AutoCloseable {
         return send(to, lane, frame, connection -> connection.hasRequest(requestId));
     }
 
+    /**
+     * Works like {@link #send} for a reply on the bulk lane. Processes of different releases may share a key, so each
+     * connection gets the encoding that it negotiated.
+     */
+    public boolean sendReply(NodeId to, Supplier<Bytes> compact, Supplier<Bytes> original) {
+        return sendOnEach(to, connection -> {
+            Bytes frame = (connection.allowsCompactReplies() ? compact : original).get();
+            checkSize(to, frame);
+            return connection.send(Lane.BULK, frame);
+        });
+    }
+
     private boolean send(NodeId to, Lane lane, Bytes frame, Predicate<PeerConnection> over) {
+        checkSize(to, frame);
+        return sendOnEach(to, connection -> over.test(connection) && connection.send(lane, frame));
+    }
+
+    private void checkSize(NodeId to, Bytes frame) {
         int most = TransportConfig.frameBytesMaxFrom(config.self());
         if (frame.isEmpty() || frame.size() > most) {
             throw new IllegalArgumentException(
                     "a frame to " + to + " has 1 to " + most + " bytes, not " + frame.size());
         }
+    }
+
+    private boolean sendOnEach(NodeId to, Predicate<PeerConnection> trySend) {
         boolean queued = false;
         for (PeerConnection connection : connections.of(to)) {
-            queued |= over.test(connection) && connection.send(lane, frame);
+            queued |= trySend.test(connection);
         }
         if (!queued) {
             counters.count(Incident.DROPPED_NOT_CONNECTED);
@@ -485,6 +505,7 @@ public final class Transport implements AutoCloseable {
                                         counters,
                                         sendBudgetFor(peer),
                                         greeting,
+                                        Tls.allowsCompactReplies(ssl.engine()),
                                         () -> peer.equals(tls.peer(ssl.engine().getSession()))),
                                 authenticated));
     }

@@ -36,6 +36,7 @@ class HalfFrameTest {
                 new TransportCounters(),
                 new SharedSendBudget(FRAME_BYTES),
                 Bytes.EMPTY,
+                false,
                 () -> true);
         EmbeddedChannel channel = new EmbeddedChannel(connection);
         ByteBuf half = Unpooled.buffer().writeInt(FRAME_BYTES).writeZero(FRAME_BYTES / 2);

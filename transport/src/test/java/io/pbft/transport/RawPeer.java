@@ -27,7 +27,7 @@ final class RawPeer implements AutoCloseable {
     final DataInputStream in;
     final DataOutputStream out;
 
-    private RawPeer(SSLSocket socket) throws IOException {
+    RawPeer(SSLSocket socket) throws IOException {
         this.socket = socket;
         socket.setSoTimeout(1_000 * RecordingHandler.PATIENCE_SECONDS);
         this.in = new DataInputStream(socket.getInputStream());

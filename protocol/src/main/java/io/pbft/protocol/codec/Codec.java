@@ -454,7 +454,7 @@ public final class Codec {
         return new Item(leaf, result, index, List.of(path));
     }
 
-    private static void putLeaf(WireWriter out, ReplyLeaf leaf) {
+    static void putLeaf(WireWriter out, ReplyLeaf leaf) {
         out.u32(leaf.client());
         out.i64(leaf.epoch());
         out.i64(leaf.number());
@@ -465,7 +465,7 @@ public final class Codec {
         out.digest(leaf.result());
     }
 
-    private static ReplyLeaf readLeaf(WireReader in) {
+    static ReplyLeaf readLeaf(WireReader in) {
         return new ReplyLeaf(
                 in.u32("client", RecoveryAgentIds.LAST_ID),
                 in.i64("epoch"),
@@ -477,12 +477,12 @@ public final class Codec {
                 in.digest("result"));
     }
 
-    private static void putResult(WireWriter out, Optional<Bytes> result) {
+    static void putResult(WireWriter out, Optional<Bytes> result) {
         out.bool(result.isPresent());
         result.ifPresent(out::bytes);
     }
 
-    private static Optional<Bytes> readResult(WireReader in) {
+    static Optional<Bytes> readResult(WireReader in) {
         return in.bool("result present") ? Optional.of(in.bytes("result", Limits.RESULT_BYTES_MAX)) : Optional.empty();
     }
 

@@ -4,11 +4,13 @@ import io.pbft.crypto.Bytes;
 import io.pbft.protocol.MessageType;
 import io.pbft.protocol.NodeId;
 import io.pbft.protocol.codec.Codec;
+import io.pbft.protocol.codec.CompactReplyCodec;
 import io.pbft.protocol.membership.Members;
 import io.pbft.protocol.message.Message;
 import io.pbft.protocol.message.Outline;
 import io.pbft.protocol.message.Proposal;
 import io.pbft.protocol.message.client.Events;
+import io.pbft.protocol.message.client.Reply;
 import io.pbft.replica.Outbox;
 import io.pbft.transport.Lane;
 import io.pbft.transport.Transport;
@@ -31,6 +33,11 @@ public final class TransportOutbox implements Outbox {
             return send(to, lane, frame);
         }
 
+        /** Sends a reply in an encoding that the client can decode. */
+        default boolean sendReply(NodeId to, Reply reply) {
+            return send(to, lane(reply.type()), Codec.encodeShared(reply));
+        }
+
         /** Adapts a transport. */
         static Sender of(Transport transport) {
             return new Sender() {
@@ -42,6 +49,12 @@ public final class TransportOutbox implements Outbox {
                 @Override
                 public boolean respond(NodeId to, long requestId, Lane lane, Bytes frame) {
                     return transport.respond(to, requestId, lane, frame);
+                }
+
+                @Override
+                public boolean sendReply(NodeId to, Reply reply) {
+                    return transport.sendReply(
+                            to, () -> CompactReplyCodec.encode(reply), () -> Codec.encodeShared(reply));
                 }
             };
         }
@@ -66,6 +79,10 @@ public final class TransportOutbox implements Outbox {
 
     @Override
     public void send(NodeId to, Message message) {
+        if (message instanceof Reply reply && !stopped) {
+            sender.sendReply(to, reply);
+            return;
+        }
         Bytes frame = Codec.encodeShared(message);
         if (message instanceof Events events && !stopped) {
             // Other processes with the same key did not subscribe, and their builds may not know this message type.

@@ -1,0 +1,64 @@
+package io.pbft.transport;
+
+import static io.pbft.transport.TransportFixture.C0;
+import static io.pbft.transport.TransportFixture.R0;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.pbft.crypto.Bytes;
+import java.net.InetAddress;
+import java.net.InetSocketAddress;
+import javax.net.ssl.SSLServerSocket;
+import javax.net.ssl.SSLSocket;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Test;
+
+/** Like releases up to 0.3.0, the raw peers in these tests know no application protocol. */
+class ReplyNegotiationTest {
+    private final TransportFixture net = new TransportFixture();
+
+    @AfterEach
+    void closeAll() {
+        net.close();
+    }
+
+    @Test
+    void oldAndNewProcessesWithOneKeyEachGetTheirEncoding() throws Exception {
+        Transport replica = net.start(R0, new RecordingHandler());
+        RecordingHandler current = new RecordingHandler();
+        net.start(C0, current);
+        current.awaitUp(R0);
+        try (RawPeer old = RawPeer.accepted(replica.listenAddress(), C0)) {
+            assertThat(replica.sendReply(C0, () -> Bytes.utf8("compact"), () -> Bytes.utf8("original")))
+                    .isTrue();
+            assertThat(current.takeFrame().content()).isEqualTo(Bytes.utf8("compact"));
+            int size = old.in.readInt();
+            while (size == 0) {
+                size = old.in.readInt();
+            }
+            assertThat(Bytes.wrap(old.in.readNBytes(size))).isEqualTo(Bytes.utf8("original"));
+        }
+    }
+
+    @Test
+    void newClientSendsOnlyPlainFramesToAnOldReplica() throws Exception {
+        InetAddress loopback = InetAddress.getLoopbackAddress();
+        try (SSLServerSocket server = (SSLServerSocket) RawPeer.context(R0, TransportFixture.seed(R0))
+                .getServerSocketFactory()
+                .createServerSocket(0, 1, loopback)) {
+            server.setNeedClientAuth(true);
+            net.addresses.put(R0, new InetSocketAddress(loopback, server.getLocalPort()));
+            RecordingHandler handler = new RecordingHandler();
+            Transport client = net.start(C0, handler);
+            try (RawPeer old = new RawPeer((SSLSocket) server.accept())) {
+                old.frame(new byte[0]);
+                handler.awaitUp(R0);
+                client.send(R0, Lane.BULK, Bytes.utf8("request"));
+                int size = old.in.readInt();
+                while (size == 0) {
+                    size = old.in.readInt();
+                }
+                assertThat(size).isEqualTo("request".length());
+            }
+        }
+    }
+}
