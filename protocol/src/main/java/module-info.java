@@ -6,6 +6,7 @@ module io.pbft.protocol {
     requires static transitive org.jspecify;
 
     exports io.pbft.protocol;
+    exports io.pbft.protocol.governance;
     exports io.pbft.protocol.kv;
     exports io.pbft.protocol.service;
 

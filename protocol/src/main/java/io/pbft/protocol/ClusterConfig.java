@@ -4,6 +4,7 @@ import io.pbft.crypto.Digest;
 import io.pbft.crypto.PublicKey;
 import io.pbft.crypto.SignatureScheme;
 import io.pbft.protocol.codec.ClusterConfigJson;
+import io.pbft.protocol.governance.Charter;
 import io.pbft.protocol.membership.ClusterConfigRules;
 import io.pbft.protocol.membership.Plan;
 import io.pbft.protocol.membership.RecoveryAgentIds;
@@ -40,6 +41,8 @@ import java.util.Optional;
  * of the replicated state, and the file lists only the initial ones.
  * <li>"era" is present once the replicas or parameters have been reconfigured. It identifies the state from which this
  * configuration applies.
+ * <li>"charter" replaces "administrators" if several organizations govern the cluster. {@link #administrators} then
+ * returns their operators, who cannot approve changes, and the file need not list any client.
  * </ul>
  *
  * @param clusterId included in every signature, so that a signature from one cluster is invalid in any other
@@ -73,6 +76,7 @@ public record ClusterConfig(
     public ClusterConfig {
         replicas = List.copyOf(replicas);
         clients = List.copyOf(clients);
+        administrators = era.charter().exists() ? era.charter().operators() : administrators;
         ClusterConfigRules.check(
                 "cluster configuration", replicas, clients, parameters, administrators, era.number() > 0);
         if (!era.members().ids().equals(replicas.stream().map(ReplicaInfo::id).toList())) {
@@ -81,6 +85,7 @@ public record ClusterConfig(
                     "era",
                     "expected the era of these replicas, found one of " + era.members());
         }
+        ClusterConfigRules.checkCharter("cluster configuration", clusterId, replicas, parameters, era);
     }
 
     /** Creates a configuration in era 0, that is, before any reconfiguration. */
@@ -116,6 +121,11 @@ public record ClusterConfig(
         return next.equals(administrators)
                 ? this
                 : new ClusterConfig(clusterId, replicas, clients, parameters, next, era);
+    }
+
+    /** Returns the organizations that govern the cluster, or {@link Charter#NONE}. */
+    public Charter charter() {
+        return era.charter();
     }
 
     public Quorum quorum() {

@@ -1,6 +1,7 @@
 package io.pbft.protocol;
 
 import io.pbft.crypto.Digest;
+import io.pbft.protocol.governance.Charter;
 import io.pbft.protocol.membership.Members;
 import io.pbft.protocol.membership.Plan;
 import io.pbft.protocol.membership.RecoveryPolicy;
@@ -38,9 +39,16 @@ import java.util.List;
  * @param base the checkpoint at which the era starts, which needs no proof
  * @param leader the ID of the first primary
  * @param recovery the settings of proactive recovery
+ * @param charter the organizations that govern the cluster, if any
  */
 public record Era(
-        long number, Digest id, CheckpointCertificate base, Members members, int leader, RecoveryPolicy recovery) {
+        long number,
+        Digest id,
+        CheckpointCertificate base,
+        Members members,
+        int leader,
+        RecoveryPolicy recovery,
+        Charter charter) {
     private static final int VIEW_BITS = 40;
     private static final byte[] ID_HASH_DOMAIN = "pbft.era.v1".getBytes(StandardCharsets.US_ASCII);
 
@@ -57,6 +65,12 @@ public record Era(
         if (!members.has(leader)) {
             throw new IllegalArgumentException("leader: expected one of " + members.ids() + ", found " + leader);
         }
+    }
+
+    /** Creates an era without a charter. */
+    public Era(
+            long number, Digest id, CheckpointCertificate base, Members members, int leader, RecoveryPolicy recovery) {
+        this(number, id, base, members, leader, recovery, Charter.NONE);
     }
 
     /** Creates an era without proactive recovery. */
@@ -88,7 +102,12 @@ public record Era(
                 startCheckpoint,
                 plan.members(),
                 plan.firstPrimary(),
-                plan.recovery());
+                plan.recovery(),
+                plan.charter());
+    }
+
+    public Era withCharter(Charter other) {
+        return new Era(number, id, base, members, leader, recovery, other);
     }
 
     /** Returns the view in which this era starts. */

@@ -25,7 +25,19 @@ public final class AdminException extends RuntimeException {
         /** Only a part of the change took effect. The message names the part to repeat. */
         INCOMPLETE,
         /** The request timed out or was interrupted. The change may have taken effect, or may still do so. */
-        OUTCOME_UNKNOWN
+        OUTCOME_UNKNOWN,
+        /** The proposal or one of its approvals belongs to a different cluster, proposal or party. */
+        FOREIGN_APPROVAL,
+        /** An organization's approval was given twice. */
+        DUPLICATE_APPROVAL,
+        /** The proposal was accepted before. */
+        ALREADY_EXECUTED,
+        /** The proposal has expired. */
+        EXPIRED,
+        /** The charter, or a client or setting that the proposal replaces, has changed since it was proposed. */
+        STALE,
+        /** The cluster has a charter, so the change needs an approved proposal. */
+        PROPOSAL_REQUIRED
     }
 
     private final Reason reason;

@@ -53,7 +53,8 @@ public final class ClusterConfigJson {
 
     public ClusterConfig parse(byte[] json) {
         JsonNode root = parseTree(json);
-        checkKnownFields("", root, "clusterId", "replicas", "clients", "parameters", "administrators", "era");
+        checkKnownFields(
+                "", root, "clusterId", "replicas", "clients", "parameters", "administrators", "era", "charter");
         Digest clusterId = parseDigest("clusterId", requireField("", root, "clusterId"));
         List<ReplicaInfo> replicas = new ArrayList<>();
         List<JsonNode> replicaNodes = requireArray("replicas", requireField("", root, "replicas"), Limits.REPLICAS_MAX);
@@ -71,10 +72,15 @@ public final class ClusterConfigJson {
         Administrators administrators = parseAdministrators("administrators", root.get("administrators"));
         JsonNode eraNode = root.get("era");
         ClusterConfigRules.check(file, replicas, clients, parameters, administrators, eraNode != null);
-        return eraNode == null
-                ? new ClusterConfig(clusterId, replicas, clients, parameters, administrators)
-                : new ClusterConfig(
-                        clusterId, replicas, clients, parameters, administrators, parseEra("era", eraNode, replicas));
+        Era era = eraNode == null ? Era.first(clusterId, replicas.size()) : parseEra("era", eraNode, replicas);
+        if (root.has("charter")) {
+            if (administrators.exist()) {
+                throw new ConfigException(file, "administrators", "expected none, because the cluster has a charter");
+            }
+            era = era.withCharter(new CharterJson(this, file).parse(root.get("charter"), replicas, parameters));
+        }
+        ClusterConfigRules.checkCharter(file, clusterId, replicas, parameters, era);
+        return new ClusterConfig(clusterId, replicas, clients, parameters, administrators, era);
     }
 
     private Era parseEra(String path, JsonNode node, List<ReplicaInfo> replicas) {
@@ -224,7 +230,7 @@ public final class ClusterConfigJson {
     }
 
     /** Checks that {@code node} is an object with no fields other than {@code names}. */
-    private void checkKnownFields(String path, JsonNode node, String... names) {
+    void checkKnownFields(String path, JsonNode node, String... names) {
         if (!node.isObject()) {
             throw mismatchException(path, "a JSON object", node);
         }
@@ -236,7 +242,7 @@ public final class ClusterConfigJson {
         });
     }
 
-    private JsonNode requireField(String path, JsonNode node, String name) {
+    JsonNode requireField(String path, JsonNode node, String name) {
         JsonNode child = node.get(name);
         if (child == null) {
             throw new ConfigException(file, childPath(path, name), "expected, but it is missing");
@@ -244,7 +250,7 @@ public final class ClusterConfigJson {
         return child;
     }
 
-    private List<JsonNode> requireArray(String path, JsonNode node, int max) {
+    List<JsonNode> requireArray(String path, JsonNode node, int max) {
         if (!node.isArray()) {
             throw mismatchException(path, "a list", node);
         }
@@ -288,7 +294,7 @@ public final class ClusterConfigJson {
         }
     }
 
-    private int intField(String path, JsonNode node, String name) {
+    int intField(String path, JsonNode node, String name) {
         JsonNode child = requireField(path, node, name);
         if (!child.isInt()) {
             throw mismatchException(childPath(path, name), "a whole number from -2147483648 to 2147483647", child);
@@ -296,14 +302,14 @@ public final class ClusterConfigJson {
         return child.intValue();
     }
 
-    private String requireText(String path, JsonNode node, String expected) {
+    String requireText(String path, JsonNode node, String expected) {
         if (!node.isTextual()) {
             throw mismatchException(path, expected, node);
         }
         return node.textValue();
     }
 
-    private Digest parseDigest(String path, JsonNode node) {
+    Digest parseDigest(String path, JsonNode node) {
         String expected = "64 hexadecimal digits";
         String hex = requireText(path, node, expected);
         try {
@@ -317,7 +323,7 @@ public final class ClusterConfigJson {
         return parsePublicKey(childPath(path, "publicKey"), requireField(path, node, "publicKey"));
     }
 
-    private PublicKey parsePublicKey(String at, JsonNode child) {
+    PublicKey parsePublicKey(String at, JsonNode child) {
         String expected = "a public key of 64 hexadecimal digits";
         String hex = requireText(at, child, expected);
         Bytes encoded;
@@ -353,7 +359,7 @@ public final class ClusterConfigJson {
         }
     }
 
-    private ConfigException mismatchException(String path, String expected, JsonNode found) {
+    ConfigException mismatchException(String path, String expected, JsonNode found) {
         return new ConfigException(file, path, "expected " + expected + ", found " + describe(found));
     }
 
@@ -407,7 +413,9 @@ public final class ClusterConfigJson {
                 parameters.put(name, values[i]);
             }
         }
-        if (config.administrators().exist()) {
+        if (config.charter().exists()) {
+            CharterJson.write(config, root.putObject("charter"));
+        } else if (config.administrators().exist()) {
             ObjectNode administrators = root.putObject("administrators");
             administrators.put("needed", config.administrators().needed());
             ArrayNode keys = administrators.putArray("publicKeys");

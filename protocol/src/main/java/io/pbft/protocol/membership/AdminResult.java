@@ -31,7 +31,19 @@ public sealed interface AdminResult {
         /** A different plan has been adopted and is not yet active. */
         BOUNDARY_PENDING(6),
         /** Fewer than a quorum of the planned members are current members with the same key. */
-        TOO_FEW_STAY(7);
+        TOO_FEW_STAY(7),
+        /** The proposal is for a different cluster. */
+        FOREIGN_CLUSTER(8),
+        /** An approval is not from the current approval key of an organization. */
+        FOREIGN_APPROVAL(9),
+        /** An organization approved twice. */
+        DUPLICATE_APPROVAL(10),
+        /** The proposal was accepted before. */
+        ALREADY_EXECUTED(11),
+        /** The charter that the proposal names has been replaced. */
+        STALE(12),
+        /** The cluster has a charter, so the signatures of administrators authorize nothing. */
+        PROPOSAL_REQUIRED(13);
 
         private final int code;
 
@@ -45,7 +57,7 @@ public sealed interface AdminResult {
                     return verdict;
                 }
             }
-            throw new IllegalArgumentException("verdict: expected 0 to 7, found " + code);
+            throw new IllegalArgumentException("verdict: expected 0 to 13, found " + code);
         }
     }
 

@@ -15,18 +15,18 @@ import java.util.List;
 import java.util.function.Consumer;
 
 /** Creates, verifies and encodes administrators' signatures, for example on a {@link Change} or a {@link Plan}. */
-final class Approvals {
+public final class Approvals {
     private Approvals() {}
 
     /** Returns the bytes that administrators sign for the change that {@code encoder} writes. */
-    static byte[] signingPayload(byte[] domain, Digest clusterId, Consumer<WireWriter> encoder) {
+    public static byte[] signingPayload(byte[] domain, Digest clusterId, Consumer<WireWriter> encoder) {
         WireWriter content = new WireWriter();
         encoder.accept(content);
         return signingPayload(domain, clusterId, Digest.of(content.toBytes()));
     }
 
     /** Returns the bytes that administrators sign for the change with this digest. */
-    static byte[] signingPayload(byte[] domain, Digest clusterId, Digest content) {
+    public static byte[] signingPayload(byte[] domain, Digest clusterId, Digest content) {
         byte[] payload = new byte[domain.length + 2 * Digest.SIZE];
         System.arraycopy(domain, 0, payload, 0, domain.length);
         clusterId.copyTo(payload, domain.length);
@@ -56,7 +56,7 @@ final class Approvals {
         return !approvals.isEmpty();
     }
 
-    static void put(WireWriter out, List<Approval> approvals) {
+    public static void put(WireWriter out, List<Approval> approvals) {
         out.u32(approvals.size());
         for (Approval approval : approvals) {
             Registration.putKey(out, approval.signerKey());
@@ -64,7 +64,7 @@ final class Approvals {
         }
     }
 
-    static List<Approval> read(WireReader in) {
+    public static List<Approval> read(WireReader in) {
         int count = in.elementCount("approvals", Administrators.MAX, PublicKey.SIZE + Signature.SIZE);
         List<Approval> approvals = new ArrayList<>(count);
         for (int i = 0; i < count; i++) {

@@ -1,14 +1,17 @@
 package io.pbft.protocol.membership;
 
+import io.pbft.crypto.Digest;
 import io.pbft.crypto.PublicKey;
 import io.pbft.protocol.Administrators;
 import io.pbft.protocol.ClusterConfig;
 import io.pbft.protocol.ClusterConfig.ClientInfo;
 import io.pbft.protocol.ClusterConfig.ReplicaInfo;
 import io.pbft.protocol.ConfigException;
+import io.pbft.protocol.Era;
 import io.pbft.protocol.Limits;
 import io.pbft.protocol.ProtocolParameters;
 import io.pbft.protocol.Quorum;
+import io.pbft.protocol.governance.Genesis;
 import io.pbft.protocol.ledger.LedgerHead;
 import io.pbft.protocol.wire.EncodedSizes;
 import java.util.List;
@@ -59,6 +62,22 @@ public final class ClusterConfigRules {
                     administrators.keys().get(i));
         }
         checkNewViewFits(file, new Quorum(replicas.size()), parameters, administrators.exist());
+    }
+
+    /** Validates the charter of an era, and in era 0 that the cluster ID names this configuration. */
+    public static void checkCharter(
+            String file, Digest clusterId, List<ReplicaInfo> replicas, ProtocolParameters parameters, Era era) {
+        if (!era.charter().exists() && ClusterIds.hasGenesis(clusterId)) {
+            throw new ConfigException(file, "charter", "expected, because the cluster was founded with one");
+        }
+        try {
+            era.charter().check(replicas, era.recovery());
+            if (era.charter().exists() && era.number() == 0) {
+                Genesis.check(clusterId, era.charter(), replicas, parameters);
+            }
+        } catch (IllegalArgumentException e) {
+            throw new ConfigException(file, "charter", String.valueOf(e.getMessage()));
+        }
     }
 
     /** Validates the replicas of a reconfigured cluster, whose IDs may have gaps. */

@@ -16,12 +16,16 @@ import java.util.Set;
  *
  * <p>For the same reason, the ID records the built-in services that are disabled at first. If there are any, a second
  * marker and a mask of those services replace the last eight random bytes.
+ *
+ * <p>The ID of a cluster that was founded with a charter has a different marker, and starts with 24 bytes of the digest
+ * of its genesis.
  */
 public final class ClusterIds {
     /** The generation of release 0.4.0. Generation 1 is release 0.3.0, which added the etcd and guest services. */
     static final int GENERATION = 2;
 
     private static final Bytes GENERATION_MARKER = Bytes.utf8("pbftgen");
+    private static final Bytes GENESIS_MARKER = Bytes.utf8("pbftorg");
     private static final int RANDOM_BYTES = Digest.SIZE - GENERATION_MARKER.size() - 1;
 
     private static final Bytes DISABLED_MARKER = Bytes.utf8("without");
@@ -48,8 +52,32 @@ public final class ClusterIds {
         return Digest.copyOf(id, 0, Digest.SIZE);
     }
 
+    /** Returns the ID of the cluster whose genesis has this digest. */
+    public static Digest ofGenesis(Digest genesis) {
+        byte[] id = genesis.toBytes().toByteArray();
+        GENESIS_MARKER.copyTo(id, RANDOM_BYTES);
+        id[Digest.SIZE - 1] = GENERATION;
+        return Digest.copyOf(id, 0, Digest.SIZE);
+    }
+
+    /** Returns whether the cluster was founded with a charter. */
+    public static boolean hasGenesis(Digest clusterId) {
+        return clusterId.toBytes().view(RANDOM_BYTES, Digest.SIZE).startsWith(GENESIS_MARKER);
+    }
+
+    /** Returns whether the cluster was founded with the genesis that has this digest, by a release of any generation. */
+    public static boolean isOfGenesis(Digest clusterId, Digest genesis) {
+        return hasGenesis(clusterId)
+                && clusterId.toBytes().startsWith(genesis.toBytes().view(0, RANDOM_BYTES));
+    }
+
     /** Returns the services that are disabled until an administrator changes the cluster's settings. */
     public static Set<BuiltInService> disabledServices(Digest clusterId) {
+        if (hasGenesis(clusterId)) {
+            // Client 0 may manage all guests, and no organization should gain that power by registering the first
+            // client.
+            return Set.of(BuiltInService.GUEST);
+        }
         Bytes id = clusterId.toBytes();
         boolean marked = id.view(DISABLED_MARKER_OFFSET, DISABLED_MASK_OFFSET).equals(DISABLED_MARKER);
         return BuiltInService.fromMask(marked ? id.get(DISABLED_MASK_OFFSET) & 0xFF : 0);
@@ -58,6 +86,8 @@ public final class ClusterIds {
     /** Returns the generation of a cluster. It is 0 for the entirely random IDs of releases 0.1.0 and 0.2.0. */
     public static int generation(Digest clusterId) {
         Bytes tail = clusterId.toBytes().view(RANDOM_BYTES, Digest.SIZE);
-        return tail.startsWith(GENERATION_MARKER) ? tail.get(GENERATION_MARKER.size()) & 0xFF : 0;
+        return tail.startsWith(GENERATION_MARKER) || hasGenesis(clusterId)
+                ? tail.get(GENERATION_MARKER.size()) & 0xFF
+                : 0;
     }
 }

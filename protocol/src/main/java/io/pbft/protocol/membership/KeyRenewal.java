@@ -1,6 +1,8 @@
 package io.pbft.protocol.membership;
 
+import io.pbft.crypto.Digest;
 import io.pbft.crypto.PublicKey;
+import io.pbft.crypto.Signer;
 import io.pbft.protocol.ClusterConfig.ReplicaInfo;
 import io.pbft.protocol.ProtocolParameters;
 import io.pbft.protocol.membership.RecoveryPolicy.Agent;
@@ -26,12 +28,29 @@ public final class KeyRenewal {
 
     private KeyRenewal() {}
 
-    /** Returns the agent whose recovery key is the only signer of a plan. Does not verify the signature. */
+    /**
+     * Returns the agent whose recovery key is the only signer of a plan. Under a charter, the replica's new key must sign
+     * too, so that an agent cannot block an admission by claiming the newcomer's key. Does not verify the signatures.
+     */
     public static Optional<Agent> signingAgent(RecoveryPolicy policy, Plan.Approved approved) {
+        List<PublicKey> signers =
+                approved.approvals().stream().map(Change.Approval::signerKey).toList();
         return policy.agents().stream()
-                .filter(agent -> approved.approvals().size() == 1
-                        && approved.approvals().get(0).signerKey().equals(agent.key()))
+                .filter(agent -> signers.size() == signerCount(approved.plan()) && signers.contains(agent.key()))
+                .filter(agent -> !approved.plan().charter().exists()
+                        || approved.plan().replicas().stream()
+                                .anyMatch(member ->
+                                        member.id() == agent.replica() && signers.contains(member.publicKey())))
                 .findFirst();
+    }
+
+    private static int signerCount(Plan plan) {
+        return plan.charter().exists() ? 2 : 1;
+    }
+
+    /** Signs a renewal with the keys that {@link #signingAgent} requires. */
+    public static Plan.Approved approve(Plan plan, Digest clusterId, Signer recoveryKey, Signer newKey) {
+        return plan.approve(clusterId, List.of(recoveryKey, newKey).subList(0, signerCount(plan)));
     }
 
     /**
@@ -46,7 +65,8 @@ public final class KeyRenewal {
                 .toList();
         ProtocolParameters parameters = current.parameters();
         RecoveryPolicy policy = current.recovery().withRenewal(replica, timeMillis);
-        return new Plan(current.era() + 1, replicas, parameters, leader, timeMillis + VALID_MILLIS, policy);
+        return new Plan(current.era() + 1, replicas, parameters, leader, timeMillis + VALID_MILLIS, policy)
+                .withCharter(current.charter());
     }
 
     /** Returns the time of the agent's last renewal according to {@code plan}, or 0 if the plan has no such agent. */
@@ -74,11 +94,13 @@ public final class KeyRenewal {
         return plan.recovery().equals(policy.withRenewal(agent.replica(), renewedMillis(plan, agent)));
     }
 
-    /** Returns whether {@code plan} is a renewal of {@code current} by the agent, including addresses and parameters. */
+    /** Returns whether {@code plan} is a renewal of {@code current} by the agent, including addresses, parameters and charter. */
     public static boolean isRenewalOf(Plan current, Agent agent, Plan plan) {
         return replacesOnlyOwnKey(current.replicas(), current.recovery(), agent, plan)
                 && addresses(plan).equals(addresses(current))
                 && plan.parameters().equals(current.parameters())
+                && plan.charter().equals(current.charter())
+                && plan.proposal().isEmpty()
                 && plan.firstPrimary() != agent.replica()
                 && plan.validUntilMillis() == renewedMillis(plan, agent) + VALID_MILLIS;
     }
@@ -92,6 +114,6 @@ public final class KeyRenewal {
     /** Returns whether the operation has the form of a renewal, which is all that an agent may submit. */
     public static boolean agentMaySend(AdminOperation operation) {
         return operation instanceof AdminOperation.AdoptPlan adopt
-                && adopt.plan().approvals().size() == 1;
+                && adopt.plan().approvals().size() == signerCount(adopt.plan().plan());
     }
 }

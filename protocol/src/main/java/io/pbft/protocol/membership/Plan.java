@@ -5,6 +5,7 @@ import io.pbft.crypto.Digest;
 import io.pbft.crypto.PublicKey;
 import io.pbft.crypto.SignatureScheme;
 import io.pbft.crypto.Signer;
+import io.pbft.protocol.ClusterConfig;
 import io.pbft.protocol.ClusterConfig.ReplicaInfo;
 import io.pbft.protocol.ConfigException;
 import io.pbft.protocol.Era;
@@ -12,11 +13,14 @@ import io.pbft.protocol.Limits;
 import io.pbft.protocol.MalformedMessage;
 import io.pbft.protocol.ProtocolParameters;
 import io.pbft.protocol.Quorum;
+import io.pbft.protocol.governance.Charter;
+import io.pbft.protocol.governance.Proposal;
 import io.pbft.protocol.wire.WireReader;
 import io.pbft.protocol.wire.WireWriter;
 import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Optional;
 import java.util.stream.Stream;
 
 /**
@@ -27,6 +31,9 @@ import java.util.stream.Stream;
  * @param firstPrimary the ID of the first primary
  * @param validUntilMillis the agreed time at which the plan expires, in milliseconds since 1970
  * @param recovery the settings of proactive recovery, which releases up to 0.2.0 cannot decode if it is enabled
+ * @param charter the organizations that govern the era, which releases up to 0.3.0 cannot decode if it exists
+ * @param proposal the proposal from which this plan was derived. The plan then needs no approvals of its own, and
+ *     {@code validUntilMillis} is the time of its adoption
  */
 public record Plan(
         long era,
@@ -34,7 +41,9 @@ public record Plan(
         ProtocolParameters parameters,
         int firstPrimary,
         long validUntilMillis,
-        RecoveryPolicy recovery) {
+        RecoveryPolicy recovery,
+        Charter charter,
+        Optional<Proposal.Approved> proposal) {
     private static final byte[] SIGNING_DOMAIN = "pbft.plan.v1".getBytes(StandardCharsets.US_ASCII);
 
     /** The signing domain of a plan that waits for its new replicas, so that it cannot be applied earlier. */
@@ -44,6 +53,9 @@ public record Plan(
 
     /** The bit of the encoded leader that announces a recovery policy. Plans without one keep their encoding. */
     private static final int HAS_RECOVERY_FLAG = 0x80;
+
+    /** The bit of the encoded leader that announces a charter. */
+    private static final int HAS_CHARTER_FLAG = 0x40;
 
     /**
      * The number of parameters that every plan encodes. Newer parameters follow only up to the last one that differs
@@ -71,6 +83,33 @@ public record Plan(
             throw new IllegalArgumentException("leader: expected a member, found " + firstPrimary);
         }
         recovery.checkAgents(replicas);
+        charter.check(replicas, recovery);
+        if (proposal.isPresent() && !charter.exists()) {
+            throw new IllegalArgumentException("a charter needs at least one organization");
+        }
+    }
+
+    /** Creates a plan without a charter. */
+    public Plan(
+            long era,
+            List<ReplicaInfo> replicas,
+            ProtocolParameters parameters,
+            int firstPrimary,
+            long validUntilMillis,
+            RecoveryPolicy recovery) {
+        this(era, replicas, parameters, firstPrimary, validUntilMillis, recovery, Charter.NONE, Optional.empty());
+    }
+
+    /** Returns a plan that describes the era of {@code cluster}, which must not be era 0. */
+    public static Plan of(ClusterConfig cluster) {
+        Era era = cluster.era();
+        return new Plan(era.number(), cluster.replicas(), cluster.parameters(), era.leader(), 0, era.recovery())
+                .withCharter(era.charter());
+    }
+
+    /** Returns this plan with a charter and without a proposal. */
+    public Plan withCharter(Charter next) {
+        return new Plan(era, replicas, parameters, firstPrimary, validUntilMillis, recovery, next, Optional.empty());
     }
 
     /** Creates a plan without proactive recovery. */
@@ -94,16 +133,15 @@ public record Plan(
          * Use it to verify a plan that has already taken effect.
          */
         public boolean isSigned(Digest clusterId, SignatureScheme scheme) {
-            return isSigned(clusterId, scheme, false) || isSigned(clusterId, scheme, true);
+            return plan.proposal()
+                    .map(approved -> approved.isSigned(scheme))
+                    .orElseGet(() -> isSigned(clusterId, scheme, false) || isSigned(clusterId, scheme, true));
         }
 
         /** Verifies a plan that is to take effect immediately or, if {@code awaitsLearners}, once its learners are ready. */
         public boolean isSigned(Digest clusterId, SignatureScheme scheme, boolean awaitsLearners) {
             return Approvals.areValid(plan.signingPayload(clusterId, awaitsLearners), approvals, scheme)
-                    && plan.replicas().stream()
-                            .allMatch(replica -> Registration.isValidKey(replica.publicKey(), scheme))
-                    && plan.recovery().agents().stream()
-                            .allMatch(agent -> Registration.isValidKey(agent.key(), scheme));
+                    && plan.keys().stream().allMatch(key -> Registration.isValidKey(key, scheme));
         }
 
         public Bytes encode() {
@@ -114,7 +152,9 @@ public record Plan(
 
         public void put(WireWriter out) {
             plan.put(out);
-            Approvals.put(out, approvals);
+            if (plan.proposal().isEmpty()) {
+                Approvals.put(out, approvals);
+            }
         }
 
         /**
@@ -130,15 +170,18 @@ public record Plan(
         }
 
         public static Approved read(WireReader in) {
-            return new Approved(Plan.read(in), Approvals.read(in));
+            Plan plan = Plan.read(in);
+            return new Approved(plan, plan.proposal().isEmpty() ? Approvals.read(in) : List.of());
         }
     }
 
-    /** Returns the keys of the replicas and their recovery agents. */
+    /** Returns the keys of the replicas, their recovery agents and the organizations. */
     public List<PublicKey> keys() {
-        return Stream.concat(
+        return Stream.of(
                         replicas.stream().map(ReplicaInfo::publicKey),
-                        recovery.agents().stream().map(RecoveryPolicy.Agent::key))
+                        recovery.agents().stream().map(RecoveryPolicy.Agent::key),
+                        charter.keys().stream())
+                .flatMap(keys -> keys)
                 .toList();
     }
 
@@ -173,6 +216,23 @@ public record Plan(
 
     private void put(WireWriter out) {
         out.i64(era);
+        putReplicas(out, replicas);
+        putParameters(out, parameters);
+        out.u8(firstPrimary
+                | (recovery.isEnabled() ? HAS_RECOVERY_FLAG : 0)
+                | (charter.exists() ? HAS_CHARTER_FLAG : 0));
+        out.i64(validUntilMillis);
+        if (recovery.isEnabled()) {
+            recovery.put(out);
+        }
+        if (charter.exists()) {
+            charter.put(out);
+            out.bool(proposal.isPresent());
+            proposal.ifPresent(approved -> approved.put(out));
+        }
+    }
+
+    public static void putReplicas(WireWriter out, List<ReplicaInfo> replicas) {
         out.u32(replicas.size());
         for (ReplicaInfo replica : replicas) {
             out.u8(replica.id());
@@ -180,15 +240,9 @@ public record Plan(
             out.u32(replica.port());
             Registration.putKey(out, replica.publicKey());
         }
-        putParameters(out);
-        out.u8(recovery.isEnabled() ? firstPrimary | HAS_RECOVERY_FLAG : firstPrimary);
-        out.i64(validUntilMillis);
-        if (recovery.isEnabled()) {
-            recovery.put(out);
-        }
     }
 
-    private void putParameters(WireWriter out) {
+    public static void putParameters(WireWriter out, ProtocolParameters parameters) {
         int[] values = ParameterValues.toArray(parameters);
         int[] unset = ParameterValues.toArray(ProtocolParameters.DEFAULT);
         int count = values.length;
@@ -232,17 +286,22 @@ public record Plan(
             replicas.add(new ReplicaInfo(id, host.toUtf8(), in.u32("port", 65_535), Registration.readKey(in)));
         }
         int[] values = readParameters(in);
-        int leader = in.u8("leader", HAS_RECOVERY_FLAG | (Limits.REPLICAS_MAX - 1));
+        int leader = in.u8("leader", HAS_RECOVERY_FLAG | HAS_CHARTER_FLAG | (Limits.REPLICAS_MAX - 1));
         long validUntilMillis = in.i64("validUntilMillis");
         try {
             RecoveryPolicy recovery = (leader & HAS_RECOVERY_FLAG) == 0 ? RecoveryPolicy.NONE : RecoveryPolicy.read(in);
+            Charter charter = (leader & HAS_CHARTER_FLAG) == 0 ? Charter.NONE : Charter.read(in);
             return new Plan(
                     era,
                     replicas,
                     ParameterValues.fromArray(values),
-                    leader & ~HAS_RECOVERY_FLAG,
+                    leader & ~(HAS_RECOVERY_FLAG | HAS_CHARTER_FLAG),
                     validUntilMillis,
-                    recovery);
+                    recovery,
+                    charter,
+                    charter.exists() && in.bool("proposal present")
+                            ? Optional.of(Proposal.Approved.read(in))
+                            : Optional.empty());
         } catch (IllegalArgumentException e) {
             throw new MalformedMessage(MalformedMessage.Reason.OUT_OF_RANGE, String.valueOf(e.getMessage()));
         }

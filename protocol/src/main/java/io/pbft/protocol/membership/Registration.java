@@ -17,8 +17,13 @@ import java.util.List;
  * @param key the key for signing and authentication, or the last key of a revoked client
  * @param active false if the client was revoked. The ID of a revoked client is never reused
  * @param configuration the configuration in which this record last changed. A change names it, which prevents replays
+ * @param owner the organization that owns the client, or an empty string
  */
-public record Registration(int id, PublicKey key, String name, Rights rights, boolean active, long configuration) {
+public record Registration(
+        int id, PublicKey key, String name, Rights rights, boolean active, long configuration, String owner) {
+    /** The bit of the encoded read-only flag that announces an owner. Registrations without one keep their encoding. */
+    private static final int HAS_OWNER_FLAG = 2;
+
     public static final int NAME_BYTES_MAX = 128;
 
     /** The maximum number of key prefixes in a client's {@link Rights}. */
@@ -32,6 +37,11 @@ public record Registration(int id, PublicKey key, String name, Rights rights, bo
         }
     }
 
+    /** Creates a registration without an owner. */
+    public Registration(int id, PublicKey key, String name, Rights rights, boolean active, long configuration) {
+        this(id, key, name, rights, active, configuration, "");
+    }
+
     public boolean isAdministrator() {
         return id >= Administrators.FIRST_ID;
     }
@@ -41,7 +51,7 @@ public record Registration(int id, PublicKey key, String name, Rights rights, bo
         return isValidKey(key, scheme);
     }
 
-    static boolean isValidKey(PublicKey key, SignatureScheme scheme) {
+    public static boolean isValidKey(PublicKey key, SignatureScheme scheme) {
         try {
             return scheme.publicKey(key.encoded()).equals(key);
         } catch (IllegalArgumentException e) {
@@ -53,11 +63,14 @@ public record Registration(int id, PublicKey key, String name, Rights rights, bo
         out.u32(id);
         putKey(out, key);
         out.bytes(Bytes.utf8(name));
-        out.bool(rights.readOnly());
+        out.u8((rights.readOnly() ? 1 : 0) | (owner.isEmpty() ? 0 : HAS_OWNER_FLAG));
         out.u32(rights.prefixes().size());
         rights.prefixes().forEach(out::bytes);
         out.bool(active);
         out.i64(configuration);
+        if (!owner.isEmpty()) {
+            out.bytes(Bytes.utf8(owner));
+        }
     }
 
     /**
@@ -73,11 +86,26 @@ public record Registration(int id, PublicKey key, String name, Rights rights, bo
         if (!Bytes.utf8(name).equals(text)) {
             throw new IllegalArgumentException("name: expected UTF-8");
         }
-        return new Registration(id, key, name, readPermissions(in), in.bool("active"), in.i64("number"));
+        int flags = in.u8("flags", 1 | HAS_OWNER_FLAG);
+        return new Registration(
+                id,
+                key,
+                name,
+                readPermissions(in, (flags & 1) != 0),
+                in.bool("active"),
+                in.i64("number"),
+                (flags & HAS_OWNER_FLAG) == 0 ? "" : readOwner(in));
     }
 
-    private static Rights readPermissions(WireReader in) {
-        boolean readOnly = in.bool("readOnly");
+    private static String readOwner(WireReader in) {
+        String owner = in.bytes("owner", NAME_BYTES_MAX).toUtf8();
+        if (!owner.matches("[a-z0-9-]+")) {
+            throw new IllegalArgumentException("owner: expected the name of an organization");
+        }
+        return owner;
+    }
+
+    private static Rights readPermissions(WireReader in, boolean readOnly) {
         int count = in.elementCount("prefixes", PREFIXES_MAX, Integer.BYTES + 1);
         List<Bytes> prefixes = new ArrayList<>(count);
         for (int i = 0; i < count; i++) {

@@ -13,7 +13,11 @@ import io.pbft.protocol.Verifier;
 import io.pbft.protocol.VerifierContext;
 import io.pbft.protocol.VerifierResult;
 import io.pbft.protocol.codec.Codec;
+import io.pbft.protocol.governance.EraConfig;
+import io.pbft.protocol.governance.Proposal;
+import io.pbft.protocol.membership.AdminResult.Verdict;
 import io.pbft.protocol.membership.KeyRenewal;
+import io.pbft.protocol.membership.Plan;
 import io.pbft.protocol.membership.RecoveryPolicy;
 import io.pbft.protocol.membership.Succession;
 import io.pbft.protocol.membership.SuccessionWalker;
@@ -191,7 +195,8 @@ public final class EraProofChain {
      * not sufficient. The administrators are derived from the known ones through the successions, each of which their
      * predecessors must have approved.
      *
-     * <p>A {@link KeyRenewal} needs the recovery key of its replica instead of the administrators.
+     * <p>A {@link KeyRenewal} needs the recovery key of its replica instead of the administrators. Under a
+     * charter, any other plan must follow from a proposal that the preceding charter's organizations approved.
      *
      * <p>A succession is applied only together with a link that needs it. An administrator may change keys after
      * signing a plan whose era has not started or whose link is in the next response, and that link can only be
@@ -217,6 +222,14 @@ public final class EraProofChain {
                     reached = new ChainProgress(renewed, renewed);
                     continue;
                 }
+                if (newest.charter().exists()) {
+                    if (!isProvenProposal(newest, proof, scheme)) {
+                        break;
+                    }
+                    ClusterConfig next = newest.next(proof);
+                    reached = new ChainProgress(next, next);
+                    continue;
+                }
                 administrators.advanceToApprovers(proof.plan().approvals());
                 ClusterConfig before = newest.with(administrators.currentAdmins());
                 reached = new ChainProgress(newest, before);
@@ -236,15 +249,34 @@ public final class EraProofChain {
 
     private static boolean isProvenRenewal(ClusterConfig before, Link proof, SignatureScheme scheme) {
         RecoveryPolicy policy = before.era().recovery();
+        Plan plan = proof.plan().plan();
         return KeyRenewal.signingAgent(policy, proof.plan())
-                        .filter(agent -> KeyRenewal.replacesOnlyOwnKey(
-                                before.replicas(), policy, agent, proof.plan().plan()))
+                        .filter(agent -> before.charter().exists()
+                                ? KeyRenewal.isRenewalOf(Plan.of(before), agent, plan)
+                                : !plan.charter().exists()
+                                        && KeyRenewal.replacesOnlyOwnKey(before.replicas(), policy, agent, plan))
                         .isPresent()
                 && isSigned(before, proof, scheme);
     }
 
+    private static boolean isProvenProposal(ClusterConfig before, Link proof, SignatureScheme scheme) {
+        Plan plan = proof.plan().plan();
+        Proposal.Approved approved = plan.proposal().orElse(null);
+        try {
+            return approved != null
+                    && before.charter().judge(before.clusterId(), approved) == Verdict.DONE
+                    && plan.validUntilMillis() <= approved.proposal().expiresMillis()
+                    && plan.equals(EraConfig.of(before).apply(approved, plan.validUntilMillis()))
+                    && isSigned(before, proof, scheme);
+        } catch (IllegalArgumentException e) {
+            return false;
+        }
+    }
+
     private static boolean isProven(ClusterConfig before, Link proof, SignatureScheme scheme) {
-        return before.administrators().approve(proof.plan().approvals()) && isSigned(before, proof, scheme);
+        return proof.plan().plan().proposal().isEmpty()
+                && before.administrators().approve(proof.plan().approvals())
+                && isSigned(before, proof, scheme);
     }
 
     private static boolean isSigned(ClusterConfig before, Link proof, SignatureScheme scheme) {

@@ -409,6 +409,12 @@ public class AdminConnection implements AutoCloseable {
                         Reason.UNSAFE,
                         "the change affects too many replicas. A quorum of the new configuration must be current"
                                 + " members with unchanged keys. Change one replica at a time");
+            case PROPOSAL_REQUIRED ->
+                new AdminException(
+                        Reason.PROPOSAL_REQUIRED,
+                        "the cluster has a charter, so this change needs a proposal that its organizations approve");
+            case FOREIGN_CLUSTER, FOREIGN_APPROVAL, DUPLICATE_APPROVAL, ALREADY_EXECUTED, STALE ->
+                throw new IllegalArgumentException("only a proposal can be " + verdict);
         };
     }
 

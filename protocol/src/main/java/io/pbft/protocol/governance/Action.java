@@ -1,0 +1,182 @@
+package io.pbft.protocol.governance;
+
+import io.pbft.crypto.PublicKey;
+import io.pbft.protocol.BuiltInService;
+import io.pbft.protocol.ClusterConfig.ReplicaInfo;
+import io.pbft.protocol.service.Timer;
+import java.util.Set;
+
+/** One step of a {@link Proposal}. Constructors throw {@link IllegalArgumentException} for an invalid value. */
+public sealed interface Action {
+    /** The part of the cluster that an action changes. All actions of a proposal have the same kind. */
+    enum Kind {
+        /** Changes the charter, members, parameters or recovery settings, and so starts an era. */
+        ERA,
+        CLIENT,
+        /** Changes the application's state or its limits. A proposal has only one such action. */
+        SERVICE
+    }
+
+    default Kind kind() {
+        if (this instanceof AddClient
+                || this instanceof UpdateClient
+                || this instanceof RevokeClient
+                || this instanceof SetQuota) {
+            return Kind.CLIENT;
+        }
+        return this instanceof ActivateService || this instanceof ChangeSettings || this instanceof CancelTimers
+                ? Kind.SERVICE
+                : Kind.ERA;
+    }
+
+    /** Adds an organization. {@link AddReplica} adds its replicas. */
+    record Admit(String name, PublicKey approvalKey, PublicKey operatorKey) implements Action {
+        public Admit {
+            Fields.requireOrganizationName(name);
+        }
+    }
+
+    /** Removes an organization with its replicas and recovery agents, and revokes its clients. */
+    record Expel(String name) implements Action {
+        public Expel {
+            Fields.requireOrganizationName(name);
+        }
+    }
+
+    /** Sets the number of organizations that must approve later proposals. */
+    record SetThreshold(int threshold) implements Action {
+        public SetThreshold {
+            Fields.requireRange("threshold", threshold, 0, Integer.MAX_VALUE);
+        }
+    }
+
+    /** Replaces one or both keys of an organization. */
+    record SetKeys(String name, PublicKey approvalKey, PublicKey operatorKey) implements Action {
+        public SetKeys {
+            Fields.requireOrganizationName(name);
+        }
+    }
+
+    /** Adds a replica. The whole proposal waits until that replica has copied the state. */
+    record AddReplica(String owner, ReplicaInfo replica) implements Action {
+        public AddReplica {
+            Fields.requireOrganizationName(owner);
+            Fields.requireReplicaId(replica.id());
+            Fields.requireAddress(replica.host(), replica.port());
+        }
+    }
+
+    /** Removes a replica and its recovery agent. */
+    record RemoveReplica(int id) implements Action {
+        public RemoveReplica {
+            Fields.requireReplicaId(id);
+        }
+    }
+
+    /** Changes a replica's address. */
+    record MoveReplica(int id, String host, int port) implements Action {
+        public MoveReplica {
+            Fields.requireReplicaId(id);
+            Fields.requireAddress(host, port);
+        }
+    }
+
+    /** Replaces a replica's key. */
+    record SetReplicaKey(int id, PublicKey key) implements Action {
+        public SetReplicaKey {
+            Fields.requireReplicaId(id);
+        }
+    }
+
+    /** Sets one of the {@link io.pbft.protocol.ProtocolParameters}. */
+    record SetParameter(String name, int value) implements Action {
+        public SetParameter {
+            Fields.require(name, "[A-Za-z]{1,64}", "a parameter's name has only letters");
+            Fields.requireRange("value", value, 0, Integer.MAX_VALUE);
+        }
+    }
+
+    /** Sets the times of proactive recovery. A period of 0 disables it and removes all agents. */
+    record SetRecovery(int periodSeconds, int keyLifetimeSeconds) implements Action {
+        public SetRecovery {
+            Fields.requireRange("periodSeconds", periodSeconds, 0, Integer.MAX_VALUE);
+            Fields.requireRange("keyLifetimeSeconds", keyLifetimeSeconds, 0, Integer.MAX_VALUE);
+        }
+    }
+
+    /** Registers or replaces a replica's recovery key. */
+    record SetRecoveryAgent(int replica, PublicKey key) implements Action {
+        public SetRecoveryAgent {
+            Fields.requireReplicaId(replica);
+        }
+    }
+
+    /** Removes a replica's recovery agent. */
+    record RemoveRecoveryAgent(int replica) implements Action {
+        public RemoveRecoveryAgent {
+            Fields.requireReplicaId(replica);
+        }
+    }
+
+    /** Registers a client under the next free ID. A quota of 0 means none. */
+    record AddClient(ClientRecord client, long quotaBytes) implements Action {
+        public AddClient {
+            client.requireProposable();
+            Fields.requireRange("quotaBytes", quotaBytes, 0, Long.MAX_VALUE);
+        }
+    }
+
+    /** Replaces a client's key, name, owner or permissions, unless the client differs from {@code before}. */
+    record UpdateClient(int id, ClientRecord before, ClientRecord after) implements Action {
+        public UpdateClient {
+            Fields.requireClientId(id);
+            after.requireProposable();
+        }
+    }
+
+    /** Revokes a client of the given owner. The owner's approval is sufficient. */
+    record RevokeClient(int id, String owner) implements Action {
+        public RevokeClient {
+            Fields.requireClientId(id);
+            Fields.requireOwner(owner);
+        }
+    }
+
+    /** Sets a client's storage quota. A quota of 0 means none. */
+    record SetQuota(int id, long quotaBytes) implements Action {
+        public SetQuota {
+            Fields.requireClientId(id);
+            Fields.requireRange("quotaBytes", quotaBytes, 0, Long.MAX_VALUE);
+        }
+    }
+
+    /** Activates a later version of a service, if {@code fromVersion} is active. */
+    record ActivateService(String service, int fromVersion, int toVersion) implements Action {
+        public ActivateService {
+            Fields.require(
+                    service, "[a-z0-9-]{1,32}", "a service's name has 1 to 32 lower-case letters, digits and hyphens");
+            Fields.requireRange("fromVersion", fromVersion, 0, Integer.MAX_VALUE);
+            Fields.requireRange("toVersion", toVersion, fromVersion + 1L, Integer.MAX_VALUE);
+        }
+    }
+
+    /** Replaces the given revision of the {@link io.pbft.protocol.ClusterSettings}. */
+    record ChangeSettings(long revision, long limitBytes, Set<BuiltInService> disabled) implements Action {
+        public ChangeSettings {
+            Fields.requireRange("revision", revision, 0, Long.MAX_VALUE);
+            Fields.requireRange("limitBytes", limitBytes, 0, Long.MAX_VALUE);
+            disabled = BuiltInService.fromMask(BuiltInService.toMask(disabled));
+        }
+    }
+
+    /** Cancels a client's timer, or up to 1,024 of its timers if the name is empty. */
+    record CancelTimers(int client, String name) implements Action {
+        public CancelTimers {
+            Fields.requireClientId(client);
+            Fields.require(
+                    name,
+                    "[ -~]{0," + Timer.NAME_BYTES_MAX + "}",
+                    "a proposal can name only a timer with a short name in printable ASCII");
+        }
+    }
+}

@@ -1,0 +1,50 @@
+package io.pbft.protocol.governance;
+
+import io.pbft.protocol.ClusterConfig;
+import io.pbft.protocol.ClusterConfig.ReplicaInfo;
+import io.pbft.protocol.ProtocolParameters;
+import io.pbft.protocol.membership.Plan;
+import io.pbft.protocol.membership.RecoveryPolicy;
+import java.util.List;
+
+/** The part of an era's configuration that proposals change. Replicas, clients and reviewers derive the next one alike. */
+public record EraConfig(
+        long era, List<ReplicaInfo> replicas, ProtocolParameters parameters, RecoveryPolicy recovery, Charter charter) {
+    public EraConfig {
+        replicas = List.copyOf(replicas);
+    }
+
+    public static EraConfig of(ClusterConfig cluster) {
+        return new EraConfig(
+                cluster.era().number(),
+                cluster.replicas(),
+                cluster.parameters(),
+                cluster.era().recovery(),
+                cluster.charter());
+    }
+
+    public static EraConfig of(Plan plan) {
+        return new EraConfig(plan.era(), plan.replicas(), plan.parameters(), plan.recovery(), plan.charter());
+    }
+
+    /**
+     * Returns the plan that follows this era if the proposal is adopted. It does not check the approvals.
+     *
+     * @param timeMillis the agreed time of the adoption, which the plan records as {@link Plan#validUntilMillis}
+     * @throws IllegalArgumentException if the proposal cannot be applied, with the reason
+     */
+    public Plan apply(Proposal.Approved approved, long timeMillis) {
+        NextEra next = new NextEra(this, timeMillis);
+        approved.proposal().actions().forEach(next::apply);
+        return next.toPlan(approved);
+    }
+
+    /**
+     * Returns the result of a proposal for a reviewer. New recovery agents have the registration time 0.
+     *
+     * @throws IllegalArgumentException if the proposal cannot be applied, with the reason
+     */
+    public EraConfig preview(Proposal proposal) {
+        return of(apply(new Proposal.Approved(proposal, List.of()), 0));
+    }
+}

@@ -1,0 +1,128 @@
+package io.pbft.protocol.governance;
+
+import io.pbft.crypto.Digest;
+import io.pbft.crypto.SignatureScheme;
+import io.pbft.protocol.Administrators;
+import io.pbft.protocol.ClusterConfig;
+import io.pbft.protocol.ClusterConfig.ReplicaInfo;
+import io.pbft.protocol.ConfigException;
+import io.pbft.protocol.Era;
+import io.pbft.protocol.Limits;
+import io.pbft.protocol.ProtocolParameters;
+import io.pbft.protocol.membership.Approvals;
+import io.pbft.protocol.membership.Change.Approval;
+import io.pbft.protocol.membership.ClusterIds;
+import io.pbft.protocol.membership.Plan;
+import java.nio.charset.StandardCharsets;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.List;
+import java.util.Optional;
+import java.util.stream.IntStream;
+
+/**
+ * Founds a cluster with a charter. The <i>genesis</i> is the configuration of era 0. Its charter ID is a digest of the
+ * organizations, threshold, replicas and parameters, and its cluster ID contains 192 bits of that digest.
+ */
+public final class Genesis {
+    private static final byte[] SIGNING_DOMAIN = "pbft.genesis.v1".getBytes(StandardCharsets.US_ASCII);
+
+    private Genesis() {}
+
+    /**
+     * Builds the genesis, which does not depend on the order of the founders.
+     *
+     * @throws IllegalArgumentException if the founders do not form a valid cluster
+     */
+    public static ClusterConfig build(List<Descriptor> founders, int threshold, ProtocolParameters parameters) {
+        Fields.requireRange("number of organizations", founders.size(), 1, Administrators.MAX);
+        List<Organization> organizations = new ArrayList<>();
+        List<ReplicaInfo> replicas = new ArrayList<>();
+        for (Descriptor founder :
+                founders.stream().sorted(Comparator.comparing(Descriptor::name)).toList()) {
+            int first = replicas.size();
+            founder.replicas().forEach(replica -> replicas.add(replica.withId(replicas.size())));
+            organizations.add(new Organization(
+                    organizations.size(),
+                    founder.name(),
+                    founder.approvalKey(),
+                    founder.operatorKey(),
+                    IntStream.range(first, replicas.size()).boxed().toList()));
+        }
+        Fields.requireRange("number of replicas", replicas.size(), Limits.REPLICAS_MIN, Limits.REPLICAS_MAX);
+        Digest fingerprint = fingerprint(new Charter(Digest.ZERO, threshold, organizations), replicas, parameters);
+        Digest clusterId = ClusterIds.ofGenesis(fingerprint);
+        Era era = Era.first(clusterId, replicas.size()).withCharter(new Charter(fingerprint, threshold, organizations));
+        try {
+            return new ClusterConfig(clusterId, replicas, List.of(), parameters, Administrators.NONE, era);
+        } catch (ConfigException e) {
+            throw new IllegalArgumentException(e.getMessage(), e);
+        }
+    }
+
+    /** Internal. Returns a digest of everything in a configuration that only a proposal may change, except recovery. */
+    public static Digest fingerprint(Charter charter, List<ReplicaInfo> replicas, ProtocolParameters parameters) {
+        return Fields.digest("pbft.fingerprint.v1", out -> {
+            new Charter(Digest.ZERO, charter.threshold(), charter.organizations()).put(out);
+            Plan.putReplicas(out, replicas);
+            Plan.putParameters(out, parameters);
+        });
+    }
+
+    /**
+     * Internal. Checks that a configuration of era 0 is the one that its cluster ID names.
+     *
+     * @throws IllegalArgumentException otherwise
+     */
+    public static void check(
+            Digest clusterId, Charter charter, List<ReplicaInfo> replicas, ProtocolParameters parameters) {
+        replicas.forEach(replica -> Fields.requireAddress(replica.host(), replica.port()));
+        if (!charter.id().equals(fingerprint(charter, replicas, parameters))
+                || !ClusterIds.isOfGenesis(clusterId, charter.id())) {
+            throw new IllegalArgumentException(
+                    "the organizations, replicas or parameters differ from the genesis that the cluster ID names. Restore the original file. Only a proposal can change them");
+        }
+    }
+
+    /** Returns whether the genesis contains exactly this descriptor, which a founder must check before it approves. */
+    public static boolean contains(ClusterConfig genesis, Descriptor founder) {
+        return genesis.charter()
+                .organization(founder.name())
+                .map(found -> new Descriptor(
+                        found.name(),
+                        found.approvalKey(),
+                        found.operatorKey(),
+                        found.replicas().stream()
+                                .map(id -> genesis.replica(id).orElseThrow())
+                                .map(replica ->
+                                        new Descriptor.Replica(replica.host(), replica.port(), replica.publicKey()))
+                                .toList()))
+                .equals(Optional.of(founder));
+    }
+
+    /**
+     * Returns the bytes that each founder signs with its approval key.
+     *
+     * @throws IllegalArgumentException if the configuration is not a genesis
+     */
+    public static byte[] signingPayload(ClusterConfig genesis) {
+        if (genesis.era().number() > 0
+                || !genesis.charter().exists()
+                || !genesis.clients().isEmpty()) {
+            throw new IllegalArgumentException("a genesis is a configuration of era 0 with a charter and no clients");
+        }
+        return Approvals.signingPayload(
+                SIGNING_DOMAIN, genesis.clusterId(), genesis.charter().id());
+    }
+
+    /** Returns the names of the founders whose valid signature is not among the approvals. */
+    public static List<String> missingApprovals(
+            ClusterConfig genesis, List<Approval> approvals, SignatureScheme scheme) {
+        byte[] payload = signingPayload(genesis);
+        return genesis.charter().organizations().stream()
+                .filter(founder -> approvals.stream()
+                        .noneMatch(approval -> scheme.verify(founder.approvalKey(), payload, approval.signature())))
+                .map(Organization::name)
+                .toList();
+    }
+}

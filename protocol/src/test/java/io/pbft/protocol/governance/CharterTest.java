@@ -1,0 +1,167 @@
+package io.pbft.protocol.governance;
+
+import static io.pbft.protocol.governance.Consortium.EXPIRY;
+import static io.pbft.protocol.governance.Consortium.SCHEME;
+import static io.pbft.protocol.governance.Consortium.approve;
+import static io.pbft.protocol.governance.Consortium.descriptor;
+import static io.pbft.protocol.governance.Consortium.key;
+import static io.pbft.protocol.governance.Consortium.propose;
+import static io.pbft.protocol.governance.Consortium.signer;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import io.pbft.crypto.Bytes;
+import io.pbft.crypto.Digest;
+import io.pbft.protocol.BuiltInService;
+import io.pbft.protocol.ClusterConfig;
+import io.pbft.protocol.ClusterConfig.ReplicaInfo;
+import io.pbft.protocol.ProtocolParameters;
+import io.pbft.protocol.Rights;
+import io.pbft.protocol.membership.AdminResult.Verdict;
+import io.pbft.protocol.membership.Change.Approval;
+import io.pbft.protocol.membership.ClusterIds;
+import io.pbft.protocol.wire.WireWriter;
+import java.nio.charset.StandardCharsets;
+import java.util.List;
+import java.util.Set;
+import java.util.stream.Stream;
+import org.junit.jupiter.api.Test;
+
+/** Tests the genesis, the formats, and the rules that need no replicated state. */
+class CharterTest {
+    private final ClusterConfig genesis = Consortium.genesis();
+
+    private static ClusterConfig parse(String json) {
+        return ClusterConfig.parse("cluster.json", json.getBytes(StandardCharsets.UTF_8), SCHEME);
+    }
+
+    @Test
+    void foundersComputeTheSameGenesisAndAllMustApproveIt() {
+        List<Descriptor> founders =
+                Stream.of("d", "b", "a", "c").map(Consortium::descriptor).toList();
+        byte[] payload = Genesis.signingPayload(genesis);
+        List<Approval> approvals = Stream.of("a", "b", "d", "c operator")
+                .map(name -> new Approval(key(name), signer(name).sign(payload)))
+                .toList();
+
+        assertThat(Genesis.build(founders, 3, ProtocolParameters.DEFAULT))
+                .isEqualTo(genesis)
+                .isEqualTo(parse(genesis.toJson()));
+        assertThat(Genesis.contains(genesis, descriptor("c"))).isTrue();
+        assertThat(Genesis.contains(genesis, new Descriptor("c", key("c"), key("c operator"), List.of())))
+                .isFalse();
+        assertThat(Genesis.missingApprovals(genesis, approvals, SCHEME)).containsExactly("c");
+        assertThat(ClusterIds.disabledServices(genesis.clusterId())).containsExactly(BuiltInService.GUEST);
+        assertThat(ClusterIds.generation(genesis.clusterId())).isGreaterThanOrEqualTo(2);
+    }
+
+    @Test
+    void editedGenesisIsRejected() {
+        ClusterConfig other = Genesis.build(
+                Stream.of("a", "b", "c", "d").map(Consortium::descriptor).toList(), 1, ProtocolParameters.DEFAULT);
+
+        assertThatThrownBy(() -> parse(genesis.toJson().replace("b.example", "x.example")))
+                .hasMessageContaining("edited");
+        assertThatThrownBy(() -> parse(other.toJson()
+                        .replace(other.clusterId().toHex(), genesis.clusterId().toHex())))
+                .hasMessageContaining("differ from the genesis");
+        assertThatThrownBy(() -> new ClusterConfig(
+                        genesis.clusterId(),
+                        genesis.replicas(),
+                        List.of(),
+                        genesis.parameters(),
+                        genesis.administrators()))
+                .hasMessageContaining("founded with one");
+    }
+
+    @Test
+    void everyActionSurvivesItsEncoding() {
+        ClientRecord client =
+                new ClientRecord(key("client"), "billing", "a", new Rights(true, List.of(Bytes.utf8("a/"))));
+        List<Action> actions = List.of(
+                new Action.Admit("e", key("1"), key("2")),
+                new Action.Expel("d"),
+                new Action.SetThreshold(2),
+                new Action.SetKeys("a", key("1"), key("2")),
+                new Action.AddReplica("a", new ReplicaInfo(4, "::1", 7, key("1"))),
+                new Action.RemoveReplica(1),
+                new Action.MoveReplica(1, "x", 2),
+                new Action.SetReplicaKey(1, key("1")),
+                new Action.SetParameter("window", 512),
+                new Action.SetRecovery(1, 2),
+                new Action.SetRecoveryAgent(1, key("1")),
+                new Action.RemoveRecoveryAgent(1),
+                new Action.AddClient(client, 5),
+                new Action.UpdateClient(1, new ClientRecord(key("1"), "\u00e9", "", Rights.ALL), client),
+                new Action.RevokeClient(1, "a"),
+                new Action.SetQuota(1, 2),
+                new Action.ActivateService("bank", 1, 2),
+                new Action.ChangeSettings(1, 2, Set.of(BuiltInService.ETCD)),
+                new Action.CancelTimers(1, "lease"));
+        WireWriter all = new WireWriter();
+        for (Action action : actions) {
+            Proposal proposal = new Proposal(Digest.ZERO, Digest.ZERO, -1, EXPIRY, List.of(action));
+            assertThat(Proposal.decode(proposal.encode())).isEqualTo(proposal);
+            all.raw(proposal.signingPayload());
+        }
+        Descriptor.Signed signed = descriptor("a").sign(signer("a"));
+
+        assertThat(actions).hasSameSizeAs(Action.class.getPermittedSubclasses());
+        assertThat(Descriptor.Signed.decode(signed.encode())).isEqualTo(signed);
+        assertThat(signed.isSigned(SCHEME)).isTrue();
+        all.digest(genesis.charter().id());
+        assertThat(all.digest().toHex())
+                .as("signed formats never change")
+                .isEqualTo("685d22359464ef2b57e88f94a4113fb4788aa21d0a5b2f81fe317004611a762a");
+    }
+
+    @Test
+    void textThatCouldDisguiseAProposalIsRejected() {
+        for (String text : List.of("a\n", "\u0430cme", "a\u202e", "a b", "Acme", "a\u001b[2K")) {
+            assertThatThrownBy(() -> new Action.Expel(text)).isInstanceOf(IllegalArgumentException.class);
+            assertThatThrownBy(() -> new Action.MoveReplica(0, text, 1)).isInstanceOf(IllegalArgumentException.class);
+        }
+    }
+
+    private Verdict judge(Proposal proposal, String approvers) {
+        return genesis.charter().judge(genesis.clusterId(), approve(proposal, approvers));
+    }
+
+    @Test
+    void eachFaultOfTheApprovalsHasItsOwnVerdict() {
+        Proposal lower = propose(genesis, new Action.SetThreshold(1));
+
+        assertThat(judge(lower, "dab")).isEqualTo(Verdict.DONE);
+        assertThat(judge(lower, "ab")).isEqualTo(Verdict.NOT_APPROVED);
+        assertThat(judge(lower, "aba")).isEqualTo(Verdict.DUPLICATE_APPROVAL);
+        assertThat(judge(lower, "abx")).isEqualTo(Verdict.FOREIGN_APPROVAL);
+        assertThat(judge(new Proposal(Digest.ZERO, lower.charterId(), 1, EXPIRY, lower.actions()), "abc"))
+                .isEqualTo(Verdict.FOREIGN_CLUSTER);
+        assertThat(judge(new Proposal(lower.clusterId(), Digest.ZERO, 1, EXPIRY, lower.actions()), "abc"))
+                .isEqualTo(Verdict.STALE);
+    }
+
+    @Test
+    void organizationAloneMayOnlyRevokeItsOwnClients() {
+        Action own = new Action.RevokeClient(0, "a");
+
+        assertThat(judge(propose(genesis, own), "a")).isEqualTo(Verdict.DONE);
+        assertThat(judge(propose(genesis, own), "b")).isEqualTo(Verdict.NOT_APPROVED);
+        assertThat(judge(propose(genesis, own, new Action.SetQuota(1, 1)), "a")).isEqualTo(Verdict.NOT_APPROVED);
+    }
+
+    @Test
+    void expulsionNeedsAReplacementWithANewIdIfTooFewReplicasRemain() {
+        EraConfig era = EraConfig.of(genesis);
+        Action expel = new Action.Expel("b");
+
+        assertThatThrownBy(() -> era.preview(propose(genesis, expel))).hasMessageContaining("Add a replacement");
+        assertThatThrownBy(() -> era.preview(
+                        propose(genesis, expel, new Action.AddReplica("a", new ReplicaInfo(1, "x", 1, key("x"))))))
+                .hasMessageContaining("already exists");
+        assertThatThrownBy(() -> era.preview(propose(genesis, new Action.SetThreshold(5))))
+                .hasMessageContaining("threshold");
+        assertThatThrownBy(() -> era.preview(propose(genesis, new Action.SetKeys("a", key("b"), key("x")))))
+                .hasMessageContaining("used twice");
+    }
+}
