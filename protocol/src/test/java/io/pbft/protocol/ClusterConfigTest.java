@@ -107,7 +107,7 @@ class ClusterConfigTest {
                 "\"clusterId\"",
                 "\"clusterID\"",
                 "clusterID: unknown field; expected one of clusterId, replicas, clients, parameters, administrators,"
-                        + " era");
+                        + " era, charter");
         refused(
                 "\"port\" : 7000,",
                 "\"port\" : 7000, \"port\" : 7000,",
