@@ -5,9 +5,10 @@ import java.util.Optional;
 import java.util.function.Supplier;
 
 /**
- * The limit that administrators have set on the state's size, as one operation sees it. It is identical on all replicas.
+ * The limits that administrators have set on the state's size and on the growth that each client causes (its quota), as one
+ * operation sees them. They are identical on all replicas.
  *
- * <p>By default, a replica rolls back an operation that increases the size and leaves it above the limit. A service needs
+ * <p>By default, a replica rolls back an operation that increases the size and leaves it above a limit. A service needs
  * this interface only if that rule is too coarse, for example because its deletes write tombstones:
  *
  * <pre>{@code
@@ -17,6 +18,9 @@ import java.util.function.Supplier;
 public interface SizeLimit {
     /** The size of an entry in addition to its key and value. */
     int ENTRY_BYTES = 64;
+
+    /** The argument of {@link #chargeTo} for a service's own bookkeeping, which counts toward no quota. */
+    int NO_CLIENT = -1;
 
     /** The absence of a limit. */
     SizeLimit NONE = new SizeLimit() {
@@ -52,7 +56,7 @@ public interface SizeLimit {
 
     /**
      * Returns the bytes by which the state can still grow after the writes so far. The result is negative if the state
-     * exceeds the limit, and {@link Long#MAX_VALUE} if there is no limit.
+     * exceeds the limit or the client exceeds its quota, and {@link Long#MAX_VALUE} if neither is set.
      */
     long availableBytes();
 
@@ -71,8 +75,17 @@ public interface SizeLimit {
     <T> T enforce(Supplier<T> work);
 
     /**
-     * Runs a part of the operation whose writes never make it fail. They still count toward the state's size, so the
-     * service must bound them in a different way.
+     * Runs a part of the operation whose writes may exceed the limits. They still count toward the state's size and the
+     * client's usage. The operation fails only if they raise the usage above twice the quota plus 64 MiB, so the service
+     * must bound them in a different way for clients without a quota.
      */
     <T> T exempt(Supplier<T> work);
+
+    /**
+     * Runs a part of the operation on behalf of a client, for example its timer. The writes count toward that client's quota
+     * instead of the caller's. They are {@link #exempt}, except within a nested call of {@link #enforce}.
+     */
+    default <T> T chargeTo(int client, Supplier<T> work) {
+        return exempt(work);
+    }
 }

@@ -9,6 +9,7 @@ import io.pbft.protocol.BuiltInService;
 import io.pbft.protocol.ClusterSettings;
 import io.pbft.protocol.membership.AdminResult;
 import io.pbft.protocol.membership.ClusterIds;
+import io.pbft.protocol.membership.QuotaChange;
 import io.pbft.protocol.membership.SettingsChange;
 import io.pbft.protocol.service.Service;
 import io.pbft.replica.core.replicated.StoredSettings;
@@ -19,13 +20,13 @@ import java.util.TreeMap;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The cluster's settings and the state's size, as of the last executed operation. Checkpoints store them as a system
- * entry, so a replica that restarts or fetches a state continues with the same values as its peers.
+ * The cluster's settings, the state's size and the quotas, as of the last executed operation. Checkpoints store them as system
+ * entries, so a replica that restarts or fetches a state continues with the same values as its peers.
  *
  * <p>The size is tracked only while there is a limit, because tracking costs a lookup for each write. When a limit is
  * first set, each batch measures a bounded part of the existing state. Until that ends, the size is too low.
  *
- * <p>Only {@link #get} is thread-safe.
+ * <p>Only {@link #get} and {@link #quotas} are thread-safe.
  */
 final class ActiveSettings {
     /** The entries and bytes after which one batch stops measuring. They affect the replicated state. */
@@ -38,6 +39,7 @@ final class ActiveSettings {
 
     private final StateStore store;
     private final StoredSettings initialSettings;
+    private final QuotaTable quotas = new QuotaTable();
     private volatile StoredSettings storedSettings;
 
     ActiveSettings(StateStore store, Digest clusterId) {
@@ -47,6 +49,9 @@ final class ActiveSettings {
         this.storedSettings = store.systemEntry(StoredSettings.KEY)
                 .map(StoredSettings::decode)
                 .orElse(initialSettings);
+        if (get().revision() > 0) {
+            quotas.load(store.systemEntries());
+        }
     }
 
     /** Resets the settings after the store has installed a checkpoint. */
@@ -56,6 +61,11 @@ final class ActiveSettings {
                 .map(entry -> StoredSettings.decode(entry.value()))
                 .findFirst()
                 .orElse(initialSettings);
+        quotas.load(system);
+    }
+
+    QuotaTable quotas() {
+        return quotas;
     }
 
     ClusterSettings get() {
@@ -69,6 +79,7 @@ final class ActiveSettings {
         }
         Map<Bytes, Optional<Bytes>> all = new TreeMap<>(systemChanges);
         all.put(StoredSettings.KEY, Optional.of(storedSettings.encode()));
+        quotas.drainChanges(all);
         return all;
     }
 
@@ -84,6 +95,16 @@ final class ActiveSettings {
                 storedSettings.nextUnmeasuredKey());
         storedSettings = old.limitBytes() > 0 && change.limitBytes() > 0 ? next : next.withoutSize();
         return new AdminResult.ChangeResult(AdminResult.Verdict.DONE, get().revision());
+    }
+
+    /** Applies an approved change of a quota. It starts a new revision, so older releases cannot load the state. */
+    AdminResult.ChangeResult applyChange(QuotaChange.Approved approved) {
+        ClusterSettings old = get();
+        if (!approved.appliesTo(old.revision())) {
+            return new AdminResult.ChangeResult(AdminResult.Verdict.OUTDATED, old.revision());
+        }
+        quotas.setLimit(approved.change().client(), approved.change().limitBytes());
+        return applyChange(new SettingsChange(old.revision(), old.limitBytes(), old.disabled(), 0));
     }
 
     /** Measures the next part of the state, if any is left. Called once for each batch. */
@@ -110,15 +131,15 @@ final class ActiveSettings {
         storedSettings = storedSettings.withSize(get().stateBytes() + bytes, true, next);
     }
 
-    /** Returns a meter for the next operation, or null if there is no limit. */
+    /** Returns a meter for a client's next operation, or null if there is neither a limit nor any quota. */
     @Nullable
-    GrowthMeter newGrowthMeter() {
-        return get().limitBytes() == 0 ? null : new GrowthMeter(storedSettings);
+    GrowthMeter newGrowthMeter(int client) {
+        return get().limitBytes() == 0 && quotas.isEmpty() ? null : new GrowthMeter(storedSettings, quotas, client);
     }
 
     /** Adds the growth of an operation whose writes are kept. */
     void applyGrowth(GrowthMeter meter) {
-        storedSettings = meter.updatedSettings();
+        storedSettings = meter.commit();
     }
 
     /** Fails an operation or query for a disabled service, before any of that service's code runs. */

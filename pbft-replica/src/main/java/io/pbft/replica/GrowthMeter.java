@@ -2,13 +2,55 @@ package io.pbft.replica;
 
 import io.pbft.checkpoint.SizeLimit;
 import io.pbft.crypto.Bytes;
+import io.pbft.protocol.ClientQuota;
 import io.pbft.replica.core.replicated.StoredSettings;
+import java.util.Map;
 import java.util.Optional;
+import java.util.TreeMap;
 import java.util.function.Supplier;
+import org.jspecify.annotations.Nullable;
 
-/** Measures the net growth of the state during one operation, and checks it against the size limit. Not thread-safe. */
+/**
+ * Measures the net growth of the state during one operation, and checks it against the size limit and the quotas.
+ *
+ * <p>Every write is charged to one client, whose usage is never rounded down. If every writer has a quota, the growth of the
+ * state is therefore at most the sum of their usage, regardless of who deletes whose data.
+ *
+ * <p>The error messages become replicated results. Rewording them makes replicas diverge during a rolling upgrade. Not
+ * thread-safe.
+ */
 final class GrowthMeter implements SizeLimit {
+    /**
+     * Exempt writes may exceed a quota by the quota itself plus this many bytes. That leaves capacity for the tombstones of
+     * all the client's data, and for the sessions and logs of a front end.
+     */
+    static final long EXEMPT_BYTES_MAX = 64 << 20;
+
+    /** The growth that this operation has charged to one client. */
+    private static final class Account {
+        final @Nullable ClientQuota quota;
+        long growthBytes;
+
+        Account(@Nullable ClientQuota quota) {
+            this.quota = quota;
+        }
+
+        long availableBytes() {
+            return quota == null ? Long.MAX_VALUE : quota.limitBytes() - Math.max(0, quota.usedBytes() + growthBytes);
+        }
+
+        boolean exceedsExemptAllowance() {
+            return quota != null
+                    && quota.usedBytes() + growthBytes - quota.limitBytes() - EXEMPT_BYTES_MAX > quota.limitBytes();
+        }
+    }
+
     private final StoredSettings initialSettings;
+    private final QuotaTable quotas;
+    private final Map<Integer, Account> accounts = new TreeMap<>();
+
+    /** The account that writes are charged to now. */
+    private Account account;
 
     /** The net growth of all writes. */
     private long growthBytes;
@@ -19,8 +61,23 @@ final class GrowthMeter implements SizeLimit {
     /** The net growth of the keys that the stored size includes. */
     private long measuredGrowthBytes;
 
-    GrowthMeter(StoredSettings initialSettings) {
+    GrowthMeter(StoredSettings initialSettings, QuotaTable quotas, int client) {
         this.initialSettings = initialSettings;
+        this.quotas = quotas;
+        this.account = accountOf(client);
+    }
+
+    private Account accountOf(int client) {
+        return accounts.computeIfAbsent(client, id -> new Account(quotas.get(id)));
+    }
+
+    private boolean hasSizeLimit() {
+        return initialSettings.settings().limitBytes() > 0;
+    }
+
+    /** Returns whether the next write must be recorded, which costs a lookup. */
+    boolean recordsWrites() {
+        return hasSizeLimit() || account.quota != null;
     }
 
     /** Records a write. An empty value means that the key is absent. */
@@ -28,13 +85,19 @@ final class GrowthMeter implements SizeLimit {
         long bytes = SizeLimit.growth(key, before, after);
         growthBytes += bytes;
         chargedBytes += bytes;
-        if (initialSettings.sizeIncludes(key)) {
+        account.growthBytes += bytes;
+        if (hasSizeLimit() && initialSettings.sizeIncludes(key)) {
             measuredGrowthBytes += bytes;
         }
     }
 
-    /** Returns the settings with the size that the state has if the operation's writes are kept. */
-    StoredSettings updatedSettings() {
+    /** Adds the growth to the clients' usage, and returns the settings with the state's new size. */
+    StoredSettings commit() {
+        for (Account charged : accounts.values()) {
+            if (charged.quota != null) {
+                quotas.addUsage(charged.quota, charged.growthBytes);
+            }
+        }
         return measuredGrowthBytes == 0
                 ? initialSettings
                 : initialSettings.withSize(
@@ -45,23 +108,30 @@ final class GrowthMeter implements SizeLimit {
 
     @Override
     public long availableBytes() {
-        return initialSettings.settings().limitBytes()
+        long belowLimit = initialSettings.settings().limitBytes()
                 - Math.max(0, initialSettings.settings().stateBytes() + growthBytes);
+        return hasSizeLimit() ? Math.min(belowLimit, account.availableBytes()) : account.availableBytes();
     }
 
     @Override
     public void require(long bytes) {
         if (bytes > 0 && bytes > availableBytes()) {
-            throw limitExceededException(bytes);
+            throw bytes > account.availableBytes() ? quotaExceededException() : limitExceededException(bytes);
         }
     }
 
     @Override
     public <T> T enforce(Supplier<T> work) {
         long before = chargedBytes;
+        long accountBefore = account.growthBytes;
         T result = work.get();
+        if (account.growthBytes > accountBefore && account.exceedsExemptAllowance()) {
+            throw quotaExceededException();
+        }
         if (chargedBytes > before && availableBytes() < 0) {
-            throw limitExceededException(chargedBytes - before);
+            throw account.availableBytes() < 0
+                    ? quotaExceededException()
+                    : limitExceededException(chargedBytes - before);
         }
         return result;
     }
@@ -76,7 +146,22 @@ final class GrowthMeter implements SizeLimit {
         }
     }
 
-    /** The message becomes a replicated result. Rewording it makes replicas diverge during a rolling upgrade. */
+    @Override
+    public <T> T chargeTo(int client, Supplier<T> work) {
+        Account enclosing = account;
+        account = accountOf(client);
+        try {
+            return exempt(work);
+        } finally {
+            account = enclosing;
+        }
+    }
+
+    private static IllegalStateException quotaExceededException() {
+        return new IllegalStateException(
+                "the client's storage quota is exceeded. Delete data, or ask for a larger quota");
+    }
+
     private IllegalStateException limitExceededException(long bytes) {
         return new IllegalStateException("the state's size limit is exceeded: the operation needs " + bytes
                 + " bytes, and " + initialSettings.settings().stateBytes() + " of "

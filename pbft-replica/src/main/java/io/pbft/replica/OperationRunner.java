@@ -10,6 +10,7 @@ import io.pbft.protocol.Outcome;
 import io.pbft.protocol.membership.AdminOperation;
 import io.pbft.protocol.membership.AdminResult;
 import io.pbft.protocol.membership.ServiceChange;
+import io.pbft.protocol.membership.TimerCancellation;
 import io.pbft.replica.core.Effect;
 import io.pbft.replica.core.Input;
 import io.pbft.replica.core.ResultBudget;
@@ -90,7 +91,7 @@ final class OperationRunner {
         if (adminOperation instanceof AdminOperation.ActivateService) {
             return activateServiceVersion(call, budgetMeter, events);
         }
-        // The results of these two operations are too short to count against the result budget.
+        // The results of these three operations are too short to count against the result budget.
         if (adminOperation instanceof AdminOperation.ReadSettings) {
             return new Input.Result(Outcome.EXECUTED, new AdminResult.Settings(settings.get()).encode());
         }
@@ -99,14 +100,22 @@ final class OperationRunner {
                     Outcome.EXECUTED,
                     settings.applyChange(change.change().change()).encode());
         }
-        OperationView view = openView(events);
+        if (adminOperation instanceof AdminOperation.ChangeQuota change) {
+            return new Input.Result(
+                    Outcome.EXECUTED, settings.applyChange(change.change()).encode());
+        }
+        OperationView view = openView(call.client(), events);
         TimerAdministration timers = new TimerAdministration(stateMachine, view);
         Input.Result result = runCatching(OperationFailure.Kind.OPERATION, call.client(), () -> {
             if (adminOperation instanceof AdminOperation.CancelTimers cancel) {
-                int cancelled = timers.cancel(cancel.cancellation().cancellation());
+                TimerCancellation order = cancel.cancellation().cancellation();
+                int cancelled = view.sizeLimit().chargeTo(order.client(), () -> timers.cancel(order));
                 return new AdminResult.ChangeResult(AdminResult.Verdict.DONE, cancelled).encode();
             }
             long pageBytes = Math.min(AdminResult.RegistrationPage.BYTES_MAX, limits.shareBytes() / 2);
+            if (adminOperation instanceof AdminOperation.ListQuotas list) {
+                return settings.quotas().page(list.fromId(), pageBytes).encode();
+            }
             return timers.list(((AdminOperation.ListTimers) adminOperation).fromKey(), pageBytes)
                     .encode();
         });
@@ -117,7 +126,7 @@ final class OperationRunner {
     /** Activates a version of a service for an administrator, or reads the active version. */
     private Input.Result activateServiceVersion(
             Effect.OperationCall call, ResultBudget.Meter budgetMeter, OperationView.EventBudget events) {
-        OperationView view = openView(events);
+        OperationView view = openView(call.client(), events);
         Input.Result result = runCatching(OperationFailure.Kind.ACTIVATION, call.client(), () -> {
             AdminOperation.ActivateService adminOperation =
                     (AdminOperation.ActivateService) AdminOperation.decode(call.operation());
@@ -148,7 +157,7 @@ final class OperationRunner {
     }
 
     private Input.Result apply(Operation operation, ResultBudget.Meter budgetMeter, OperationView.EventBudget events) {
-        OperationView view = openView(events);
+        OperationView view = openView(operation.client(), events);
         Input.Result result = runCatching(OperationFailure.Kind.OPERATION, operation.client(), () -> {
             settings.requireEnabled(operation.payloadView());
             return view.sizeLimit().enforce(() -> stateMachine.apply(operation, view));
@@ -159,8 +168,8 @@ final class OperationRunner {
         return closeView(view, result);
     }
 
-    private OperationView openView(OperationView.EventBudget events) {
-        return new OperationView(store, true, events, settings.newGrowthMeter());
+    private OperationView openView(int client, OperationView.EventBudget events) {
+        return new OperationView(store, true, events, settings.newGrowthMeter(client));
     }
 
     /** Ends the view. The writes and events of a failed operation are discarded. */

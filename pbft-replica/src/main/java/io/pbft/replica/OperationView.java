@@ -44,7 +44,7 @@ public final class OperationView implements State {
         this(store, writable, eventBudget, null);
     }
 
-    /** @param growthMeter records every write; null if the state's size is not tracked */
+    /** @param growthMeter records the writes; null if there is neither a size limit nor a quota */
     OperationView(StateStore store, boolean writable, EventBudget eventBudget, @Nullable GrowthMeter growthMeter) {
         this.growthMeter = growthMeter;
         this.store = store;
@@ -90,7 +90,7 @@ public final class OperationView implements State {
     public void put(Bytes key, Bytes value) {
         requireWritable(key);
         WriteLimits.requireValue(value);
-        if (growthMeter != null) {
+        if (growthMeter != null && growthMeter.recordsWrites()) {
             growthMeter.recordWrite(key, get(key), Optional.of(value));
         }
         accessStore(() -> {
@@ -102,7 +102,7 @@ public final class OperationView implements State {
     @Override
     public boolean delete(Bytes key) {
         requireWritable(key);
-        if (growthMeter != null) {
+        if (growthMeter != null && growthMeter.recordsWrites()) {
             growthMeter.recordWrite(key, get(key), Optional.empty());
         }
         return accessStore(() -> state.delete(key));

@@ -107,7 +107,7 @@ public final class Releases implements StateMachine {
     public Bytes apply(Operation operation, State state) {
         if (isNewWithoutVersion1(state)) {
             // Even a read stores the version, and the size limit must not reject reads.
-            state.sizeLimit().exempt(() -> storeVersion(releases.firstKey(), state));
+            state.sizeLimit().chargeTo(SizeLimit.NO_CLIENT, () -> storeVersion(releases.firstKey(), state));
         }
         return release(activeVersion(state)).machine().apply(operation, new ApplicationState(state, state));
     }

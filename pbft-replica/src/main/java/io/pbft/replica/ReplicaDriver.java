@@ -5,6 +5,7 @@ import io.pbft.checkpoint.journal.JournalEntry;
 import io.pbft.checkpoint.store.StateStore;
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Digest;
+import io.pbft.protocol.ClientQuota;
 import io.pbft.protocol.ClusterSettings;
 import io.pbft.protocol.Link;
 import io.pbft.protocol.NodeId;
@@ -238,6 +239,11 @@ public final class ReplicaDriver {
     /** Returns the settings as of the last executed operation. Thread-safe. */
     public ClusterSettings settings() {
         return settings.get();
+    }
+
+    /** Returns the quotas that are closest to their limits. Thread-safe. */
+    public List<ClientQuota> fullestQuotas(int count) {
+        return settings.quotas().fullest(count);
     }
 
     private void onStateInstalled(Input.StateInstalled state) {

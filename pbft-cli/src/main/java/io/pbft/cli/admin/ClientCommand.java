@@ -7,7 +7,10 @@ import io.pbft.cli.support.CliException;
 import io.pbft.cli.support.CommandGroup;
 import io.pbft.cli.support.Exit;
 import io.pbft.cli.support.Json;
+import io.pbft.client.PbftException;
+import io.pbft.client.admin.AdminException;
 import io.pbft.client.admin.internal.ClientChanges;
+import io.pbft.client.admin.internal.SettingsChanges;
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.PublicKey;
 import io.pbft.protocol.Rights;
@@ -30,8 +33,8 @@ import picocli.CommandLine.Spec;
 /** {@code pbft client}: adds and revokes clients while the cluster runs. */
 @Command(
         name = "client",
-        description = "Add or revoke clients of a running cluster.",
-        subcommands = {ClientCommand.Add.class, ClientCommand.Revoke.class})
+        description = "Add or revoke clients of a running cluster, or set their quotas.",
+        subcommands = {ClientCommand.Add.class, ClientQuotaCommand.class, ClientCommand.Revoke.class})
 public final class ClientCommand extends CommandGroup {
     /** {@code pbft client add}. */
     @Command(
@@ -70,6 +73,12 @@ public final class ClientCommand extends CommandGroup {
         private List<String> prefixes = new ArrayList<>();
 
         @Option(
+                names = "--quota",
+                paramLabel = "SIZE",
+                description = "Limit how much the client may grow the state, for example 10GiB (default: none).")
+        private String quota = "none";
+
+        @Option(
                 names = "--public-key",
                 paramLabel = "KEY",
                 converter = PublicKeyConverter.class,
@@ -87,8 +96,12 @@ public final class ClientCommand extends CommandGroup {
             if (Bytes.utf8(name).size() > Registration.NAME_BYTES_MAX) {
                 throw CliException.usage("--name: expected at most " + Registration.NAME_BYTES_MAX + " bytes");
             }
+            long quotaBytes = StateLimitCommand.parseSize("--quota", quota);
             try (AdminSession session = options.connect()) {
                 ClientChanges changes = new ClientChanges(session);
+                if (quotaBytes > 0) {
+                    new SettingsChanges(session).requireUpgradedReplicas();
+                }
                 if (options.dryRun()) {
                     int id = changes.checkedNextId(session.readRegistry());
                     requireNewKey(session, id);
@@ -96,9 +109,21 @@ public final class ClientCommand extends CommandGroup {
                     return Exit.OK;
                 }
                 ClientChanges.Result added = changes.add(id -> newKey(session, id), this::discardKey, name, rights);
+                if (quotaBytes > 0) {
+                    setQuota(session, added.id(), quotaBytes);
+                }
                 session.updateClusterJson(session.readRegistry());
                 print(added.id(), added.configurationNumber());
                 return Exit.OK;
+            }
+        }
+
+        private void setQuota(AdminSession session, int id, long quotaBytes) {
+            try {
+                new SettingsChanges(session).setQuota(id, quotaBytes, false);
+            } catch (AdminException | PbftException e) {
+                throw CliException.failed("client " + id + " was added, but setting its quota failed: " + e.getMessage()
+                        + ". Run: pbft client quota " + id + " " + quota);
             }
         }
 

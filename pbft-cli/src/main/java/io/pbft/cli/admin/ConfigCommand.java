@@ -13,6 +13,7 @@ import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Digest;
 import io.pbft.crypto.Ed25519;
 import io.pbft.protocol.Administrators;
+import io.pbft.protocol.ClientQuota;
 import io.pbft.protocol.ClusterConfig.ReplicaInfo;
 import io.pbft.protocol.ClusterSettings;
 import io.pbft.protocol.membership.AdminResult;
@@ -34,7 +35,7 @@ import picocli.CommandLine.Spec;
 @Command(
         name = "config",
         description = {
-            "Show the active replicas, clients, administrators, keys, permissions and settings.",
+            "Show the active replicas, clients, administrators, keys, permissions, settings and quotas.",
             "The configuration is replicated, and each change increments its number."
         },
         footer = {"Examples:", "  pbft config --dir D", "  pbft config --dir D --at 7     show configuration number 7"})
@@ -75,16 +76,21 @@ public final class ConfigCommand implements Callable<Integer> {
                     .waitingPlan()
                     .filter(approved -> configNumber == 0)
                     .map(approved -> new PendingPlan(approved, session.activeConfig(eraStatus)));
-            Optional<ClusterSettings> settings =
-                    configNumber == 0 ? Optional.of(new SettingsChanges(session).read()) : Optional.empty();
+            Optional<SettingsChanges> source =
+                    configNumber == 0 ? Optional.of(new SettingsChanges(session)) : Optional.empty();
+            Optional<ClusterSettings> settings = source.map(SettingsChanges::read);
+            Optional<List<ClientQuota>> quotas = source.map(SettingsChanges::quotas);
             if (options.json()) {
                 ObjectNode document = toJson(snapshot, eraStatus, replicas, origin);
                 pending.ifPresent(plan -> document.set("pending", toJson(plan, snapshot)));
                 settings.ifPresent(current -> document.set("settings", SettingsReport.toJson(current)));
+                quotas.ifPresent(
+                        all -> all.stream().map(SettingsReport::toJson).forEach(document.putArray("quotas")::add));
                 Json.print(out, document);
             } else {
                 print(snapshot, eraStatus, replicas, origin, out);
                 settings.ifPresent(current -> SettingsReport.print(current, out));
+                quotas.ifPresent(all -> all.forEach(quota -> out.println(SettingsReport.describe(quota))));
                 pending.ifPresent(plan -> print(plan, snapshot, out));
             }
         }

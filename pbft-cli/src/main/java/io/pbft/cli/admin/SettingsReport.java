@@ -6,6 +6,7 @@ import io.pbft.cli.support.Exit;
 import io.pbft.cli.support.Json;
 import io.pbft.client.admin.internal.SettingsChanges;
 import io.pbft.protocol.BuiltInService;
+import io.pbft.protocol.ClientQuota;
 import io.pbft.protocol.ClusterSettings;
 import java.io.PrintWriter;
 import java.util.function.Function;
@@ -48,6 +49,19 @@ final class SettingsReport {
         String disabled =
                 settings.disabled().stream().map(BuiltInService::serviceName).collect(Collectors.joining(", "));
         out.println("disabled services: " + (disabled.isEmpty() ? "none" : disabled));
+    }
+
+    static ObjectNode toJson(ClientQuota quota) {
+        return Json.object()
+                .put("client", quota.client())
+                .put("limitBytes", quota.limitBytes())
+                .put("usedBytes", quota.usedBytes());
+    }
+
+    static String describe(ClientQuota quota) {
+        String use = quota.limitBytes() + " bytes, with " + quota.usedBytes() + " in use"
+                + (quota.usedBytes() >= quota.limitBytes() ? ", so its writes that add data fail" : "");
+        return "quota of client-" + quota.client() + ": " + (quota.limitBytes() == 0 ? "none" : use);
     }
 
     private static String describeStateSize(ClusterSettings settings) {

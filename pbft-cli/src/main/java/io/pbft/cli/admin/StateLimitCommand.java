@@ -36,14 +36,15 @@ public final class StateLimitCommand implements Callable<Integer> {
 
     @Override
     public Integer call() {
-        long bytes = parseSize(size);
+        long bytes = parseSize("SIZE", size);
         return SettingsReport.applyAndPrint(
                 settings -> settings.setStateLimit(bytes, options.dryRun()),
                 options,
                 spec.commandLine().getOut());
     }
 
-    private static long parseSize(String text) {
+    /** Parses the value of an option or parameter, and returns 0 for {@code none}. */
+    static long parseSize(String label, String text) {
         if (text.equals("none")) {
             return 0;
         }
@@ -55,6 +56,6 @@ public final class StateLimitCommand implements Callable<Integer> {
                 return number << shift;
             }
         }
-        throw CliException.usage("SIZE: expected a positive size such as 500MiB or 20GiB, or none, found " + text);
+        throw CliException.usage(label + ": expected a positive size such as 500MiB or 20GiB, or none, found " + text);
     }
 }

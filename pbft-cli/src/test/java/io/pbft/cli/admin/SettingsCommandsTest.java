@@ -14,6 +14,7 @@ import io.pbft.crypto.Bytes;
 import io.pbft.etcd.ClusterEtcd;
 import io.pbft.etcd.api.Kv;
 import io.pbft.protocol.BuiltInService;
+import io.pbft.protocol.ClientQuota;
 import io.pbft.protocol.ClusterSettings;
 import io.pbft.replica.server.ReplicaServer;
 import io.pbft.replica.server.ServerOptions;
@@ -108,6 +109,30 @@ class SettingsCommandsTest {
         assertThat(succeed("limit", "none")).contains("state size limit: none");
     }
 
+    @Test
+    @Tag("slow")
+    void clientAtItsQuotaDeletesDataWhileOthersKeepWriting() {
+        create("init");
+        String id = succeed("client add", "--quota", "1KiB", "--prefix", "q/").strip();
+        succeed("put", "--client", id, "q/a", "x".repeat(900));
+        assertThat(run("put", "--client", id, "q/b", "x").err()).contains("storage quota is exceeded");
+        succeed("put", "other", "x".repeat(2_000));
+        assertThat(succeed("config")).contains("quota of client-" + id + ": 1024 bytes, with 967 in use");
+        assertThat(succeed("config", "--json")).containsPattern("\"usedBytes\" ?: ?967");
+        succeed("delete", "--client", id, "q/a");
+        succeed("put", "--client", id, "q/b", "x");
+
+        assertThat(succeed("client quota", id, "none", "--dry-run")).contains("1024 bytes");
+        assertThat(succeed("client quota", id, 68)).contains("writes that add data fail");
+        assertThat(run("doctor", "--json").exit()).isZero();
+        assertThat(run("client quota", 999, "1KiB").err()).contains("there is no client 999");
+        try (AdminClient admin = AdminClient.fromDirectory(dir)) {
+            assertThat(admin.quotas()).containsExactly(new ClientQuota(Integer.parseInt(id), 68, 68));
+            admin.setQuota(Integer.parseInt(id), 0);
+            assertThat(admin.quotas()).isEmpty();
+        }
+    }
+
     @ParameterizedTest
     @ValueSource(strings = {"0", "1.5GiB", "20GB", "", "9999999TiB"})
     void invalidSizeIsRejected(String size) {
@@ -133,6 +158,7 @@ class SettingsCommandsTest {
         succeed("backup", temp.resolve("unchanged"));
         try (AdminClient admin = AdminClient.fromDirectory(dir)) {
             admin.setStateLimit(1_000);
+            admin.setQuota(0, 5_000);
             admin.setServiceEnabled(BuiltInService.GUEST, false);
         }
         ClusterSettings expected = settings();

@@ -12,6 +12,7 @@ import io.pbft.crypto.Ed25519;
 import io.pbft.crypto.KeyFiles;
 import io.pbft.crypto.PublicKey;
 import io.pbft.protocol.BuiltInService;
+import io.pbft.protocol.ClientQuota;
 import io.pbft.protocol.ClusterConfig;
 import io.pbft.protocol.ClusterConfig.ReplicaInfo;
 import io.pbft.protocol.ClusterSettings;
@@ -138,6 +139,21 @@ public final class AdminClient implements AutoCloseable {
      */
     public void setStateLimit(long limitBytes) {
         new SettingsChanges(connection).setStateLimit(limitBytes, false);
+    }
+
+    /** Returns the clients' storage quotas with their usage, in order of the client IDs. */
+    public List<ClientQuota> quotas() {
+        return new SettingsChanges(connection).quotas();
+    }
+
+    /**
+     * Limits how much a client may grow the state. Usage starts at 0 when the client gets a quota, and is kept when the limit
+     * changes. This is a change of a setting, like {@link #setStateLimit}.
+     *
+     * @param limitBytes the limit, which may be below the current usage, or 0 to remove the quota
+     */
+    public void setQuota(int clientId, long limitBytes) {
+        new SettingsChanges(connection).setQuota(clientId, limitBytes, false);
     }
 
     /**

@@ -1,5 +1,6 @@
 package io.pbft.replica.service;
 
+import io.pbft.checkpoint.SizeLimit;
 import io.pbft.checkpoint.State;
 import io.pbft.checkpoint.StateView;
 import io.pbft.crypto.Bytes;
@@ -12,7 +13,6 @@ import io.pbft.replica.StateMachine;
 import io.pbft.replica.VersionedService;
 import io.pbft.replica.timer.TimerTable;
 import java.util.List;
-import java.util.Optional;
 
 /**
  * A layer that lets clients schedule operations with a {@link Timer}. Other operations pass through unchanged.
@@ -46,9 +46,9 @@ public final class Timers implements StateMachine {
 
     @Override
     public Bytes apply(Operation operation, State state) {
-        // Each timer is checked against the size limit separately. Otherwise a timer that grows the state would make
-        // every later operation fail, including the deletes that free space.
-        state.sizeLimit().exempt(() -> fireDueTimers(operation, state));
+        // Each timer is checked separately against the size limit and its owner's quota. Otherwise a timer that grows
+        // the state would make every later operation fail, including the deletes that free space.
+        state.sizeLimit().chargeTo(SizeLimit.NO_CLIENT, () -> fireDueTimers(operation, state));
         return dispatchOperation(operation, state);
     }
 
@@ -62,10 +62,7 @@ public final class Timers implements StateMachine {
             if (emitted + TIMER_EMITTED_BYTES_MAX > EMITTED_BYTES_MAX) {
                 break;
             }
-            Optional<TimerTable.Entry> timer = table.removeDue(due);
-            if (timer.isPresent()) {
-                emitted += fireTimer(due, timer.get(), operation, state);
-            }
+            emitted += state.sizeLimit().chargeTo(due.client(), () -> fireTimer(due, operation, state));
         }
         if (emitted > before) {
             table.emittedBytes(operation.seq(), emitted);
@@ -80,8 +77,12 @@ public final class Timers implements StateMachine {
                 .toList();
     }
 
-    /** Runs a timer's operation and returns the bytes that it emitted. */
-    private int fireTimer(TimerTable.DueTimer due, TimerTable.Entry timer, Operation now, State state) {
+    /** Removes a timer, runs its operation and returns the bytes that it emitted. */
+    private int fireTimer(TimerTable.DueTimer due, Operation now, State state) {
+        TimerTable.Entry timer = new TimerTable(state).removeDue(due).orElse(null);
+        if (timer == null) {
+            return 0;
+        }
         NestedTransaction attempt = new NestedTransaction(state, TIMER_EMITTED_BYTES_MAX);
         // The result is discarded, so no client's result budget applies.
         Operation scheduled = now.withPayload(timer.content())

@@ -1,5 +1,6 @@
 package io.pbft.replica.timer;
 
+import io.pbft.checkpoint.SizeLimit;
 import io.pbft.checkpoint.State;
 import io.pbft.checkpoint.StateView;
 import io.pbft.crypto.Bytes;
@@ -11,6 +12,9 @@ import io.pbft.protocol.service.Timer.Standing;
 import io.pbft.protocol.wire.WireReader;
 import io.pbft.protocol.wire.WireWriter;
 import io.pbft.replica.Operation;
+import java.nio.ByteBuffer;
+import java.nio.CharBuffer;
+import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
@@ -165,9 +169,20 @@ public final class TimerTable {
         state.put(EMITTED_BYTES_KEY, out.toBytes());
     }
 
-    /** Stores the error of a timer's operation until the client sets the timer again or cancels it. */
+    /**
+     * Stores the error of a timer's operation until the client sets the timer again or cancels it. If the error would exceed
+     * a quota or the size limit, it is cut so that it needs no more space than the removed timer did.
+     */
     public void recordFailure(DueTimer due, String failure) {
-        Entry entry = new Entry(true, due.timeMillis(), Rights.ALL, Bytes.utf8(failure));
-        state.put(key(due.client(), due.name()), entry.encode());
+        putFailure(due, Bytes.utf8(failure));
+        if (state.sizeLimit().availableBytes() < 0) {
+            ByteBuffer cut = ByteBuffer.allocate((int) SizeLimit.sizeOf(due.key(), Bytes.EMPTY));
+            StandardCharsets.UTF_8.newEncoder().encode(CharBuffer.wrap(failure), cut, true);
+            putFailure(due, Bytes.copyOf(cut.array(), 0, cut.position()));
+        }
+    }
+
+    private void putFailure(DueTimer due, Bytes failure) {
+        state.put(key(due.client(), due.name()), new Entry(true, due.timeMillis(), Rights.ALL, failure).encode());
     }
 }

@@ -83,6 +83,16 @@ public sealed interface AdminOperation {
     /** Replaces the cluster's settings, and returns {@link AdminResult.ChangeResult} with their revision. */
     record ChangeSettings(SettingsChange.Approved change) implements AdminOperation {}
 
+    /**
+     * Lists the clients' quotas as an {@link AdminResult.QuotaPage}.
+     *
+     * @param fromId the lowest client ID to return
+     */
+    record ListQuotas(int fromId) implements AdminOperation {}
+
+    /** Sets or removes a client's quota, and returns {@link AdminResult.ChangeResult} with the settings' revision. */
+    record ChangeQuota(QuotaChange.Approved change) implements AdminOperation {}
+
     default Bytes encode() {
         WireWriter out = new WireWriter();
         if (this instanceof ChangeRegistration make) {
@@ -124,6 +134,12 @@ public sealed interface AdminOperation {
         } else if (this instanceof ChangeSettings settings) {
             out.u8(14);
             settings.change().put(out);
+        } else if (this instanceof ListQuotas list) {
+            out.u8(15);
+            out.u32(list.fromId());
+        } else if (this instanceof ChangeQuota quota) {
+            out.u8(16);
+            quota.change().put(out);
         }
         return out.toBytes();
     }
@@ -136,7 +152,7 @@ public sealed interface AdminOperation {
     static AdminOperation decode(Bytes encoding) {
         WireReader in = new WireReader(encoding);
         try {
-            int code = in.u8("code", 14);
+            int code = in.u8("code", 16);
             AdminOperation operation = switch (code) {
                 case 1 -> new ChangeRegistration(Change.read(in));
                 case 2 -> new ListRegistrations(in.u32("from", Integer.MAX_VALUE));
@@ -152,7 +168,9 @@ public sealed interface AdminOperation {
                 case 12 -> new CancelTimers(TimerCancellation.Approved.read(in));
                 case 13 -> new ReadSettings();
                 case 14 -> new ChangeSettings(SettingsChange.Approved.read(in));
-                default -> throw in.malformed(Reason.UNKNOWN_CODE, "code", "1 to 14", code);
+                case 15 -> new ListQuotas(in.u32("from", Integer.MAX_VALUE));
+                case 16 -> new ChangeQuota(QuotaChange.Approved.read(in));
+                default -> throw in.malformed(Reason.UNKNOWN_CODE, "code", "1 to 16", code);
             };
             in.requireEnd();
             return operation;

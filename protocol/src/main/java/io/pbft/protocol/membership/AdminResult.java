@@ -3,6 +3,7 @@ package io.pbft.protocol.membership;
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Digest;
 import io.pbft.protocol.Administrators;
+import io.pbft.protocol.ClientQuota;
 import io.pbft.protocol.ClusterSettings;
 import io.pbft.protocol.Limits;
 import io.pbft.protocol.MalformedMessage;
@@ -133,6 +134,13 @@ public sealed interface AdminResult {
     /** The result of {@link AdminOperation.ReadSettings}. */
     record Settings(ClusterSettings settings) implements AdminResult {}
 
+    /** A page of quotas, in ascending order of client IDs. */
+    record QuotaPage(List<ClientQuota> quotas, boolean hasMore) implements AdminResult {
+        public QuotaPage {
+            quotas = List.copyOf(quotas);
+        }
+    }
+
     default Bytes encode() {
         WireWriter out = new WireWriter();
         if (this instanceof ChangeResult changeResult) {
@@ -175,6 +183,11 @@ public sealed interface AdminResult {
         } else if (this instanceof Settings settings) {
             out.u8(7);
             settings.settings().put(out);
+        } else if (this instanceof QuotaPage page) {
+            out.u8(8);
+            out.u32(page.quotas().size());
+            page.quotas().forEach(quota -> quota.put(out));
+            out.bool(page.hasMore());
         }
         return out.toBytes();
     }
@@ -187,7 +200,7 @@ public sealed interface AdminResult {
     static AdminResult decode(Bytes encoding) {
         WireReader in = new WireReader(encoding);
         try {
-            int code = in.u8("code", 7);
+            int code = in.u8("code", 8);
             AdminResult result = switch (code) {
                 case 1 -> new ChangeResult(Verdict.of(in.u8("verdict", 255)), in.i64("number"));
                 case 2 -> readRegistrationPage(in);
@@ -196,7 +209,8 @@ public sealed interface AdminResult {
                 case 5 -> readEraStatus(in);
                 case 6 -> readTimers(in);
                 case 7 -> new Settings(ClusterSettings.read(in));
-                default -> throw in.malformed(Reason.UNKNOWN_CODE, "code", "1 to 7", code);
+                case 8 -> readQuotas(in);
+                default -> throw in.malformed(Reason.UNKNOWN_CODE, "code", "1 to 8", code);
             };
             in.requireEnd();
             return result;
@@ -238,6 +252,15 @@ public sealed interface AdminResult {
             timers.add(TimerInfo.read(in));
         }
         return new TimerPage(timers, in.bytes("next", Limits.KEY_BYTES_MAX));
+    }
+
+    private static QuotaPage readQuotas(WireReader in) {
+        int count = in.elementCount("quotas", Limits.CLIENTS_MAX, ClientQuota.ENCODED_BYTES);
+        List<ClientQuota> quotas = new ArrayList<>(count);
+        for (int i = 0; i < count; i++) {
+            quotas.add(ClientQuota.read(in));
+        }
+        return new QuotaPage(quotas, in.bool("more"));
     }
 
     private static RegistrationPage readRegistrationPage(WireReader in) {

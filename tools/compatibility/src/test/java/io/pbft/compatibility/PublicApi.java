@@ -37,6 +37,7 @@ final class PublicApi {
                     "io.pbft.protocol",
                     Set.of(
                             "BuiltInService",
+                            "ClientQuota",
                             "ClusterConfig",
                             "ClusterSettings",
                             "ConfigException",

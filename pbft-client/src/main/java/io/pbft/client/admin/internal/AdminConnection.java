@@ -25,6 +25,7 @@ import io.pbft.protocol.membership.AdminResult;
 import io.pbft.protocol.membership.AdminResult.Verdict;
 import io.pbft.protocol.membership.Change;
 import io.pbft.protocol.membership.Plan;
+import io.pbft.protocol.membership.QuotaChange;
 import io.pbft.protocol.membership.Registration;
 import io.pbft.protocol.membership.ReplicaSummary;
 import io.pbft.protocol.membership.ServiceChange;
@@ -330,6 +331,10 @@ public class AdminConnection implements AutoCloseable {
 
     void changeSettings(SettingsChange change) {
         submit(new AdminOperation.ChangeSettings(change.approve(cluster.clusterId(), signers)));
+    }
+
+    void changeQuota(QuotaChange change) {
+        submit(new AdminOperation.ChangeQuota(change.approve(cluster.clusterId(), signers)));
     }
 
     private long submit(AdminOperation operation) {

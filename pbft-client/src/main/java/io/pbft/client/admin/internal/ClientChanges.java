@@ -111,7 +111,7 @@ public final class ClientChanges {
         return new Result(next.id(), changeResult.number(), true);
     }
 
-    private Registration find(RegistrySnapshot registry, int id) {
+    Registration find(RegistrySnapshot registry, int id) {
         return registry.find(id)
                 .filter(entry -> !entry.isAdministrator())
                 .orElseThrow(() -> new AdminException(

@@ -3,20 +3,23 @@ package io.pbft.client.admin.internal;
 import io.pbft.client.admin.AdminException;
 import io.pbft.client.admin.AdminException.Reason;
 import io.pbft.protocol.BuiltInService;
+import io.pbft.protocol.ClientQuota;
 import io.pbft.protocol.ClusterConfig;
 import io.pbft.protocol.ClusterSettings;
 import io.pbft.protocol.membership.AdminOperation;
 import io.pbft.protocol.membership.AdminResult;
 import io.pbft.protocol.membership.ClusterIds;
+import io.pbft.protocol.membership.QuotaChange;
 import io.pbft.protocol.membership.ReplicaSummary;
 import io.pbft.protocol.membership.SettingsChange;
+import java.util.ArrayList;
 import java.util.EnumSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
 
 /**
- * Reads and changes the cluster's settings.
+ * Reads and changes the cluster's settings and the clients' quotas.
  *
  * <p>Replicas before 0.4.0 reject every batch with such an operation, and halt when they fetch a state with settings. The
  * first change therefore requires every replica to report a later release. Subsequent changes do not, so that an offline
@@ -95,8 +98,37 @@ public final class SettingsChanges {
         return change(before, before.limitBytes(), disabled, dryRun);
     }
 
-    private ClusterSettings change(
-            ClusterSettings before, long limitBytes, Set<BuiltInService> disabled, boolean dryRun) {
+    /** Returns all quotas in order of their client IDs. */
+    public List<ClientQuota> quotas() {
+        List<ClientQuota> quotas = new ArrayList<>();
+        boolean hasMore = possiblyOutdatedReplicas.isEmpty();
+        while (hasMore) {
+            int fromId = quotas.isEmpty() ? 0 : quotas.get(quotas.size() - 1).client() + 1;
+            AdminResult.QuotaPage page =
+                    connection.call(new AdminOperation.ListQuotas(fromId), AdminResult.QuotaPage.class);
+            quotas.addAll(page.quotas());
+            hasMore = page.hasMore();
+        }
+        return List.copyOf(quotas);
+    }
+
+    /** Sets a registered client's quota, or removes it if {@code limitBytes} is 0. */
+    public void setQuota(int client, long limitBytes, boolean dryRun) {
+        if (limitBytes < 0) {
+            throw new AdminException(Reason.INVALID_REQUEST, "a quota must not be negative: " + limitBytes);
+        }
+        RegistrySnapshot registry = connection.readRegistry();
+        new ClientChanges(connection).find(registry, client);
+        connection.requireSignatures(registry);
+        requireUpgradedReplicas();
+        if (!dryRun) {
+            connection.changeQuota(
+                    new QuotaChange(read().revision(), client, limitBytes, AdminConnection.validUntilMillis()));
+        }
+    }
+
+    /** Fails unless all replicas can execute a change of a setting or quota. */
+    public void requireUpgradedReplicas() {
         if (!possiblyOutdatedReplicas.isEmpty()) {
             throw new AdminException(
                     Reason.UNSAFE,
@@ -104,6 +136,11 @@ public final class SettingsChanges {
                             + " are offline or run a release before"
                             + " 0.4.0. Upgrade and start them, then retry. Nothing was changed");
         }
+    }
+
+    private ClusterSettings change(
+            ClusterSettings before, long limitBytes, Set<BuiltInService> disabled, boolean dryRun) {
+        requireUpgradedReplicas();
         if (dryRun || (limitBytes == before.limitBytes() && disabled.equals(before.disabled()))) {
             return before;
         }

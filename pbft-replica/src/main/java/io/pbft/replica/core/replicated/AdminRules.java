@@ -106,8 +106,12 @@ final class AdminRules {
             return validate(
                     settings.change().approvals(), settings.change().change().validUntilMillis(), timeMillis);
         }
-        boolean reads =
-                operation instanceof AdminOperation.ListTimers || operation instanceof AdminOperation.ReadSettings;
+        if (operation instanceof AdminOperation.ChangeQuota quota) {
+            return validate(quota.change().approvals(), quota.change().change().validUntilMillis(), timeMillis);
+        }
+        boolean reads = operation instanceof AdminOperation.ListQuotas
+                || operation instanceof AdminOperation.ListTimers
+                || operation instanceof AdminOperation.ReadSettings;
         return reads ? AdminResult.Verdict.DONE : null;
     }
 

@@ -47,6 +47,7 @@ import org.jspecify.annotations.Nullable;
  * 'H' | number (8)   -&gt; the signed change or plan that created this configuration, unless it is an old renewal
  * 'A'                -&gt; sequence number after which the registry is active (8), if {@code ActivateRegistry} was executed
  * 'K'                -&gt; see {@link RenewalHistory}
+ * 'Q' | id (4)       -&gt; reserved for the client's quota, which the driver stores
  * 'P', 'W'           -&gt; see {@link ReconfigurationState}
  * </pre>
  *

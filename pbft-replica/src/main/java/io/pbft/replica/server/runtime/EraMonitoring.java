@@ -1,5 +1,6 @@
 package io.pbft.replica.server.runtime;
 
+import io.pbft.replica.ReplicaDriver;
 import io.pbft.replica.core.Input;
 import io.pbft.replica.server.ReplicaStatus;
 import io.pbft.replica.server.admin.AdminEndpoint;
@@ -9,6 +10,7 @@ import io.pbft.replica.server.disk.CertifiedCheckpoint;
 import io.pbft.replica.server.doctor.ClusterHealth;
 import io.pbft.replica.server.net.Admission;
 import io.pbft.replica.server.status.ClusterMonitor;
+import io.pbft.replica.server.status.SettingsStatus;
 import io.pbft.transport.Transport;
 import java.net.InetSocketAddress;
 
@@ -41,7 +43,8 @@ final class EraMonitoring {
                 eraStorage::diskStatus));
         this.clusterMonitor = context.resources.add(new ClusterMonitor(
                 context.id, context.cluster, transport::send, this::status, context.directory.path()));
-        clusterMonitor.setSettingsSource(context.driver()::settings);
+        ReplicaDriver driver = context.driver();
+        clusterMonitor.setSettingsSource(() -> SettingsStatus.of(driver));
         this.adminSources = new AdminEndpoint.Sources(
                 this::status,
                 metrics::scrape,

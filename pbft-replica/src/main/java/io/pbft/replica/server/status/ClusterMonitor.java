@@ -3,7 +3,6 @@ package io.pbft.replica.server.status;
 import io.pbft.checkpoint.StorageFailure;
 import io.pbft.crypto.Bytes;
 import io.pbft.protocol.ClusterConfig;
-import io.pbft.protocol.ClusterSettings;
 import io.pbft.protocol.Link;
 import io.pbft.protocol.NodeId;
 import io.pbft.protocol.Quorum;
@@ -276,8 +275,8 @@ public final class ClusterMonitor implements AutoCloseable {
     }
 
     /** Includes the cluster's settings in this replica's status. */
-    public void setSettingsSource(Supplier<ClusterSettings> source) {
-        settings = () -> SettingsStatus.of(source.get());
+    public void setSettingsSource(Supplier<SettingsStatus> source) {
+        settings = source;
     }
 
     /** Returns this replica's own status. */

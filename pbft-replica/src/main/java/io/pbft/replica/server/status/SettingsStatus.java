@@ -1,16 +1,32 @@
 package io.pbft.replica.server.status;
 
 import com.fasterxml.jackson.annotation.JsonIgnoreProperties;
+import io.pbft.protocol.ClientQuota;
 import io.pbft.protocol.ClusterSettings;
 import io.pbft.protocol.membership.ReplicaSummary;
+import io.pbft.replica.ReplicaDriver;
+import java.util.List;
+import java.util.Objects;
 
-/** The part of the {@link ClusterSettings} that a replica reports in its status. */
+/**
+ * The part of the {@link ClusterSettings} that a replica reports in its status.
+ *
+ * @param quotas the quotas that are closest to their limits. Their number is bounded, because peers poll the status
+ */
 @JsonIgnoreProperties(ignoreUnknown = true)
-public record SettingsStatus(long revision, long limitBytes, long stateBytes) {
-    /** The status of a build that has no settings. */
-    static final SettingsStatus UNSUPPORTED = new SettingsStatus(ReplicaSummary.NO_SETTINGS, 0, 0);
+public record SettingsStatus(long revision, long limitBytes, long stateBytes, List<ClientQuota> quotas) {
+    private static final int QUOTAS_MAX = 16;
 
-    static SettingsStatus of(ClusterSettings settings) {
-        return new SettingsStatus(settings.revision(), settings.limitBytes(), settings.stateBytes());
+    /** The status of a build that has no settings. */
+    static final SettingsStatus UNSUPPORTED = new SettingsStatus(ReplicaSummary.NO_SETTINGS, 0, 0, List.of());
+
+    public SettingsStatus {
+        quotas = List.copyOf(Objects.requireNonNullElse(quotas, List.of()));
+    }
+
+    public static SettingsStatus of(ReplicaDriver driver) {
+        ClusterSettings settings = driver.settings();
+        return new SettingsStatus(
+                settings.revision(), settings.limitBytes(), settings.stateBytes(), driver.fullestQuotas(QUOTAS_MAX));
     }
 }

@@ -21,6 +21,7 @@ import io.pbft.protocol.membership.AdminOperation;
 import io.pbft.protocol.membership.AdminResult;
 import io.pbft.protocol.membership.AdminResult.Verdict;
 import io.pbft.protocol.membership.Change;
+import io.pbft.protocol.membership.QuotaChange;
 import io.pbft.protocol.membership.Registration;
 import io.pbft.protocol.membership.SettingsChange;
 import io.pbft.protocol.membership.TimerCancellation;
@@ -489,6 +490,32 @@ class RegistryTest {
         Batch batch = new Batch(1, List.of(request), List.of(key(world, "key " + ADMIN)));
         assertThatThrownBy(() -> world.verified(NodeId.replica(0), new BatchBody(batch)))
                 .hasMessageContaining("not signed by whom it names");
+    }
+
+    @Test
+    void quotaChangeNeedsValidSignaturesOfAdministratorsInTime() {
+        QuotaChange change = new QuotaChange(0, 0, 1_000, 10);
+        QuotaChange.Approved signed = change.approve(CoreHarness.CLUSTER, List.of(signer(world, "key " + ADMIN)));
+        QuotaChange.Approved byClient = change.approve(CoreHarness.CLUSTER, List.of(signer(world, "key 0")));
+        Registry registry = registry(founders());
+        assertThat(registry.isRunByStateMachine(1, new AdminOperation.ChangeQuota(signed).encode(), 10))
+                .isTrue();
+        assertThat(registry.isRunByStateMachine(1, new AdminOperation.ChangeQuota(signed).encode(), 11))
+                .isFalse();
+        assertThat(registry.isRunByStateMachine(1, new AdminOperation.ChangeQuota(byClient).encode(), 10))
+                .isFalse();
+
+        for (AdminOperation forged : List.of(
+                new AdminOperation.ChangeQuota(
+                        new QuotaChange.Approved(new QuotaChange(0, 1, 1_000, 10), signed.approvals())),
+                QuotaChange.approvedByProposal(0, 1))) {
+            Batch batch = new Batch(
+                    1,
+                    List.of(request(ADMIN, "key " + ADMIN, 1, forged.encode())),
+                    List.of(key(world, "key " + ADMIN)));
+            assertThatThrownBy(() -> world.verified(NodeId.replica(0), new BatchBody(batch)))
+                    .hasMessageContaining("not signed by whom it names");
+        }
     }
 
     @Test

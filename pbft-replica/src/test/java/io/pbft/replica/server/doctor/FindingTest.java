@@ -96,7 +96,7 @@ class FindingTest {
                 List.of(),
                 AbuseReport.NONE,
                 "",
-                new SettingsStatus(1, 100, percent));
+                new SettingsStatus(1, 100, percent, List.of()));
         seen.set(id, ProbeResult.of(id, "host" + id, news, 0, 2));
     }
 

@@ -59,7 +59,7 @@ record GuestDefinition(int owner, long keySpaceId, long imageKeySpaceId, int ima
         });
     }
 
-    private static GuestDefinition decode(Bytes bytes) {
+    static GuestDefinition decode(Bytes bytes) {
         return FieldCodec.decode(
                 bytes,
                 in -> new GuestDefinition(

@@ -1,5 +1,6 @@
 package io.pbft.guest.machine;
 
+import io.pbft.checkpoint.SizeLimit;
 import io.pbft.checkpoint.State;
 import io.pbft.checkpoint.StateView;
 import io.pbft.crypto.Bytes;
@@ -82,10 +83,21 @@ public final class GuestMachine implements StateMachine {
             // memory bounds its growth, and that memory must fit when it starts.
             return request instanceof GuestRequest.AnnounceImage || request instanceof GuestRequest.UploadChunk
                     ? execute(request, operation, state)
-                    : state.sizeLimit().exempt(() -> execute(request, operation, state));
+                    : state.sizeLimit()
+                            .chargeTo(payerOf(request, operation, state), () -> execute(request, operation, state));
         } finally {
             detachState();
         }
+    }
+
+    /** Returns the client whose quota a request uses. A guest's owner pays for its log and snapshots, not its users. */
+    private static int payerOf(GuestRequest request, Operation operation, State state) {
+        if (request instanceof GuestRequest.Step step && state.sizeLimit() != SizeLimit.NONE) {
+            return state.get(Keys.definition(step.name()))
+                    .map(definition -> GuestDefinition.decode(definition).owner())
+                    .orElse(operation.client());
+        }
+        return operation.client();
     }
 
     @Override
