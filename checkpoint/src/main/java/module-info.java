@@ -19,6 +19,8 @@ module io.pbft.checkpoint {
             io.pbft.benchmarks,
             io.pbft.cli,
             io.pbft.replica;
+    exports io.pbft.checkpoint.io to
+            io.pbft.replica;
     exports io.pbft.checkpoint.journal;
     exports io.pbft.checkpoint.store;
     exports io.pbft.checkpoint.tree;

@@ -6,6 +6,7 @@ module io.pbft.replica {
     requires com.fasterxml.jackson.databind;
     requires io.pbft.transport;
     requires java.management;
+    requires java.net.http;
     requires jdk.httpserver;
     requires jdk.management;
     requires micrometer.core;
@@ -27,6 +28,9 @@ module io.pbft.replica {
             io.pbft.etcd,
             io.pbft.guest,
             io.pbft.zookeeper;
+    exports io.pbft.replica.ledger to
+            io.pbft.cli,
+            io.pbft.simulator;
     exports io.pbft.replica.server.admin to
             io.pbft.benchmarks,
             io.pbft.cli;

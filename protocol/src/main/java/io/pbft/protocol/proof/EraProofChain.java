@@ -130,7 +130,7 @@ public final class EraProofChain {
         return response.equals(ProofResponse.NONE) ? Optional.empty() : Optional.of(encode(response));
     }
 
-    static Bytes encode(ProofResponse response) {
+    public static Bytes encode(ProofResponse response) {
         WireWriter out = new WireWriter();
         out.u8(RESPONSE_CODE);
         out.u32(response.proofs().size());

@@ -1,0 +1,145 @@
+package io.pbft.replica.ledger;
+
+import io.pbft.checkpoint.StorageFailure;
+import io.pbft.checkpoint.io.Directories;
+import io.pbft.checkpoint.io.UninterruptibleFile;
+import io.pbft.crypto.Bytes;
+import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.nio.file.Files;
+import java.nio.file.NoSuchFileException;
+import java.nio.file.Path;
+import java.nio.file.StandardCopyOption;
+import java.nio.file.StandardOpenOption;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
+
+/** Stores a ledger in a directory. A file is open only from a write until its next sync. Thread-safe. */
+public final class DiskLedgerFiles implements LedgerFiles {
+    private final Path root;
+    private final Map<String, UninterruptibleFile> unsynced = new HashMap<>();
+
+    /** The directory entries that are known to be durable, for the most recently synced files. */
+    private final Set<Path> durableNames = ConcurrentHashMap.newKeySet();
+
+    /** Uses {@code root}, which is created with the first write. */
+    public DiskLedgerFiles(Path root) {
+        this.root = root.toAbsolutePath();
+    }
+
+    @Override
+    public Bytes read(String file, long offset, int length) {
+        try (UninterruptibleFile in = UninterruptibleFile.open(root.resolve(file), StandardOpenOption.READ)) {
+            ByteBuffer content = ByteBuffer.allocate((int) Math.max(0, Math.min(length, in.size() - offset)));
+            in.readFully(content, offset);
+            return Bytes.wrap(content.array()).view(0, content.position());
+        } catch (NoSuchFileException e) {
+            return Bytes.EMPTY;
+        } catch (IOException e) {
+            throw failure("read", file, e);
+        }
+    }
+
+    @Override
+    public long size(String file) {
+        try {
+            return Files.size(root.resolve(file));
+        } catch (NoSuchFileException e) {
+            return 0;
+        } catch (IOException e) {
+            throw failure("read", file, e);
+        }
+    }
+
+    @Override
+    public synchronized void write(String file, long offset, Bytes content) {
+        try {
+            UninterruptibleFile out = unsynced.get(file);
+            if (out == null) {
+                out = openForWriting(root.resolve(file));
+                unsynced.put(file, out);
+            }
+            out.write(content.asReadOnlyBuffer(), offset);
+        } catch (IOException e) {
+            throw failure("write", file, e);
+        }
+    }
+
+    @Override
+    public void sync(String file) {
+        UninterruptibleFile written;
+        synchronized (this) {
+            written = unsynced.remove(file);
+        }
+        Path path = root.resolve(file);
+        try (UninterruptibleFile out = written == null ? openForWriting(path) : written) {
+            out.force(false);
+            syncName(path);
+        } catch (IOException e) {
+            throw failure("sync", file, e);
+        }
+    }
+
+    @Override
+    public void replace(String file, Bytes content) {
+        Path path = root.resolve(file);
+        Path temporary = root.resolve(file + ".tmp");
+        try {
+            Files.deleteIfExists(temporary);
+            try (UninterruptibleFile out = openForWriting(temporary)) {
+                out.write(content.asReadOnlyBuffer(), 0);
+                out.force(false);
+            }
+            Files.move(temporary, path, StandardCopyOption.ATOMIC_MOVE);
+            durableNames.remove(path);
+            syncName(path);
+        } catch (IOException e) {
+            throw failure("write", file, e);
+        }
+    }
+
+    private static UninterruptibleFile openForWriting(Path path) throws IOException {
+        Path parent = Objects.requireNonNull(path.getParent());
+        if (!Files.isDirectory(parent)) {
+            Files.createDirectories(parent);
+        }
+        return UninterruptibleFile.open(path, StandardOpenOption.CREATE, StandardOpenOption.WRITE);
+    }
+
+    /** Makes the directory entries of a file and of its parents durable. */
+    private void syncName(Path path) throws IOException {
+        if (durableNames.size() > 64) {
+            durableNames.clear();
+        }
+        for (Path name = path; name.startsWith(root); name = Objects.requireNonNull(name.getParent())) {
+            if (!durableNames.contains(name)) {
+                Directories.fsync(Objects.requireNonNull(name.getParent()));
+                durableNames.add(name);
+            }
+        }
+    }
+
+    private StorageFailure failure(String action, String file, IOException cause) {
+        return new StorageFailure("cannot " + action + " the ledger file " + root.resolve(file) + ": " + cause, cause);
+    }
+
+    @Override
+    public synchronized void close() {
+        for (String file : List.copyOf(unsynced.keySet())) {
+            try {
+                Objects.requireNonNull(unsynced.remove(file)).close();
+            } catch (IOException e) {
+                throw failure("close", file, e);
+            }
+        }
+    }
+
+    @Override
+    public String toString() {
+        return root.toString();
+    }
+}

@@ -1,0 +1,138 @@
+package io.pbft.replica.ledger;
+
+import io.pbft.crypto.Bytes;
+import io.pbft.crypto.Digest;
+import io.pbft.crypto.MerkleTree;
+import io.pbft.protocol.Limits;
+import io.pbft.protocol.MalformedMessage;
+import io.pbft.protocol.Outcome;
+import io.pbft.protocol.ReplyLeaf;
+import io.pbft.protocol.codec.Codec;
+import io.pbft.protocol.ledger.LedgerEntry;
+import io.pbft.protocol.message.Batch;
+import io.pbft.protocol.message.Signed;
+import io.pbft.protocol.message.client.Request;
+import io.pbft.protocol.wire.WireReader;
+import io.pbft.protocol.wire.WireWriter;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+
+/**
+ * The batch and the outcomes that an entry commits to. A stored leaf omits the sequence number and the time, because
+ * they are those of the entry.
+ *
+ * @param leaves the reply leaves, in the order of the entry's outcome root
+ */
+public record LedgerBody(Batch batch, List<ReplyLeaf> leaves) {
+    private static final int LEAF_BYTES = Integer.BYTES + 2 * Long.BYTES + 2 * Digest.SIZE + 1;
+
+    static final int BYTES_MAX = Limits.BATCH_BYTES_MAX + Limits.BATCH_OPERATIONS_MAX * LEAF_BYTES;
+
+    /** An operation that has an outcome. Its bytes are a view of the batch. */
+    public record Operation(ReplyLeaf leaf, Bytes bytes) {}
+
+    private record OperationId(int client, long epoch, long number, Digest digest) {}
+
+    /** Returns the encoding in parts, so that a batch that is still in its frame is not copied. */
+    List<Bytes> encode() {
+        Bytes cached = batch.cachedEncoding();
+        WireWriter out = WireWriter.scratch();
+        if (cached == null) {
+            batch.put(out);
+        }
+        for (ReplyLeaf leaf : leaves) {
+            out.u32(leaf.client());
+            out.i64(leaf.epoch());
+            out.i64(leaf.number());
+            out.digest(leaf.operation());
+            out.raw(leaf.outcome().code());
+            out.digest(leaf.result());
+        }
+        return cached == null ? List.of(out.toBytes()) : List.of(cached, out.toBytes());
+    }
+
+    /**
+     * Decodes a body, and checks it against the digests in its entry.
+     *
+     * @throws LedgerException if it does not match
+     */
+    static LedgerBody decode(IndexRecord record, Bytes stored) {
+        LedgerEntry entry = record.entry();
+        if (stored.size() < record.length()) {
+            throw record.invalidBody("the body is missing or truncated");
+        }
+        int batchBytes = stored.size() - entry.outcomeCount() * LEAF_BYTES;
+        if (batchBytes < 0 || !Digest.of(stored.view(0, batchBytes)).equals(entry.batch())) {
+            throw record.invalidBody("the batch does not match the digest in its entry");
+        }
+        try {
+            WireReader in = WireReader.ofViews(stored);
+            Batch batch = Batch.read(in);
+            List<ReplyLeaf> leaves = new ArrayList<>();
+            List<Digest> hashes = new ArrayList<>();
+            for (int i = 0; i < entry.outcomeCount(); i++) {
+                ReplyLeaf leaf = readLeaf(in, entry);
+                leaves.add(leaf);
+                hashes.add(MerkleTree.leafHash(Codec.encodeLeaf(leaf)));
+            }
+            in.requireEnd();
+            if (!MerkleTree.of(hashes).root().equals(entry.outcomeRoot())) {
+                throw record.invalidBody("the outcomes do not match the root in their entry");
+            }
+            return new LedgerBody(batch, leaves);
+        } catch (MalformedMessage e) {
+            throw record.invalidBody("the body is malformed: " + e.getMessage());
+        }
+    }
+
+    private static ReplyLeaf readLeaf(WireReader in, LedgerEntry entry) {
+        return new ReplyLeaf(
+                in.u32("client", Integer.MAX_VALUE),
+                in.i64("epoch"),
+                in.i64("number"),
+                entry.seq(),
+                entry.timeMillis(),
+                in.digest("operation"),
+                readOutcome(in),
+                in.digest("result"));
+    }
+
+    private static Outcome readOutcome(WireReader in) {
+        byte code = in.rawByte("outcome");
+        for (Outcome outcome : Outcome.values()) {
+            if (outcome.code() == code) {
+                return outcome;
+            }
+        }
+        throw in.malformed(MalformedMessage.Reason.UNKNOWN_CODE, "outcome", "a known code", code);
+    }
+
+    /**
+     * Pairs each leaf with its operation. Ordered operations that execution skipped, such as duplicates, have no leaf.
+     *
+     * @throws LedgerException if a leaf belongs to no operation of the batch
+     */
+    public List<Operation> operations(IndexRecord record) {
+        Map<OperationId, Bytes> ordered = new HashMap<>();
+        for (Signed<Request> signed : batch.requests()) {
+            Request request = signed.statement();
+            for (int i = 0; i < request.operations().size(); i++) {
+                Bytes bytes = request.operation(i);
+                long number = request.firstNumber() + i;
+                ordered.put(new OperationId(request.client(), request.epoch(), number, Digest.of(bytes)), bytes);
+            }
+        }
+        List<Operation> operations = new ArrayList<>(leaves.size());
+        for (ReplyLeaf leaf : leaves) {
+            Bytes bytes = ordered.get(new OperationId(leaf.client(), leaf.epoch(), leaf.number(), leaf.operation()));
+            if (bytes == null) {
+                throw record.invalidBody("client " + leaf.client() + " has an outcome for an operation that the batch"
+                        + " does not contain");
+            }
+            operations.add(new Operation(leaf, bytes));
+        }
+        return operations;
+    }
+}

@@ -1,0 +1,372 @@
+package io.pbft.replica.ledger;
+
+import io.pbft.checkpoint.StorageFailure;
+import io.pbft.crypto.Bytes;
+import io.pbft.crypto.SignatureScheme;
+import io.pbft.protocol.ClusterConfig;
+import io.pbft.protocol.ledger.LedgerFrontier;
+import io.pbft.protocol.ledger.LedgerHead;
+import io.pbft.protocol.message.CheckpointCertificate;
+import java.util.ArrayList;
+import java.util.Collections;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionException;
+import java.util.concurrent.Executor;
+import java.util.concurrent.atomic.AtomicInteger;
+import java.util.function.Function;
+import java.util.function.Supplier;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Copies entries, transition proofs and heads from untrusted sources, and stores only what it has verified.
+ *
+ * <p>Each gap ends at a trusted root: the newest head, or the stored frontier of the entries after the gap. Any source
+ * that has the gap's last entry can prove its part of the gap against that root. The gap then shrinks to the part that
+ * this source lacks, so it closes if the sources have all entries between them.
+ *
+ * <p>The caller runs one step at a time. A step completes with true if it made progress, and with false if no source
+ * could help, in which case the caller waits before the next step. It fails only if the local copy cannot be written.
+ */
+public final class LedgerCopier {
+    private static final int CONFIG_BYTES_MAX = 16 << 20;
+    private static final CompletableFuture<Boolean> NO_PROGRESS = CompletableFuture.completedFuture(false);
+
+    private final LedgerDirectory directory;
+    private final SignatureScheme scheme;
+    private final Executor executor;
+    private final LedgerReader local;
+
+    /** The newest era whose transition proof and all earlier ones are stored, or null before it is loaded. */
+    private volatile @Nullable ClusterConfig config;
+
+    /** The era of the head that was copied last. */
+    private volatile @Nullable ClusterConfig headsEra;
+
+    private final AtomicInteger preferredSource = new AtomicInteger();
+    private volatile Optional<String> lastFailure = Optional.empty();
+    private volatile Optional<String> conflict = Optional.empty();
+
+    /** Creates a copier that verifies and writes on {@code executor}, which must run one task at a time. */
+    public LedgerCopier(LedgerDirectory directory, SignatureScheme scheme, Executor executor) {
+        this.directory = directory;
+        this.scheme = scheme;
+        this.executor = executor;
+        this.local = reader(directory.source());
+    }
+
+    /** Returns why a source failed in the latest step, with the name of that source. */
+    public Optional<String> lastFailure() {
+        return lastFailure;
+    }
+
+    /** Returns the file that proves a fork, if a source has offered a head that contradicts this copy. */
+    public Optional<String> conflict() {
+        return conflict;
+    }
+
+    /** Returns the newest era that this copy can prove, once a step has run. */
+    public Optional<ClusterConfig> config() {
+        return Optional.ofNullable(config);
+    }
+
+    /** Runs one step for a voter, which learns heads from the protocol: copies missing entries or transition proofs. */
+    public CompletableFuture<Boolean> fillGap(List<LedgerSource> sources) {
+        lastFailure = Optional.empty();
+        long era = HeadFrames.era(directory.inventory().newestHead());
+        CompletableFuture<Boolean> eras = loadConfig()
+                .thenCompose(known -> known.isEmpty() || known.get().era().number() >= era
+                        ? NO_PROGRESS
+                        : localOrAny(sources, source -> copyEras(source, known.get(), era)));
+        return orElse(eras, () -> copyEntries(sources));
+    }
+
+    /**
+     * Runs one step for an observer, whose directory must have a genesis. It looks for a newer head only if it cannot
+     * fill a gap, so that it publishes heads even while the cluster is busy.
+     */
+    public CompletableFuture<Boolean> follow(List<LedgerSource> sources) {
+        return orElse(
+                fillGap(sources),
+                () -> loadConfig()
+                        .thenCompose(known -> any(sources, 0, source -> copyHead(source, known.orElseThrow()))));
+    }
+
+    /**
+     * Copies the genesis for a replica that joined later. No signature covers the genesis, so it is accepted only if
+     * {@code needed} sources, which should be f + 1, have the same one. Completes with true if the copy has a genesis.
+     */
+    public CompletableFuture<Boolean> copyGenesis(List<LedgerSource> sources, int needed) {
+        return orElse(
+                loadConfig().thenApply(Optional::isPresent),
+                () -> LedgerReader.all(sources.stream()
+                                .map(source -> reader(source)
+                                        .file(LedgerLayout.GENESIS, CONFIG_BYTES_MAX)
+                                        .exceptionally(failure -> Bytes.EMPTY))
+                                .toList())
+                        .thenApply(offered -> {
+                            Optional<Bytes> agreed = offered.stream()
+                                    .filter(json -> !json.isEmpty() && Collections.frequency(offered, json) >= needed)
+                                    .findFirst();
+                            agreed.ifPresent(directory::putGenesis);
+                            return agreed.isPresent();
+                        }));
+    }
+
+    private CompletableFuture<Optional<ClusterConfig>> loadConfig() {
+        if (config != null) {
+            return CompletableFuture.completedFuture(config());
+        }
+        return local.file(LedgerLayout.NEWEST_ERA, CONFIG_BYTES_MAX)
+                .thenCombine(local.file(LedgerLayout.GENESIS, CONFIG_BYTES_MAX), (newest, genesis) -> {
+                    Bytes json = newest.isEmpty() ? genesis : newest;
+                    String file = local + "/" + (newest.isEmpty() ? LedgerLayout.GENESIS : LedgerLayout.NEWEST_ERA);
+                    config = json.isEmpty() ? null : ClusterConfig.parse(file, json.toByteArray(), scheme);
+                    return config();
+                });
+    }
+
+    /** Copies the next few transition proofs. It keeps the valid ones even if a later one is missing. */
+    private CompletableFuture<Boolean> copyEras(LedgerReader source, ClusterConfig known, long untilEra) {
+        return source.nextEras(known, scheme, untilEra, (next, proof) -> {
+                    if (!source.equals(local)) {
+                        directory.putEra(next.era().number(), proof);
+                    }
+                    directory.putFile(LedgerLayout.NEWEST_ERA, Bytes.utf8(next.toJson()));
+                    config = next;
+                })
+                .thenApply(reached -> true)
+                .exceptionallyCompose(failure -> known.equals(config) || isLocalFailure(failure)
+                        ? CompletableFuture.failedFuture(failure)
+                        : CompletableFuture.completedFuture(true));
+    }
+
+    private CompletableFuture<Boolean> copyHead(LedgerReader source, ClusterConfig known) {
+        return source.head().thenCompose(head -> {
+            long era = HeadFrames.era(head);
+            if (era > known.era().number()) {
+                return copyEras(source, known, era);
+            }
+            CheckpointCertificate own = directory.inventory().newestHead();
+            if (era < known.era().number() || head.equals(own)) {
+                return NO_PROGRESS;
+            }
+            HeadFrames.verify(head, known, scheme, LedgerLayout.HEAD, 0);
+            LedgerHead ours = HeadFrames.tree(own);
+            LedgerHead theirs = HeadFrames.tree(head);
+            if (head.seq() == own.seq()
+                    ? !theirs.equals(ours)
+                    : head.seq() > own.seq() && theirs.size() < ours.size()) {
+                throw saveConflict(own, head);
+            }
+            if (head.seq() <= own.seq()) {
+                return NO_PROGRESS;
+            }
+            // The source's prefix is proven against its own head first, so corrupt hashes are not mistaken for a fork.
+            return source.verifiedFrontier(ours.size(), theirs).thenApply(prefix -> {
+                if (!prefix.head().equals(ours)) {
+                    throw saveConflict(own, head);
+                }
+                directory.certify(head);
+                return true;
+            });
+        });
+    }
+
+    /** Keeps the first pair of conflicting heads. One pair per local head bounds the space that a source can take. */
+    private LedgerException saveConflict(CheckpointCertificate own, CheckpointCertificate other) {
+        if (conflict.isEmpty()) {
+            String name = "conflicts/" + own.seq();
+            directory.putFile(name + ".ours", HeadFrames.encode(own));
+            directory.putFile(name + ".theirs", HeadFrames.encode(other));
+            conflict = Optional.of(local + "/" + name + ".theirs");
+        }
+        return new LedgerException(
+                LedgerLayout.HEAD,
+                "the certified head at sequence number " + other.seq() + " contradicts the one at " + own.seq()
+                        + ", so the history has forked; see " + conflict.orElseThrow());
+    }
+
+    private CompletableFuture<Boolean> copyEntries(List<LedgerSource> sources) {
+        Inventory known = directory.inventory();
+        EntryRanges gaps = directory.gaps(known);
+        return gaps.isEmpty() ? NO_PROGRESS : localOrAny(sources, source -> copyEntries(source, known, gaps));
+    }
+
+    private CompletableFuture<Boolean> copyEntries(LedgerReader source, Inventory known, EntryRanges gaps) {
+        CompletableFuture<Long> pruned = source.pruned();
+        CompletableFuture<Bytes> ranges = source.file(LedgerLayout.RANGES, LedgerSource.READ_BYTES_MAX);
+        return CompletableFuture.allOf(pruned, ranges).thenCompose(done -> {
+            EntryRanges offered = source.equals(local)
+                    ? known.stored()
+                    : Inventory.decode(ranges.join())
+                            .map(Inventory::stored)
+                            .orElse(EntryRanges.NONE.with(0, Long.MAX_VALUE));
+            CompletableFuture<Boolean> step = NO_PROGRESS;
+            for (EntryRanges.Range gap : gaps.ranges()) {
+                long start = offered.containing(gap.to() - 1)
+                        .map(range -> Math.max(range.from(), Math.max(pruned.join(), gap.from())))
+                        .orElse(gap.to());
+                if (start < gap.to()) {
+                    step = orElse(
+                            tolerate(source, step),
+                            () -> copyRange(source, start, directory.trustedTree(known, gap.to())));
+                }
+            }
+            return step;
+        });
+    }
+
+    /** Copies one group of entries from {@code from} on, and proves it against the root at the end of the gap. */
+    private CompletableFuture<Boolean> copyRange(LedgerReader source, long from, LedgerHead gapEnd) {
+        long to = Math.min(gapEnd.size(), LedgerLayout.segmentEnd(from));
+        CompletableFuture<List<CheckpointCertificate>> heads = source.equals(local)
+                ? CompletableFuture.completedFuture(List.of())
+                : source.heads(LedgerLayout.segmentOf(from));
+        return source.provenRecords(from, to, gapEnd).thenCompose(proven -> {
+            List<IndexRecord> group = LedgerReader.firstGroup(proven.records());
+            return source.storedBodies(group).thenCompose(bodies -> {
+                List<IndexRecord> valid = group.subList(0, countValid(group, bodies));
+                long bytes = valid.stream().mapToLong(IndexRecord::length).sum();
+                if (from + valid.size() < to && bytes < LedgerSource.READ_BYTES_MAX && !source.equals(local)) {
+                    // A source must not hold on to the copier by supplying only a few entries per step.
+                    preferredSource.incrementAndGet();
+                }
+                return heads.thenCompose(offered -> verifiedHeads(offered, proven.before(), valid))
+                        .exceptionally(failure -> List.of())
+                        .thenApply(verified -> {
+                            directory.addHeads(verified);
+                            directory.store(proven.before(), valid, bodies.subList(0, valid.size()));
+                            return true;
+                        });
+            });
+        });
+    }
+
+    /** Selects the valid heads that end with one of these entries. They serve only as evidence after a fork. */
+    private CompletableFuture<List<CheckpointCertificate>> verifiedHeads(
+            List<CheckpointCertificate> offered, LedgerFrontier before, List<IndexRecord> records) {
+        Map<Long, LedgerFrontier> frontiers = new HashMap<>();
+        LedgerFrontier frontier = before;
+        for (IndexRecord record : records) {
+            frontier = frontier.append(record.entry().leafHash());
+            frontiers.put(frontier.size(), frontier);
+        }
+        List<CheckpointCertificate> verified = new ArrayList<>();
+        CompletableFuture<ClusterConfig> era = null;
+        for (CheckpointCertificate head : offered) {
+            LedgerFrontier same = frontiers.get(HeadFrames.tree(head).size());
+            if (same != null && same.head().equals(HeadFrames.tree(head))) {
+                long number = HeadFrames.era(head);
+                era = (era == null ? eraNotAfter(number) : era)
+                        .thenCompose(earlier -> local.newestEra(earlier, scheme, number))
+                        .thenApply(signers -> {
+                            HeadFrames.verify(head, signers, scheme, LedgerLayout.HEAD, 0);
+                            headsEra = signers;
+                            verified.add(head);
+                            return signers;
+                        });
+            }
+        }
+        return era == null ? CompletableFuture.completedFuture(verified) : era.handle((last, failure) -> verified);
+    }
+
+    /** Returns the closest known configuration from which the transition proofs lead to an era. */
+    private CompletableFuture<ClusterConfig> eraNotAfter(long era) {
+        return Stream.of(config, headsEra)
+                .filter(known -> known != null && known.era().number() <= era)
+                .findFirst()
+                .map(CompletableFuture::completedFuture)
+                .orElseGet(() -> local.file(LedgerLayout.GENESIS, CONFIG_BYTES_MAX)
+                        .thenApply(json -> ClusterConfig.parse(LedgerLayout.GENESIS, json.toByteArray(), scheme)));
+    }
+
+    /** Counts the leading bodies that match their entries, because the next one may be intact only elsewhere. */
+    private static int countValid(List<IndexRecord> group, List<Bytes> bodies) {
+        for (int i = 0; i < group.size(); i++) {
+            try {
+                LedgerBody.decode(group.get(i), bodies.get(i));
+            } catch (LedgerException e) {
+                if (i == 0) {
+                    throw e;
+                }
+                return i;
+            }
+        }
+        return group.size();
+    }
+
+    private CompletableFuture<Boolean> localOrAny(
+            List<LedgerSource> sources, Function<LedgerReader, CompletableFuture<Boolean>> step) {
+        return orElse(tolerate(local, step.apply(local)), () -> any(sources, 0, step));
+    }
+
+    /** Tries each source once, until one makes progress. The next step starts with that source. */
+    private CompletableFuture<Boolean> any(
+            List<LedgerSource> sources, int tried, Function<LedgerReader, CompletableFuture<Boolean>> step) {
+        if (tried == sources.size()) {
+            return NO_PROGRESS;
+        }
+        LedgerReader source = reader(sources.get(Math.floorMod(preferredSource.get(), sources.size())));
+        return orElse(tolerate(source, step.apply(source)), () -> {
+            preferredSource.incrementAndGet();
+            return any(sources, tried + 1, step);
+        });
+    }
+
+    /** Turns the failure of a source into a step without progress. */
+    private CompletableFuture<Boolean> tolerate(LedgerReader source, CompletableFuture<Boolean> step) {
+        return step.exceptionallyCompose(failure -> {
+            if (isLocalFailure(failure)) {
+                return CompletableFuture.failedFuture(failure);
+            }
+            if (!source.equals(local)) {
+                lastFailure = Optional.of(source + ": " + causeOf(failure).getMessage());
+            }
+            return NO_PROGRESS;
+        });
+    }
+
+    private static boolean isLocalFailure(Throwable failure) {
+        return causeOf(failure) instanceof StorageFailure || causeOf(failure) instanceof Error;
+    }
+
+    private static Throwable causeOf(Throwable failure) {
+        return failure instanceof CompletionException && failure.getCause() != null ? failure.getCause() : failure;
+    }
+
+    private static CompletableFuture<Boolean> orElse(
+            CompletableFuture<Boolean> first, Supplier<CompletableFuture<Boolean>> second) {
+        return first.thenCompose(progress -> progress ? first : second.get());
+    }
+
+    /** Returns a reader that continues on the executor, and whose failures differ from those of local writes. */
+    private LedgerReader reader(LedgerSource source) {
+        return new LedgerReader(new LedgerSource() {
+            @Override
+            public CompletableFuture<Bytes> read(String file, long offset, int length) {
+                return source.read(file, offset, length)
+                        .handleAsync(
+                                (content, failure) -> {
+                                    if (failure != null) {
+                                        Throwable cause = causeOf(failure);
+                                        throw new LedgerException(
+                                                file, offset, -1, -1, Objects.toString(cause.getMessage(), "" + cause));
+                                    }
+                                    return content;
+                                },
+                                executor);
+            }
+
+            @Override
+            public String toString() {
+                return source.toString();
+            }
+        });
+    }
+}

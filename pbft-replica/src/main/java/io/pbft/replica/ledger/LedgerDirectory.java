@@ -1,0 +1,329 @@
+package io.pbft.replica.ledger;
+
+import io.pbft.crypto.Bytes;
+import io.pbft.crypto.Digest;
+import io.pbft.protocol.MalformedMessage;
+import io.pbft.protocol.ledger.LedgerEntry;
+import io.pbft.protocol.ledger.LedgerFrontier;
+import io.pbft.protocol.ledger.LedgerHead;
+import io.pbft.protocol.message.CheckpointCertificate;
+import io.pbft.protocol.proof.EraProofChain;
+import io.pbft.protocol.proof.EraProofChain.ProofResponse;
+import io.pbft.protocol.wire.WireReader;
+import io.pbft.protocol.wire.WireWriter;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Optional;
+import java.util.Set;
+import java.util.TreeSet;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Writes one copy of the ledger. A voter appends the entries that it executes, and {@link LedgerCopier} adds entries
+ * from other copies.
+ *
+ * <p>Records have fixed positions and bodies are only appended, so recovery needs no scan. After a crash, the {@link
+ * Inventory} names only entries that were synced before it was written, and everything else is written again. An entry
+ * is <i>confirmed</i> once it is known to be under a certified root. Confirmed entries are never overwritten. Other
+ * entries stay until they are overwritten, because they may be the last correct copy of a certified entry.
+ *
+ * <p>Thread-safe. {@link #append} and {@link #resume} never wait for an fsync.
+ */
+public final class LedgerDirectory implements AutoCloseable {
+    private final LedgerFiles files;
+
+    /** Serializes the methods that fsync, and guards the next two fields. It is acquired before the monitor. */
+    private final Object syncLock = new Object();
+
+    private Inventory durableInventory;
+
+    private final HeadLog headLog;
+
+    private volatile Optional<CheckpointCertificate> publishedHead;
+
+    private Inventory inventory;
+    private final Set<String> unsyncedFiles = new TreeSet<>();
+
+    /** The frontier after the last append. The appends since {@link #resume} started at {@link #firstAppended}. */
+    private LedgerFrontier frontier = LedgerFrontier.EMPTY;
+
+    private long firstAppended;
+    private @Nullable Segment segment;
+
+    /** The segment that was written last. Records below {@code indexBytes} may have been written before. */
+    private static final class Segment {
+        private final long number;
+        private final String indexFile;
+        private final String bodiesFile;
+        private long indexBytes;
+        private long bodiesBytes;
+
+        Segment(long entry, LedgerFiles files) {
+            number = LedgerLayout.segmentOf(entry);
+            indexFile = LedgerLayout.indexFile(entry);
+            bodiesFile = LedgerLayout.bodiesFile(entry);
+            indexBytes = files.size(indexFile);
+            bodiesBytes = files.size(bodiesFile);
+        }
+    }
+
+    /** Opens a copy, which may be empty. If its inventory is lost, the copier verifies the entries again. */
+    public LedgerDirectory(LedgerFiles files) {
+        this.files = files;
+        publishedHead = HeadFrames.decode(files.read(LedgerLayout.HEAD, 0, HeadFrames.BYTES_MAX));
+        CheckpointCertificate head = publishedHead.orElse(CheckpointCertificate.GENESIS);
+        inventory = Inventory.decode(files.read(LedgerLayout.RANGES, 0, LedgerSource.READ_BYTES_MAX))
+                .orElse(new Inventory(
+                        EntryRanges.NONE.with(0, HeadFrames.tree(head).size()), EntryRanges.NONE, head));
+        durableInventory = Inventory.EMPTY;
+        headLog = new HeadLog(files);
+        if (inventory.newestHead().seq() > head.seq()) {
+            headLog.recover(inventory.newestHead());
+        }
+    }
+
+    /** Continues the ledger from the frontier of a checkpoint: at startup, or after a rollback or a state transfer. */
+    public synchronized void resume(LedgerFrontier checkpoint) {
+        if (checkpoint.equals(frontier)) {
+            return;
+        }
+        inventory = inventory.withStored(firstAppended, frontier.size());
+        frontier = checkpoint;
+        firstAppended = checkpoint.size();
+        if (checkpoint.size() > inventory.confirmed().end()) {
+            writeFrontier(checkpoint);
+        }
+    }
+
+    /** Appends an executed batch without an fsync. */
+    public synchronized void append(LedgerEntry entry, LedgerBody body) {
+        if (frontier.size() < inventory.confirmed().end()) {
+            frontier = frontier.append(entry.leafHash());
+            firstAppended = frontier.size();
+        } else {
+            frontier = write(frontier, entry, body.encode());
+        }
+    }
+
+    /** Makes all entries durable, and publishes the newest head if its last entry is confirmed. */
+    public void sync() {
+        synchronized (syncLock) {
+            List<String> written;
+            Inventory current;
+            synchronized (this) {
+                confirmAppended();
+                written = List.copyOf(unsyncedFiles);
+                unsyncedFiles.clear();
+                current = inventory;
+            }
+            written.forEach(files::sync);
+            if (!current.equals(durableInventory)) {
+                files.replace(LedgerLayout.RANGES, current.encode());
+                durableInventory = current;
+            }
+            CheckpointCertificate head = current.newestHead();
+            long size = HeadFrames.tree(head).size();
+            if (head.seq() > publishedHead.map(CheckpointCertificate::seq).orElse(0L)
+                    && (size == 0 || current.confirmed().containing(size - 1).isPresent())) {
+                headLog.append(head);
+                files.replace(LedgerLayout.HEAD, HeadFrames.encode(head));
+                publishedHead = Optional.of(head);
+            }
+        }
+    }
+
+    /** Accepts a verified stable certificate, unless it has no ledger or is not the newest, and syncs. */
+    public void certify(CheckpointCertificate head) {
+        synchronized (this) {
+            if (head.ledger().isEmpty() || head.seq() <= inventory.newestHead().seq()) {
+                return;
+            }
+            inventory = new Inventory(inventory.stored(), inventory.confirmed(), head);
+        }
+        sync();
+    }
+
+    /** Stores the verified proof that leads from the previous era to {@code era}. */
+    public void putEra(long era, ProofResponse proof) {
+        putFile(LedgerLayout.eraFile(era), EraProofChain.encode(proof));
+    }
+
+    /** Stores the trusted configuration from which the transition proofs start, unless there is one already. */
+    public void putGenesis(Bytes json) {
+        if (files.size(LedgerLayout.GENESIS) == 0) {
+            putFile(LedgerLayout.GENESIS, json);
+        }
+    }
+
+    /** Returns the newest head whose last entry this copy has. */
+    public Optional<CheckpointCertificate> head() {
+        return publishedHead;
+    }
+
+    /** Returns the certified entries that this copy lacks and has not pruned. */
+    public EntryRanges gaps() {
+        return gaps(inventory());
+    }
+
+    EntryRanges gaps(Inventory known) {
+        return known.confirmed()
+                .with(0, pruned())
+                .missingBelow(HeadFrames.tree(known.newestHead()).size());
+    }
+
+    /** Reads the number of pruned entries, which a different process may change at any time. */
+    long pruned() {
+        return LedgerReader.decodePruned(files.read(LedgerLayout.PRUNED, 0, Long.BYTES));
+    }
+
+    public LedgerSource source() {
+        return LedgerSource.of(files);
+    }
+
+    @Override
+    public void close() {
+        files.close();
+    }
+
+    synchronized Inventory inventory() {
+        return inventory;
+    }
+
+    void putFile(String file, Bytes content) {
+        synchronized (syncLock) {
+            files.replace(file, content);
+        }
+    }
+
+    /** Returns the root over the first {@code size} entries, where a gap or a confirmed range of {@code known} ends. */
+    LedgerHead trustedTree(Inventory known, long size) {
+        LedgerHead newest = HeadFrames.tree(known.newestHead());
+        return size == newest.size() ? newest : storedTree(size);
+    }
+
+    /** Keeps verified heads whose last entries are in one segment. */
+    void addHeads(List<CheckpointCertificate> heads) {
+        synchronized (syncLock) {
+            headLog.merge(heads);
+        }
+    }
+
+    /** Turns confirmed entries into a gap. The copier keeps those that are intact and replaces the others. */
+    void discard(long from, long to) {
+        synchronized (this) {
+            inventory = inventory.withStored(firstAppended, frontier.size());
+            if (frontier.size() >= inventory.confirmed().end()) {
+                // The next confirmed range starts here, and its frontier on disk may be the corrupt part.
+                writeFrontier(frontier);
+            }
+            firstAppended = frontier.size();
+            inventory =
+                    new Inventory(inventory.stored(), inventory.confirmed().without(from, to), inventory.newestHead());
+        }
+        sync();
+    }
+
+    /** Stores consecutive entries that were verified against a certified root, with the frontier before them. */
+    void store(LedgerFrontier before, List<IndexRecord> records, List<Bytes> bodies) {
+        LedgerFrontier next = before;
+        for (int i = 0; i < bodies.size(); i++) {
+            // Each entry takes the monitor separately, so that a voter's appends wait only briefly.
+            synchronized (this) {
+                inventory = inventory.withStored(firstAppended, frontier.size());
+                if (i == 0) {
+                    writeFrontier(before);
+                }
+                next = write(next, records.get(i).entry(), List.of(bodies.get(i)));
+                inventory = inventory.withConfirmed(next.size() - 1, next.size());
+            }
+        }
+        sync();
+    }
+
+    /**
+     * Confirms the appended entries if they lead to the newest head. Entries below a confirmed one are left to the
+     * copier, because the hashes that it stored no longer depend on them.
+     */
+    private void confirmAppended() {
+        inventory = inventory.withStored(firstAppended, frontier.size());
+        LedgerHead certified = HeadFrames.tree(inventory.newestHead());
+        long from = Math.max(firstAppended, inventory.confirmed().end());
+        if (from < certified.size()
+                && certified.size() <= frontier.size()
+                && storedTree(certified.size()).equals(certified)) {
+            inventory = inventory.withConfirmed(from, certified.size());
+        }
+    }
+
+    private LedgerHead storedTree(long size) {
+        List<Digest> hashes = new ArrayList<>();
+        for (Subtree subtree : Subtree.covering(0, size)) {
+            Bytes hash = files.read(
+                    LedgerLayout.indexFile(subtree.end() - 1), LedgerLayout.hashOffset(subtree), Digest.SIZE);
+            hashes.add(hash.size() == Digest.SIZE ? Digest.copyOf(hash, 0) : Digest.ZERO);
+        }
+        return new LedgerFrontier(size, hashes).head();
+    }
+
+    /** Stores the hashes to the left of a range, so that the range can be proven without the entries before it. */
+    private void writeFrontier(LedgerFrontier left) {
+        List<Subtree> subtrees = Subtree.covering(0, left.size());
+        for (int i = 0; i < subtrees.size(); i++) {
+            String file = LedgerLayout.indexFile(subtrees.get(i).end() - 1);
+            long offset = LedgerLayout.hashOffset(subtrees.get(i));
+            Bytes hash = left.subtrees().get(i).toBytes();
+            if (!files.read(file, offset, Digest.SIZE).equals(hash)) {
+                files.write(file, offset, hash);
+            }
+            unsyncedFiles.add(file);
+        }
+    }
+
+    private LedgerFrontier write(LedgerFrontier before, LedgerEntry entry, List<Bytes> body) {
+        long index = before.size();
+        Segment current = segment;
+        if (current == null || current.number != LedgerLayout.segmentOf(index)) {
+            current = new Segment(index, files);
+            segment = current;
+        }
+        long position = LedgerLayout.recordOffset(index);
+        int length = body.stream().mapToInt(Bytes::size).sum();
+        long offset = position < current.indexBytes ? findBody(current, index, body) : -1;
+        if (offset < 0) {
+            offset = current.bodiesBytes;
+            for (Bytes part : body) {
+                files.write(current.bodiesFile, current.bodiesBytes, part);
+                current.bodiesBytes += part.size();
+            }
+        }
+        WireWriter record = new WireWriter();
+        new IndexRecord(index, entry, offset, length).put(record);
+        LedgerFrontier after = new Subtree(0, index).appendTo(before, entry.leafHash(), record::digest);
+        files.write(current.indexFile, position, record.toBytes());
+        current.indexBytes = Math.max(current.indexBytes, position + record.size());
+        unsyncedFiles.add(current.indexFile);
+        unsyncedFiles.add(current.bodiesFile);
+        return after;
+    }
+
+    /**
+     * Returns the offset at which this body is already stored, or -1. A batch that is executed again after a restart
+     * therefore takes no space, and a second crash cannot destroy its synced record.
+     */
+    private long findBody(Segment current, long index, List<Bytes> body) {
+        Bytes stored = files.read(current.indexFile, LedgerLayout.recordOffset(index), LedgerLayout.RECORD_BYTES);
+        try {
+            long offset = IndexRecord.read(index, new WireReader(stored)).offset();
+            long next = offset;
+            for (Bytes part : body) {
+                if (!files.read(current.bodiesFile, next, part.size()).equals(part)) {
+                    return -1;
+                }
+                next += part.size();
+            }
+            return offset;
+        } catch (MalformedMessage e) {
+            return -1;
+        }
+    }
+}

@@ -1,0 +1,27 @@
+package io.pbft.replica.ledger;
+
+import io.pbft.checkpoint.StorageFailure;
+import io.pbft.crypto.Bytes;
+
+/**
+ * The storage of one copy of the ledger. Implementations are thread-safe, and report failures as {@link
+ * StorageFailure}. A missing file behaves like an empty one.
+ */
+public interface LedgerFiles extends AutoCloseable {
+    /** Reads {@code length} bytes, or fewer if the file ends. */
+    Bytes read(String file, long offset, int length);
+
+    long size(String file);
+
+    /** Writes without an fsync. A hole before {@code offset} reads as zeros. */
+    void write(String file, long offset, Bytes content);
+
+    /** Makes all earlier writes to the file durable. */
+    void sync(String file);
+
+    /** Replaces a file atomically and durably. */
+    void replace(String file, Bytes content);
+
+    @Override
+    void close();
+}

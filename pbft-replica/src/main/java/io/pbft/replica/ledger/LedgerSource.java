@@ -1,0 +1,48 @@
+package io.pbft.replica.ledger;
+
+import io.pbft.crypto.Bytes;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.concurrent.CompletableFuture;
+
+/** Reads byte ranges of the files in a copy of the ledger. Its data is untrusted. {@code toString} names the copy. */
+@FunctionalInterface
+public interface LedgerSource {
+    int READ_BYTES_MAX = 1 << 20;
+
+    /**
+     * Reads {@code length} bytes, at most {@link #READ_BYTES_MAX}. The result is shorter if the file ends, and empty if
+     * the file is missing. Callers have no clock, so the source must fail the future if the copy does not respond.
+     */
+    CompletableFuture<Bytes> read(String file, long offset, int length);
+
+    /** Returns a source that reads on the calling thread. */
+    static LedgerSource of(LedgerFiles files) {
+        return new LedgerSource() {
+            @Override
+            public CompletableFuture<Bytes> read(String file, long offset, int length) {
+                return CompletableFuture.supplyAsync(() -> files.read(file, offset, length), Runnable::run);
+            }
+
+            @Override
+            public String toString() {
+                return files.toString();
+            }
+        };
+    }
+
+    /**
+     * Opens a directory, or a URL that starts with {@code http://} or {@code https://}.
+     *
+     * @throws IllegalArgumentException if the location is neither
+     */
+    static LedgerSource open(String location) {
+        if (location.startsWith("http://") || location.startsWith("https://")) {
+            return new HttpLedgerSource(location, HttpLedgerSource.TIMEOUT);
+        }
+        if (!Files.isDirectory(Path.of(location))) {
+            throw new IllegalArgumentException(location + " is neither a directory nor an HTTP URL");
+        }
+        return of(new DiskLedgerFiles(Path.of(location)));
+    }
+}
