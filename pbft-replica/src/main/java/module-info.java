@@ -31,6 +31,9 @@ module io.pbft.replica {
     exports io.pbft.replica.ledger to
             io.pbft.cli,
             io.pbft.simulator;
+    exports io.pbft.replica.ledger.proof to
+            io.pbft.cli,
+            io.pbft.simulator;
     exports io.pbft.replica.server.admin to
             io.pbft.benchmarks,
             io.pbft.cli;

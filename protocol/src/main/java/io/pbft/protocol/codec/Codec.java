@@ -465,7 +465,7 @@ public final class Codec {
         out.digest(leaf.result());
     }
 
-    static ReplyLeaf readLeaf(WireReader in) {
+    public static ReplyLeaf readLeaf(WireReader in) {
         return new ReplyLeaf(
                 in.u32("client", RecoveryAgentIds.LAST_ID),
                 in.i64("epoch"),

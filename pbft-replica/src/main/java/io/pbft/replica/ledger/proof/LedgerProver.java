@@ -1,0 +1,148 @@
+package io.pbft.replica.ledger.proof;
+
+import static io.pbft.replica.ledger.LedgerReader.await;
+import static io.pbft.replica.ledger.proof.ProofException.require;
+
+import io.pbft.checkpoint.tree.KeyPath;
+import io.pbft.checkpoint.tree.TreeNode.MalformedNode;
+import io.pbft.crypto.Bytes;
+import io.pbft.crypto.Digest;
+import io.pbft.crypto.MerkleTree;
+import io.pbft.protocol.ReplyLeaf;
+import io.pbft.protocol.codec.Codec;
+import io.pbft.protocol.ledger.LedgerFrontier;
+import io.pbft.protocol.message.CheckpointCertificate;
+import io.pbft.protocol.proof.EraProofChain.ProofResponse;
+import io.pbft.replica.ledger.HeadFrames;
+import io.pbft.replica.ledger.IndexRecord;
+import io.pbft.replica.ledger.LedgerReader;
+import io.pbft.replica.ledger.LedgerSource;
+import io.pbft.replica.ledger.Subtree;
+import io.pbft.replica.ledger.proof.LedgerProof.EntryPath;
+import io.pbft.replica.ledger.proof.MerklePath.Range;
+import java.io.IOException;
+import java.io.OutputStream;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Optional;
+import java.util.function.Function;
+import java.util.stream.LongStream;
+
+/**
+ * Creates proofs from a copy of the ledger, with a number of reads that is logarithmic in its size. It verifies no
+ * signatures. Methods block, and throw {@link ProofException} or {@link io.pbft.replica.ledger.LedgerException} if the
+ * copy cannot supply the proof.
+ */
+public final class LedgerProver {
+    private final LedgerReader reader;
+
+    public LedgerProver(LedgerSource source) {
+        this.reader = new LedgerReader(source);
+    }
+
+    /** Returns the newest head of the copy. */
+    public CheckpointCertificate head() {
+        return await(reader.head());
+    }
+
+    /** Proves that the ledger records the outcome in a receipt. */
+    public LedgerProof.Inclusion inclusion(ReplyLeaf leaf, Bytes operation, Bytes result) {
+        CheckpointCertificate head = head();
+        require(
+                leaf.seq() <= head.seq(),
+                "the ledger ends at sequence number " + head.seq() + ", before " + leaf.seq()
+                        + ". Retry after the next checkpoint");
+        IndexRecord record = findEntry(leaf.seq(), HeadFrames.tree(head).size());
+        List<ReplyLeaf> leaves = await(reader.bodies(List.of(record))).get(0).leaves();
+        int index = leaves.indexOf(leaf);
+        require(index >= 0, "entry " + record.index() + " does not contain the receipt's outcome");
+        MerkleTree outcomes = MerkleTree.of(leaves.stream()
+                .map(each -> MerkleTree.leafHash(Codec.encodeLeaf(each)))
+                .toList());
+        return new LedgerProof.Inclusion(
+                head, leaf, operation, result, index, outcomes.path(index), entryPath(record.index(), head));
+    }
+
+    private IndexRecord findEntry(long seq, long size) {
+        long low = 0;
+        long high = size;
+        while (low < high) {
+            IndexRecord middle = record((low + high) >>> 1);
+            if (middle.entry().seq() == seq) {
+                return middle;
+            } else if (middle.entry().seq() < seq) {
+                low = middle.index() + 1;
+            } else {
+                high = middle.index();
+            }
+        }
+        throw new ProofException("the ledger has no entry for sequence number " + seq);
+    }
+
+    /** Proves that the copy's newest head extends {@code older}. */
+    public LedgerProof.Consistency consistency(CheckpointCertificate older) {
+        CheckpointCertificate head = head();
+        require(older.seq() <= head.seq(), "the ledger ends at sequence number " + head.seq() + ", before that head");
+        long oldSize = HeadFrames.tree(older).size();
+        List<Range> ranges = new ArrayList<>();
+        if (oldSize > 0 && oldSize < HeadFrames.tree(head).size()) {
+            MerklePath path = MerklePath.ofPrefix(oldSize, HeadFrames.tree(head).size());
+            ranges.addAll(path.siblings());
+            if (path.node().from() > 0) {
+                ranges.add(0, path.node());
+            }
+        }
+        return new LedgerProof.Consistency(head, older, hashes(ranges));
+    }
+
+    /**
+     * Proves the value or absence of a key.
+     *
+     * @param nodeAtPath returns the nodes of the state at {@code head}
+     */
+    public static LedgerProof.Key key(
+            CheckpointCertificate head, Bytes key, Function<Bytes, Optional<Bytes>> nodeAtPath) {
+        String missing = "the state at sequence number " + head.seq() + " is not available";
+        try {
+            return new LedgerProof.Key(
+                    head,
+                    KeyPath.of(key, path -> nodeAtPath.apply(path).orElseThrow(() -> new ProofException(missing))));
+        } catch (MalformedNode e) {
+            throw new ProofException("the state contains " + e.getMessage());
+        }
+    }
+
+    /** Writes a {@link ProofFile} for a verifier that knows the configuration of {@code fromEra}. */
+    public void write(LedgerProof proof, long fromEra, OutputStream out) throws IOException {
+        ProofFile.writeContent(proof, out);
+        ProofFile.writeHistory(history(fromEra, HeadFrames.era(proof.head())), out);
+    }
+
+    /** Lazily reads the transition proofs between two eras. */
+    Iterable<ProofResponse> history(long fromEra, long toEra) {
+        return () -> LongStream.range(fromEra, toEra)
+                .mapToObj(before -> await(reader.era(before + 1)))
+                .iterator();
+    }
+
+    EntryPath entryPath(long index, CheckpointCertificate head) {
+        MerklePath path = MerklePath.ofLeaf(index, HeadFrames.tree(head).size());
+        return new EntryPath(record(index).entry(), index, hashes(path.siblings()));
+    }
+
+    private IndexRecord record(long index) {
+        return await(reader.records(index, index + 1)).get(0);
+    }
+
+    private List<Digest> hashes(List<Range> ranges) {
+        return ranges.stream().map(this::hash).toList();
+    }
+
+    /** Only complete subtrees are stored, so a subtree on the right edge is computed from its complete parts. */
+    private Digest hash(Range range) {
+        List<Subtree> parts = Subtree.covering(range.from(), range.to());
+        return new LedgerFrontier(range.to() - range.from(), await(reader.hashes(parts)))
+                .head()
+                .root();
+    }
+}

@@ -1,0 +1,109 @@
+package io.pbft.replica.ledger.proof;
+
+import io.pbft.checkpoint.tree.KeyPath;
+import io.pbft.crypto.Bytes;
+import io.pbft.crypto.Digest;
+import io.pbft.protocol.Limits;
+import io.pbft.protocol.MalformedMessage.Reason;
+import io.pbft.protocol.codec.Codec;
+import io.pbft.protocol.ledger.LedgerEntry;
+import io.pbft.protocol.message.CheckpointCertificate;
+import io.pbft.protocol.wire.WireReader;
+import io.pbft.protocol.wire.WireWriter;
+import io.pbft.replica.ledger.HeadFrames;
+import io.pbft.replica.ledger.proof.LedgerProof.Consistency;
+import io.pbft.replica.ledger.proof.LedgerProof.EntryPath;
+import io.pbft.replica.ledger.proof.LedgerProof.Fork;
+import io.pbft.replica.ledger.proof.LedgerProof.Inclusion;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Optional;
+
+/** Encodes the content of a {@link ProofFile}, as specified in docs/reference/ledger.md. */
+final class ProofCodec {
+    private static final int INCLUSION = 1;
+    private static final int CONSISTENCY = 2;
+    private static final int KEY = 3;
+    private static final int FORK = 4;
+
+    private ProofCodec() {}
+
+    static Bytes encode(LedgerProof proof) {
+        WireWriter out = new WireWriter();
+        out.bytes(HeadFrames.encode(proof.head()));
+        if (proof instanceof Inclusion inclusion) {
+            out.u8(INCLUSION);
+            out.raw(Codec.encodeLeaf(inclusion.leaf()));
+            out.bytes(inclusion.operation());
+            out.bytes(inclusion.result());
+            out.u32(inclusion.leafIndex());
+            putHashes(out, inclusion.leafPath());
+            putEntryPath(out, inclusion.entryPath());
+        } else if (proof instanceof Consistency consistency) {
+            out.u8(CONSISTENCY);
+            out.bytes(HeadFrames.encode(consistency.older()));
+            putHashes(out, consistency.hashes());
+        } else if (proof instanceof LedgerProof.Key key) {
+            out.u8(KEY);
+            key.path().put(out);
+        } else if (proof instanceof Fork fork) {
+            out.u8(FORK);
+            out.bytes(HeadFrames.encode(fork.shorter()));
+            out.bool(fork.next().isPresent());
+            fork.next().ifPresent(next -> putEntryPath(out, next));
+        }
+        return out.toBytes();
+    }
+
+    private static void putEntryPath(WireWriter out, EntryPath path) {
+        path.entry().put(out);
+        out.i64(path.index());
+        putHashes(out, path.hashes());
+    }
+
+    private static void putHashes(WireWriter out, List<Digest> hashes) {
+        out.u32(hashes.size());
+        hashes.forEach(out::digest);
+    }
+
+    static LedgerProof decode(Bytes content) {
+        WireReader in = new WireReader(content);
+        CheckpointCertificate head = readHead(in);
+        int kind = in.u8("kind", 0xff);
+        LedgerProof proof = switch (kind) {
+            case INCLUSION ->
+                new Inclusion(
+                        head,
+                        Codec.readLeaf(in),
+                        in.bytes("operation", Limits.OPERATION_BYTES_MAX),
+                        in.bytes("result", Limits.RESULT_BYTES_MAX),
+                        in.u32("leaf index", Limits.REPLY_LEAVES_MAX),
+                        readHashes(in),
+                        readEntryPath(in));
+            case CONSISTENCY -> new Consistency(head, readHead(in), readHashes(in));
+            case KEY -> new LedgerProof.Key(head, KeyPath.read(in));
+            case FORK ->
+                new Fork(head, readHead(in), in.bool("has entry") ? Optional.of(readEntryPath(in)) : Optional.empty());
+            default -> throw in.malformed(Reason.UNKNOWN_CODE, "kind", INCLUSION + " to " + FORK, kind);
+        };
+        in.requireEnd();
+        return proof;
+    }
+
+    private static CheckpointCertificate readHead(WireReader in) {
+        return HeadFrames.decode(in.bytes("head", HeadFrames.BYTES_MAX))
+                .orElseThrow(() -> new ProofException("a head is malformed"));
+    }
+
+    private static EntryPath readEntryPath(WireReader in) {
+        return new EntryPath(LedgerEntry.read(in), in.i64("entry index"), readHashes(in));
+    }
+
+    private static List<Digest> readHashes(WireReader in) {
+        List<Digest> hashes = new ArrayList<>();
+        for (int left = in.elementCount("hashes", Long.SIZE, Digest.SIZE); left > 0; left--) {
+            hashes.add(in.digest("hash"));
+        }
+        return hashes;
+    }
+}
