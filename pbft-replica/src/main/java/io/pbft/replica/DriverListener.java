@@ -69,7 +69,4 @@ public interface DriverListener {
      * further messages.
      */
     void onHalted(Throwable cause);
-
-    /** Called for each entry that execution adds to the ledger. */
-    default void onLedgerEntry(Effect.AppendLedger entry) {}
 }

@@ -80,7 +80,20 @@ public final class ReplicaDriver {
             StateMachine stateMachine,
             Outbox outbox,
             DriverListener listener,
-            Executor replyExecutor) {}
+            Executor replyExecutor,
+            LedgerSink ledger) {
+        /** Creates the dependencies of a replica without a ledger. */
+        public Dependencies(
+                Sealer sealer,
+                Journal journal,
+                StateStore store,
+                StateMachine stateMachine,
+                Outbox outbox,
+                DriverListener listener,
+                Executor replyExecutor) {
+            this(sealer, journal, store, stateMachine, outbox, listener, replyExecutor, LedgerSink.NONE);
+        }
+    }
 
     /** The limit on result bytes of unordered reads per tick, for all clients together. */
     public static final long READ_BYTES_MAX = ReadThrottle.BYTES_PER_TICK_MAX;
@@ -326,7 +339,7 @@ public final class ReplicaDriver {
         } else if (effect instanceof Effect.Execute e) {
             executeBatch(e);
         } else if (effect instanceof Effect.AppendLedger e) {
-            dependencies.listener().onLedgerEntry(e);
+            dependencies.ledger().append(e);
         } else if (effect instanceof Effect.SendReplies e) {
             sendReplies(e);
         } else if (effect instanceof Effect.SubmitRequest e) {
@@ -334,6 +347,7 @@ public final class ReplicaDriver {
         } else if (effect instanceof Effect.RunQuery e) {
             runOrQueueQuery(e);
         } else if (effect instanceof Effect.TakeSnapshot e) {
+            dependencies.ledger().flushBeforeNextCheckpoint(dependencies.store());
             dependencies
                     .store()
                     .takeCheckpoint(
@@ -352,6 +366,7 @@ public final class ReplicaDriver {
         } else if (effect instanceof Effect.ReportClientConflict e) {
             dependencies.listener().onClientEquivocation(e.client());
         } else if (effect instanceof Effect.PublishClientKeys e) {
+            dependencies.ledger().onClientsChanged(e);
             dependencies.listener().onClientsChanged(e.keys(), e.successions());
         } else if (effect instanceof Effect.ReportEvent e) {
             dependencies.listener().onCoreEvent(e);
@@ -540,6 +555,7 @@ public final class ReplicaDriver {
         journalStableCheckpoint(stable);
         dependencies.journal().truncate(stable.seq());
         stateServer.releaseOldCheckpoints(stable);
+        dependencies.ledger().certify(stable);
         dependencies.listener().onCheckpointStable(stable);
     }
 }

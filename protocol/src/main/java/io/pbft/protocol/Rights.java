@@ -17,6 +17,13 @@ public record Rights(boolean readOnly, List<Bytes> prefixes) {
     /** Unrestricted access. */
     public static final Rights ALL = new Rights(false, List.of());
 
+    /**
+     * The rights of an observer, which may copy the ledger and thus read every operation of every client. Only exactly
+     * this value grants that. Its prefix is reserved and is not valid UTF-8, so no other option can produce it.
+     */
+    public static final Rights OBSERVER =
+            new Rights(true, List.of(Bytes.fromHex("fffe").concat(Bytes.utf8("pbft.observer"))));
+
     public Rights {
         prefixes = List.copyOf(prefixes);
         if (prefixes.size() > PREFIXES_MAX) {

@@ -38,6 +38,9 @@ import java.util.function.Function;
 public final class Simulation {
     private static final long EVENTS_PER_FINISH_CHECK = 64;
 
+    /** The time to request the last checkpoint, and to try several ledger sources that do not respond. */
+    private static final long LEDGER_BOUND_MICROS = 120_000_000;
+
     private final SimOptions options;
     private final World world;
     private final RunCheckers checks;
@@ -210,7 +213,7 @@ public final class Simulation {
                 return false;
             }
         }
-        return true;
+        return replicas.stream().filter(this::mustMakeProgress).allMatch(checks::hasCompleteLedger);
     }
 
     /** Correct clients must receive their replies unless they are revoked. */
@@ -261,7 +264,11 @@ public final class Simulation {
                         .append(r.lastExecuted())
                         .append('/')
                         .append(checks.orderCheck().lastExecutedSeq());
-                text.append(" stable ").append(r.stableCheckpoint()).append(';');
+                text.append(" stable ").append(r.stableCheckpoint());
+                replica.ledger()
+                        .status()
+                        .ifPresent(ledger -> text.append(" lacks ").append(ledger.describeGaps()));
+                text.append(';');
             }
         }
         return text.toString();
@@ -297,7 +304,8 @@ public final class Simulation {
                 + clientBackOff
                 + catchUp
                 + options.eraChangeCount() * perBoundary
-                + adminTasksBoundMicros(options);
+                + adminTasksBoundMicros(options)
+                + (p.hasLedger() ? LEDGER_BOUND_MICROS + 100 * latency * options.replicas() : 0);
     }
 
     /**

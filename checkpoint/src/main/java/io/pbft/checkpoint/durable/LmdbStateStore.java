@@ -382,6 +382,12 @@ public final class LmdbStateStore implements StateStore {
         });
     }
 
+    @Override
+    public void writeBeforeNextCheckpoint(Runnable write) {
+        requireHealthy();
+        writer.submit(write);
+    }
+
     private void growMap(Runnable enlarge) {
         scrubLock.lock();
         try {

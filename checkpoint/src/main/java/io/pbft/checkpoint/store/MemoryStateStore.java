@@ -205,6 +205,15 @@ public final class MemoryStateStore implements StateStore {
     }
 
     @Override
+    public void writeBeforeNextCheckpoint(Runnable write) {
+        writeScheduler.accept(() -> {
+            if (disk.owner == this) {
+                write.run();
+            }
+        });
+    }
+
+    @Override
     public boolean hasCheckpoint(long seq) {
         return retainedCheckpoints.contains(seq);
     }

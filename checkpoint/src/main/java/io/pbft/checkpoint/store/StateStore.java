@@ -67,6 +67,14 @@ public interface StateStore extends AutoCloseable {
     void takeCheckpoint(long seq, Map<Bytes, Optional<Bytes>> systemChanges, Consumer<Digest> onDurable);
 
     /**
+     * Runs {@code write} where checkpoints are written, after the earlier checkpoints and before any later one. If it
+     * throws, the store fails and writes no later checkpoint.
+     */
+    default void writeBeforeNextCheckpoint(Runnable write) {
+        write.run();
+    }
+
+    /**
      * Returns whether the checkpoint at {@code seq} can be served to peers and rolled back to. This is always true for
      * the last checkpoint {@link #markStable released} as stable and for all later ones, even after a crash or restart. It
      * is also true for the last two checkpoints.

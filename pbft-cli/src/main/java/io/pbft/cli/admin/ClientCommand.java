@@ -73,6 +73,12 @@ public final class ClientCommand extends CommandGroup {
         private List<String> prefixes = new ArrayList<>();
 
         @Option(
+                names = "--observer",
+                description =
+                        "Allow the client to copy the ledger, which reveals every operation of every client. It gets no other rights.")
+        private boolean observer;
+
+        @Option(
                 names = "--quota",
                 paramLabel = "SIZE",
                 description = "Limit how much the client may grow the state, for example 10GiB (default: none).")
@@ -87,9 +93,16 @@ public final class ClientCommand extends CommandGroup {
 
         @Override
         public Integer call() {
+            if (observer && (readOnly || !prefixes.isEmpty())) {
+                throw CliException.usage(
+                        "--observer cannot be combined with --read-only or --prefix, because an observer reads the whole ledger and writes nothing");
+            }
             Rights rights;
             try {
-                rights = new Rights(readOnly, prefixes.stream().map(Bytes::utf8).toList());
+                rights = observer
+                        ? Rights.OBSERVER
+                        : new Rights(
+                                readOnly, prefixes.stream().map(Bytes::utf8).toList());
             } catch (IllegalArgumentException e) {
                 throw CliException.usage("--prefix: " + e.getMessage(), e);
             }

@@ -16,6 +16,7 @@ import io.pbft.protocol.Administrators;
 import io.pbft.protocol.ClientQuota;
 import io.pbft.protocol.ClusterConfig.ReplicaInfo;
 import io.pbft.protocol.ClusterSettings;
+import io.pbft.protocol.Rights;
 import io.pbft.protocol.membership.AdminResult;
 import io.pbft.protocol.membership.Change;
 import io.pbft.protocol.membership.Plan;
@@ -222,6 +223,7 @@ public final class ConfigCommand implements Callable<Integer> {
         node.put("publicKey", registration.key().toString());
         node.put("served", registration.active());
         node.put("readOnly", registration.rights().readOnly());
+        node.put("observer", registration.rights().equals(Rights.OBSERVER));
         ArrayNode prefixes = node.putArray("prefixes");
         for (Bytes prefix : registration.rights().prefixes()) {
             Json.tryDecodeUtf8(prefix)
@@ -234,7 +236,9 @@ public final class ConfigCommand implements Callable<Integer> {
 
     private static String formatRegistration(Registration registration) {
         String rights = registration.rights().readOnly() ? ", read only" : "";
-        if (!registration.rights().prefixes().isEmpty()) {
+        if (registration.rights().equals(Rights.OBSERVER)) {
+            rights = ", observer";
+        } else if (!registration.rights().prefixes().isEmpty()) {
             rights += ", keys beginning with "
                     + registration.rights().prefixes().stream()
                             .map(Json::quoteForTerminal)

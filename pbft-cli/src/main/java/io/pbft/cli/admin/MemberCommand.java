@@ -13,11 +13,14 @@ import io.pbft.client.admin.AdminException;
 import io.pbft.client.admin.internal.PendingPlan;
 import io.pbft.client.admin.internal.Reconfiguration;
 import io.pbft.crypto.PublicKey;
+import io.pbft.protocol.ClusterConfig;
 import io.pbft.protocol.ClusterConfig.ReplicaInfo;
 import io.pbft.protocol.Limits;
 import io.pbft.protocol.Quorum;
 import io.pbft.protocol.wire.Addresses;
+import io.pbft.replica.ledger.LedgerStatus;
 import io.pbft.replica.server.ReplicaFolder;
+import io.pbft.replica.server.status.ProbeResult;
 import java.io.IOException;
 import java.io.PrintWriter;
 import java.nio.file.DirectoryStream;
@@ -155,6 +158,7 @@ public final class MemberCommand extends CommandGroup {
         void removeReplica(ReplicaInfo leaving) {
             int id = leaving.id();
             List<ReplicaInfo> remaining = reconfiguration.replicasWithout(id);
+            warnOfLedgerGaps(id);
             applyChange(id, remaining, () -> reconfiguration.removeReplica(id));
             if (reconfiguration.currentConfig().replica(id).isPresent()) {
                 printMessage("replica " + id + " is no longer a member; stop it");
@@ -165,6 +169,28 @@ public final class MemberCommand extends CommandGroup {
                             .filter(member -> remaining.stream().anyMatch(candidate -> candidate.id() == member.id()))
                             .map(member -> ". Replica " + member.id() + " stays a member")
                             .collect(Collectors.joining()));
+        }
+
+        /** The departing replica may have the only copy of entries that the others lack. */
+        void warnOfLedgerGaps(int leavingId) {
+            ClusterConfig current = reconfiguration.currentConfig();
+            if (!current.parameters().hasLedger() || current.replica(leavingId).isEmpty()) {
+                return;
+            }
+            for (ProbeResult seen : session.probe(current)) {
+                LedgerStatus ledger =
+                        seen.news() == null ? null : seen.news().status().ledger();
+                if (seen.id() != leavingId && (ledger == null || ledger.hasGaps())) {
+                    spec.commandLine()
+                            .getErr()
+                            .println("Warning: replica " + seen.id()
+                                    + (ledger == null
+                                            ? " does not report its ledger"
+                                            : " lacks " + ledger.describeGaps())
+                                    + ". Keep the data directory of replica " + leavingId
+                                    + " until 'pbft doctor' reports no gaps.");
+                }
+            }
         }
 
         void move(int id, String host, int port) {
@@ -310,6 +336,7 @@ public final class MemberCommand extends CommandGroup {
             try (AdminSession session = options.connect()) {
                 MemberChange members = new MemberChange(options, spec, session);
                 ReplicaInfo leaving = members.requireReplica(id);
+                members.warnOfLedgerGaps(id);
                 int newId = members.addReplica(
                         Optional.of(leaving), host.orElse(leaving.host()), port.orElse(leaving.port()), publicKey);
                 members.printMessage(String.valueOf(newId));

@@ -74,6 +74,10 @@ public final class ParamsCommand extends CommandGroup {
                 return Exit.OK;
             }
             ClusterConfig next = withAssignments(directory.configFile(), before);
+            if (next.parameters().ledger() != before.parameters().ledger()) {
+                throw CliException.usage(
+                        "cannot change the parameter ledger in a cluster without administrators, because a ledger starts with a reconfiguration. Run 'pbft upgrade activate' first. Nothing was changed");
+            }
             if (next.parameters().checkpointInterval() != before.parameters().checkpointInterval()
                     || next.parameters().window() < before.parameters().window()) {
                 throw CliException.usage("cannot change checkpointInterval or reduce window in a cluster without"
@@ -101,6 +105,7 @@ public final class ParamsCommand extends CommandGroup {
                         session.reconfiguration(spec.commandLine().getErr());
                 ClusterConfig before = change.currentConfig();
                 ClusterConfig next = withAssignments(directory.configFile(), before);
+
                 if (offlineOptions.dryRun()) {
                     change.dryRun(before.replicas(), next.parameters());
                     summary = "The new values can be applied. Nothing was changed.";

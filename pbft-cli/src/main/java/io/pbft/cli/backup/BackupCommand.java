@@ -12,6 +12,7 @@ import io.pbft.cli.support.ProgressReporter;
 import io.pbft.cli.support.StandardOutput;
 import io.pbft.crypto.NativeProvider;
 import io.pbft.protocol.ClusterConfig;
+import io.pbft.replica.server.ReplicaFolder;
 import io.pbft.replica.server.disk.BackupFile;
 import io.pbft.replica.server.disk.BackupHeaders;
 import java.io.BufferedOutputStream;
@@ -98,6 +99,12 @@ public final class BackupCommand implements Callable<Integer> {
                 err.println("pbft: warning: replica " + source.replica() + " lacks the transition proof of era "
                         + earliest + ", so verify this backup with a cluster.json of that era or a later one."
                         + " A replica that has been a member for longer may have all proofs");
+            }
+            if (cluster.parameters().hasLedger()) {
+                err.println(
+                        "pbft: a backup contains the state, but not the ledger. To keep the history, run an observer or copy "
+                                + ReplicaFolder.of(clusterDir.path(), source.replica())
+                                        .ledger());
             }
             ProgressReporter progress =
                     new ProgressReporter(err, "written", source.header().entryCount());

@@ -41,19 +41,26 @@ public record ClusterDirectory(Path path) {
     private static final Logger LOG = LoggerFactory.getLogger(ClusterDirectory.class);
     private static final int PORT_MAX = 65_535;
 
-    /** The replica addresses, client count and disabled services of a new cluster. */
+    /** The replica addresses, client count and disabled services of a new cluster, and whether it has a ledger. */
     public record Layout(
-            List<InetSocketAddress> replicaAddresses, int clientCount, Set<BuiltInService> disabledServices) {
+            List<InetSocketAddress> replicaAddresses,
+            int clientCount,
+            Set<BuiltInService> disabledServices,
+            boolean ledger) {
         public Layout {
             replicaAddresses = List.copyOf(replicaAddresses);
         }
 
         public Layout(List<InetSocketAddress> replicaAddresses, int clientCount) {
-            this(replicaAddresses, clientCount, Set.of());
+            this(replicaAddresses, clientCount, Set.of(), false);
         }
 
         public Layout withDisabledServices(Set<BuiltInService> services) {
-            return new Layout(replicaAddresses, clientCount, services);
+            return new Layout(replicaAddresses, clientCount, services, ledger);
+        }
+
+        public Layout withLedger(boolean enabled) {
+            return new Layout(replicaAddresses, clientCount, disabledServices, enabled);
         }
 
         /** Places all replicas on one host. */
@@ -210,7 +217,9 @@ public record ClusterDirectory(Path path) {
                     ClusterIds.create(random, plan.disabledServices()),
                     replicas,
                     clients,
-                    ProtocolParameters.NEW_CLUSTER,
+                    ProtocolParameters.NEW_CLUSTER.toBuilder()
+                            .ledger(plan.ledger() ? 1 : 0)
+                            .build(),
                     administrators);
             for (ReplicaInfo replica : replicas) {
                 if (replicaKeys.isEmpty()) {

@@ -11,6 +11,9 @@ import picocli.CommandLine.Spec;
 public final class LayoutOptions {
     private static final int DEFAULT_PORT = 7_000;
 
+    public static final String LEDGER_HELP =
+            "Store every operation of the new cluster in a verifiable ledger. This cannot be disabled later.";
+
     @Spec(Spec.Target.MIXEE)
     private CommandSpec spec;
 
@@ -48,8 +51,15 @@ public final class LayoutOptions {
             description = "The port of replica 0 (${DEFAULT-VALUE}).")
     private int basePort;
 
+    @Option(names = "--ledger", description = LEDGER_HELP)
+    private boolean ledger;
+
     /** @throws CliException if the options are invalid or conflict */
     public ClusterDirectory.Layout layout() {
+        return addressLayout().withLedger(ledger);
+    }
+
+    private ClusterDirectory.Layout addressLayout() {
         if (addresses.isEmpty()) {
             return ClusterDirectory.Layout.of(replicas, clients, host, basePort);
         }

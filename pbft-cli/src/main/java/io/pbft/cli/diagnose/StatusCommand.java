@@ -14,6 +14,7 @@ import io.pbft.protocol.ClusterConfig;
 import io.pbft.protocol.Quorum;
 import io.pbft.replica.PlainText;
 import io.pbft.replica.TransferReport;
+import io.pbft.replica.ledger.LedgerStatus;
 import io.pbft.replica.server.ReplicaStatus;
 import java.io.PrintWriter;
 import java.util.List;
@@ -137,6 +138,14 @@ public final class StatusCommand implements Callable<Integer> {
                     .put("repaired", status.disk().repaired())
                     .put("journalDamages", status.disk().journal().size());
             node.put("halted", status.halted());
+            LedgerStatus ledger = status.ledger();
+            if (ledger != null) {
+                node.putObject("ledger")
+                        .put("entries", ledger.entries())
+                        .put("missingEntries", ledger.missingEntries())
+                        .put("missingProofs", ledger.missingProofs())
+                        .put("bytesPerDay", ledger.bytesPerDay());
+            }
         }
         return document;
     }
@@ -219,6 +228,10 @@ public final class StatusCommand implements Callable<Integer> {
                     .forEach((replica, differences) -> out.println("         replica " + replica
                             + " has a different configuration: " + String.join("; ", differences)));
             status.concerns().forEach(concern -> out.println("         " + concern.text()));
+            LedgerStatus ledger = status.ledger();
+            if (ledger != null && ledger.hasGaps()) {
+                out.println("         lacks " + ledger.describeGaps());
+            }
             if (status.disk().damaged() > 0) {
                 out.println("         found " + Failures.pluralize(status.disk().damaged(), "record")
                         + " corrupt in the state, " + status.disk().repaired() + " repaired");

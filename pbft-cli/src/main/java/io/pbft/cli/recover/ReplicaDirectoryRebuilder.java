@@ -82,6 +82,8 @@ record ReplicaDirectoryRebuilder(Path path, int id) {
         Files.createDirectory(
                 replica.path(), PosixFilePermissions.asFileAttribute(PosixFilePermissions.fromString("rwx------")));
         proofs.copyTo(replica.path(), cluster.era().number());
+        LedgerCarryOver.move(
+                ReplicaFolder.of(quarantine, id), replica, Files.readAttributes(path, PosixFileAttributes.class));
         replica.keepFirstCluster(first);
         // The new key has never signed anything, so an empty journal is a complete record of its votes.
         replica.markNew();

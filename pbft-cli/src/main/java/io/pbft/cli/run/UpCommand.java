@@ -3,6 +3,7 @@ package io.pbft.cli.run;
 import io.pbft.cli.cluster.ClusterDirOption;
 import io.pbft.cli.cluster.ClusterDirectory;
 import io.pbft.cli.cluster.InitCommand;
+import io.pbft.cli.cluster.LayoutOptions;
 import io.pbft.cli.cluster.StatusResult;
 import io.pbft.cli.service.ServiceOptions;
 import io.pbft.cli.support.CliException;
@@ -77,6 +78,9 @@ public final class UpCommand implements Callable<Integer> {
             description = "The port of replica 0 in a new cluster (default: 7000).")
     private @Nullable Integer basePort;
 
+    @Option(names = "--ledger", description = LayoutOptions.LEDGER_HELP)
+    private boolean ledger;
+
     @Mixin
     private ServiceOptions services;
 
@@ -119,7 +123,8 @@ public final class UpCommand implements Callable<Integer> {
         if (!directory.hasConfig()) {
             int count = replicas == null ? 4 : replicas;
             ClusterConfig created = directory.create(ClusterDirectory.Layout.of(
-                    count, clients == null ? 1 : clients, "127.0.0.1", basePort == null ? 7_000 : basePort));
+                            count, clients == null ? 1 : clients, "127.0.0.1", basePort == null ? 7_000 : basePort)
+                    .withLedger(ledger));
             printMessage(
                     "created a cluster of " + InitCommand.describeQuorum(created.quorum()) + " in " + directory.path());
             return created;
@@ -128,6 +133,11 @@ public final class UpCommand implements Callable<Integer> {
         requireOptionMatches("--replicas", replicas, cluster.replicas().size(), directory);
         requireOptionMatches("--clients", clients, cluster.clients().size(), directory);
         requireOptionMatches("--base-port", basePort, cluster.replicas().get(0).port(), directory);
+        if (ledger && !cluster.parameters().hasLedger()) {
+            throw CliException.usage("--ledger: the cluster in " + directory.path()
+                    + " has no ledger. Start it without this option, then run: pbft params set --dir "
+                    + directory.path() + " ledger=1");
+        }
         return cluster;
     }
 

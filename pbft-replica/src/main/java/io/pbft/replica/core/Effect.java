@@ -9,6 +9,7 @@ import io.pbft.protocol.Outcome;
 import io.pbft.protocol.ReplyLeaf;
 import io.pbft.protocol.Rights;
 import io.pbft.protocol.ledger.LedgerEntry;
+import io.pbft.protocol.ledger.LedgerFrontier;
 import io.pbft.protocol.membership.Succession;
 import io.pbft.protocol.message.Batch;
 import io.pbft.protocol.message.CheckpointCertificate;
@@ -67,12 +68,17 @@ public sealed interface Effect {
     record SubmitRequest(Request request) implements Effect {}
 
     /**
-     * Stores the ledger's entry at {@code index}, with the batch and the reply leaves that it commits to. The entry must
-     * be durable before the next {@link TakeSnapshot} is. After a restart or a rollback, an index may be emitted again.
+     * Stores the ledger's entry that follows {@code before}, with the batch and the reply leaves that it commits to. The entry must
+     * be durable before the next {@link TakeSnapshot} is. After a restart or a rollback, an entry may be emitted again.
      */
-    record AppendLedger(long index, LedgerEntry entry, Batch batch, List<ReplyLeaf> outcomes) implements Effect {
+    record AppendLedger(LedgerFrontier before, LedgerEntry entry, Batch batch, List<ReplyLeaf> outcomes)
+            implements Effect {
         public AppendLedger {
             outcomes = List.copyOf(outcomes);
+        }
+
+        public long index() {
+            return before.size();
         }
     }
 
@@ -120,10 +126,13 @@ public sealed interface Effect {
      * replicated state.
      *
      * @param successions the administrators' key changes, in order
+     * @param observers the active clients that may copy the ledger
      */
-    record PublishClientKeys(Map<Integer, PublicKey> keys, List<Succession> successions) implements Effect {
+    record PublishClientKeys(Map<Integer, PublicKey> keys, List<Succession> successions, List<Integer> observers)
+            implements Effect {
         public PublishClientKeys {
             successions = List.copyOf(successions);
+            observers = List.copyOf(observers);
             keys = java.util.Collections.unmodifiableMap(new TreeMap<>(keys));
         }
     }

@@ -21,6 +21,10 @@ public final class LedgerScrubber {
         this.onCorruption = onCorruption;
     }
 
+    void skipTo(long entry) {
+        next = entry;
+    }
+
     /** Verifies the next 8 MiB or so. Returns false at the end of a pass, and starts the next pass with the next call. */
     public boolean step() {
         Inventory known = directory.inventory();

@@ -24,6 +24,7 @@ import java.util.Optional;
  * state.damaged       marker that the state is corrupt and not yet quarantined
  * *.aside             quarantined data
  * rejoining           marker, duplicated in journal/, from a start with --rejoin until the replica may vote
+ * ledger/             the history of all batches, if the cluster has a ledger
  * terms               the execution parameters
  * cluster.last.json   the last cluster.json that all replicas agreed on
  * cluster.first.json  the initial configuration, if the replicated state defines the clients
@@ -51,6 +52,10 @@ public record ReplicaFolder(Path path) {
 
     public Path state() {
         return path.resolve("state");
+    }
+
+    public Path ledger() {
+        return path.resolve("ledger");
     }
 
     public Path rejoining() {

@@ -1,12 +1,14 @@
 package io.pbft.replica.server;
 
 import com.fasterxml.jackson.annotation.JsonIgnoreProperties;
+import com.fasterxml.jackson.annotation.JsonInclude;
 import com.fasterxml.jackson.core.JsonProcessingException;
 import com.fasterxml.jackson.databind.DeserializationFeature;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import io.pbft.replica.TransferReport;
 import io.pbft.replica.core.Concern;
+import io.pbft.replica.ledger.LedgerStatus;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
@@ -32,6 +34,7 @@ import org.jspecify.annotations.Nullable;
  * @param halted the reason why the replica halted, or null
  * @param concerns the problems known to this replica that cost the cluster a vote, or soon will
  * @param era the era of {@code view}, which increases with every reconfiguration
+ * @param ledger the status of the replica's ledger, or null if the cluster has none
  */
 @JsonIgnoreProperties(ignoreUnknown = true)
 public record ReplicaStatus(
@@ -57,7 +60,8 @@ public record ReplicaStatus(
         Map<Integer, List<String>> otherConfigurations,
         @Nullable String halted,
         List<Concern> concerns,
-        long era) {
+        long era,
+        @JsonInclude(JsonInclude.Include.NON_NULL) @Nullable LedgerStatus ledger) {
     private static final ObjectMapper JSON =
             new ObjectMapper().enable(DeserializationFeature.READ_UNKNOWN_ENUM_VALUES_AS_NULL);
 
@@ -95,6 +99,58 @@ public record ReplicaStatus(
         } catch (JsonProcessingException e) {
             throw new IllegalArgumentException("this is not the status of a replica: " + e.getOriginalMessage(), e);
         }
+    }
+
+    /** Creates the status of a replica without a ledger. */
+    public ReplicaStatus(
+            int id,
+            long pid,
+            String role,
+            String state,
+            long view,
+            long lastExecuted,
+            long stableCheckpoint,
+            String stateRoot,
+            long executedOperations,
+            int logSlots,
+            int queued,
+            long viewChanges,
+            List<Integer> connectedReplicas,
+            long uptimeMillis,
+            Map<String, Long> ignored,
+            Map<String, Map<String, Long>> refused,
+            Map<String, Long> events,
+            DiskStatus disk,
+            @Nullable TransferReport transfer,
+            Map<Integer, List<String>> otherConfigurations,
+            @Nullable String halted,
+            List<Concern> concerns,
+            long era) {
+        this(
+                id,
+                pid,
+                role,
+                state,
+                view,
+                lastExecuted,
+                stableCheckpoint,
+                stateRoot,
+                executedOperations,
+                logSlots,
+                queued,
+                viewChanges,
+                connectedReplicas,
+                uptimeMillis,
+                ignored,
+                refused,
+                events,
+                disk,
+                transfer,
+                otherConfigurations,
+                halted,
+                concerns,
+                era,
+                null);
     }
 
     /** Creates a status in era 0. */

@@ -38,6 +38,8 @@ public enum Check {
     EVIDENCE(true),
     /** Subscribers receive exactly the events in the log, once each and in order. */
     FOLLOWERS(true),
+    /** Correct replicas compute the same ledger, and every entry that one of them signs for is on a correct disk. */
+    LEDGER(true),
     /** Windows, queues and journals stay within their limits. */
     MEMORY(true),
     /**

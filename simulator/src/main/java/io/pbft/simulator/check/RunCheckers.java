@@ -38,6 +38,7 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.TreeMap;
 import java.util.function.IntFunction;
+import java.util.stream.IntStream;
 
 /** Dispatches the observations of a run to all checkers. Not thread-safe. */
 public final class RunCheckers implements RunObserver {
@@ -76,6 +77,10 @@ public final class RunCheckers implements RunObserver {
     private final CoverageProbes probes;
     private final ClientHistory history;
     private final SubscriptionCheck subscriptionCheck;
+
+    /** Present if the cluster has a ledger and correct replicas see the whole log. */
+    private final Optional<LedgerCheck> ledgerCheck;
+
     private final boolean faultFree;
     private final ProtocolParameters maxParameters;
 
@@ -144,6 +149,13 @@ public final class RunCheckers implements RunObserver {
         this.subscriptionCheck =
                 new SubscriptionCheck(findings, options.parameters().eventBytesMax(), logMayBeIncomplete);
         this.dueCheckpointSeqs = new long[options.replicas() + options.spareReplicaCount()];
+        this.ledgerCheck = options.parameters().hasLedger() && !logMayBeIncomplete
+                ? Optional.of(new LedgerCheck(
+                        findings,
+                        () -> IntStream.range(0, dueCheckpointSeqs.length)
+                                .mapToObj(replicas)
+                                .filter(ReplicaNode::isCorrect)))
+                : Optional.empty();
         this.maxParameters = options.maxParameters();
         this.faultFree = isFaultFree(options);
     }
@@ -231,8 +243,17 @@ public final class RunCheckers implements RunObserver {
         return linearizabilityDecided;
     }
 
+    /** Returns whether the replica has no work left on its ledger. A Byzantine primary may withhold the last checkpoint. */
+    public boolean hasCompleteLedger(ReplicaNode replica) {
+        return ledgerCheck
+                .map(check ->
+                        check.isComplete(replica, options.byzantineReplicas().isEmpty()))
+                .orElse(true);
+    }
+
     /** Runs the checks that need the complete history. */
     public void runFinalChecks(List<ReplicaNode> replicas, long quietMicros) {
+        ledgerCheck.ifPresent(LedgerCheck::checkAllDurable);
         Optional<Specification> specification = world.application().specification();
         if (specification.isPresent()) {
             history.checkByCustomReplay(specification.get(), orderCheck.agreedLog());
@@ -335,6 +356,7 @@ public final class RunCheckers implements RunObserver {
         omittedRequestCheck.onEffect(replica, effect);
         complaintCheck.onEffect(replica, effect);
         probes.onEffect(replica, effect);
+        ledgerCheck.ifPresent(check -> check.onEffect(replica, effect));
         if (effect instanceof Effect.TakeSnapshot snapshot) {
             logReplayCheck.onSnapshot(snapshot);
             dueCheckpointSeqs[replica] = 0;

@@ -13,6 +13,8 @@ interface ProcessHost {
 
     String name();
 
+    SimLedger ledger();
+
     /** Returns the replica's sealer for its current era. */
     Sealer sealer();
 

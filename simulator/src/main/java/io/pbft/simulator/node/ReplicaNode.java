@@ -55,6 +55,7 @@ public final class ReplicaNode implements SimNetwork.Endpoint, ProcessHost {
     private final SimJournal.Disk journalDisk = new SimJournal.Disk();
     private final DiskHealth diskHealth = new DiskHealth();
     private final SimStateDisk stateDisk;
+    private final SimLedger ledger;
     private final RunObserver runObserver;
     private final Deque<InFlightMessage> queuedWhilePaused = new ArrayDeque<>();
     private final int endpoint;
@@ -114,6 +115,8 @@ public final class ReplicaNode implements SimNetwork.Endpoint, ProcessHost {
         this.startupFiles = new StartupFiles(world, index, sealer);
         this.correct = correct;
         this.stateDisk = new SimStateDisk(world, second ? ~index : index);
+        this.ledger = new SimLedger(world, this);
+        world.ledgers().putIfAbsent(node, ledger);
         this.runObserver = runObserver;
         this.endpoint = world.network().addEndpoint(this);
         this.clock = new NodeClock(world, index, endpoint);
@@ -216,6 +219,11 @@ public final class ReplicaNode implements SimNetwork.Endpoint, ProcessHost {
         return journalDisk;
     }
 
+    @Override
+    public SimLedger ledger() {
+        return ledger;
+    }
+
     public DiskHealth diskHealth() {
         return diskHealth;
     }
@@ -285,6 +293,7 @@ public final class ReplicaNode implements SimNetwork.Endpoint, ProcessHost {
         world.trace().recordEvent("reinstall", name, startCount, now.number(), "");
         journalDisk.wipe();
         stateDisk.loseDisk();
+        ledger.reinstall();
         runObserver.onReinstalled(index);
         startupFiles.reinstall(key, now);
         startBlocked = false;
@@ -418,6 +427,7 @@ public final class ReplicaNode implements SimNetwork.Endpoint, ProcessHost {
 
     private void onProcessEnded() {
         stateDisk.crash();
+        ledger.crash();
         process = null;
         paused = false;
         handingOver = false;
@@ -431,6 +441,7 @@ public final class ReplicaNode implements SimNetwork.Endpoint, ProcessHost {
         runObserver.onDiskLost(index);
         journalDisk.wipe();
         stateDisk.loseDisk();
+        ledger.loseDisk();
         // The operator may restore any earlier cluster.json that still lists the replica's current key.
         if (startupFiles.hasOlderConfig()
                 && world.keyedRandom().randomBits(RandomDecisionKind.KEY, ~endpoint, startCount) < 0) {
@@ -601,6 +612,7 @@ public final class ReplicaNode implements SimNetwork.Endpoint, ProcessHost {
 
     private void onFailure(Throwable cause) {
         world.trace().recordEvent("halt", name, startCount, 0, String.valueOf(cause));
+        ledger.crash();
         process = null;
         if (correct && !wasStoppedByDisk) {
             runObserver.onFailure(name, cause);

@@ -96,7 +96,8 @@ final class SimProcess {
                         world.application().newMachine(host.name(), host.isCorrect()),
                         gate,
                         new Listener(),
-                        Runnable::run),
+                        Runnable::run,
+                        host.ledger().open(config, recovered, this::halt)),
                 TransferThrottle.UNTHROTTLED,
                 world.readBudgetBytes());
     }

@@ -7,10 +7,12 @@ import io.pbft.crypto.PublicKey;
 import io.pbft.crypto.SignatureScheme;
 import io.pbft.crypto.Signer;
 import io.pbft.protocol.Administrators;
+import io.pbft.protocol.ClusterConfig;
 import io.pbft.protocol.NodeId;
 import io.pbft.protocol.Sealer;
 import io.pbft.protocol.Verifier;
 import io.pbft.protocol.VerifierContext;
+import io.pbft.protocol.membership.Registration;
 import io.pbft.protocol.message.Signed;
 import io.pbft.protocol.message.client.Request;
 import io.pbft.replica.ReplicaDriver;
@@ -35,6 +37,7 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.TreeMap;
 import java.util.function.Function;
+import java.util.stream.IntStream;
 
 /**
  * The state that all nodes of a run share: time, randomness, the network, the trace and the keys. Each signer is handed
@@ -80,6 +83,7 @@ public final class World {
     private final Map<NodeId, Long> generatedKeyCounts = new TreeMap<>();
     private final Map<String, Long> probeHits = new TreeMap<>();
     private final List<Long> latenciesMicros = new ArrayList<>();
+    private final Map<NodeId, SimLedger> ledgers = new TreeMap<>();
     private long highestReplySeq;
 
     public World(SimOptions options, boolean keepTrace) {
@@ -192,6 +196,29 @@ public final class World {
     /** Returns whether the client registry is part of the replicated state. */
     public boolean hasReplicatedRegistry() {
         return genesis.requiredApprovals() > 0;
+    }
+
+    /** Returns the ledger of each replica. The second of a pair of twins has one too, but serves no reads. */
+    Map<NodeId, SimLedger> ledgers() {
+        return ledgers;
+    }
+
+    /** Returns the replicas and administrators of era 0 as a {@code cluster.json} would list them. */
+    ClusterConfig firstConfig() {
+        List<PublicKey> administrators = genesis.registrations().stream()
+                .filter(Registration::isAdministrator)
+                .map(Registration::key)
+                .toList();
+        return new ClusterConfig(
+                clusterId(),
+                IntStream.range(0, options.replicas())
+                        .mapToObj(id -> new ClusterConfig.ReplicaInfo(id, "127.0.0.1", 7_000 + id, replicaKey(id)))
+                        .toList(),
+                List.of(),
+                options.parameters(),
+                administrators.isEmpty()
+                        ? Administrators.NONE
+                        : new Administrators(genesis.requiredApprovals(), administrators));
     }
 
     public GenesisRegistry genesis() {

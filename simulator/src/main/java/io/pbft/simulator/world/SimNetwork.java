@@ -277,7 +277,8 @@ public final class SimNetwork {
                         .orElse(true);
     }
 
-    private boolean isCut(NodeId from, NodeId to, long now) {
+    /** Returns whether a partition or a broken link separates the nodes. */
+    public boolean isCut(NodeId from, NodeId to, long now) {
         if (now >= options.gstMicros() || from.isClient() || to.isClient()) {
             return false;
         }

@@ -11,6 +11,7 @@ import io.pbft.protocol.membership.AdminResult;
 import io.pbft.protocol.membership.AdminResult.Verdict;
 import io.pbft.protocol.membership.Plan;
 import io.pbft.protocol.membership.RecoveryPolicy;
+import io.pbft.protocol.membership.ReplicaSummary;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Comparator;
@@ -34,6 +35,9 @@ public final class Reconfiguration {
     public interface Listener {
         /** Called after the checks have passed, also in a dry run, if the replicas or their keys are going to change. */
         default void membersWillChange() {}
+
+        /** Called after the checks have passed, also in a dry run, if the change enables the ledger. */
+        default void ledgerWillStart() {}
 
         /** Called after each step that the replicas accepted. */
         default void configChanged(ClusterConfig config) {}
@@ -319,7 +323,33 @@ public final class Reconfiguration {
         if (!replicas.equals(currentConfig.replicas())) {
             listener.membersWillChange();
         }
+        if (parameters.ledger() != currentConfig.parameters().ledger()) {
+            requireLedgerMayStart(parameters);
+            listener.ledgerWillStart();
+        }
         return plan;
+    }
+
+    /** A replica of a release before 0.4.0, which reports no settings, could not decode the plan and would diverge. */
+    private void requireLedgerMayStart(ProtocolParameters next) {
+        if (!next.hasLedger()) {
+            throw new AdminException(
+                    Reason.INVALID_REQUEST,
+                    "cannot disable the ledger, because its history would no longer be complete. Prune it if it is too large");
+        }
+        Map<Integer, ReplicaSummary> summaries = connection.replicaSummaries(currentConfig);
+        for (ReplicaInfo replica : currentConfig.replicas()) {
+            ReplicaSummary summary = summaries.get(replica.id());
+            if (summary == null || summary.settingsRevision() == ReplicaSummary.NO_SETTINGS) {
+                throw new AdminException(
+                        Reason.UNSAFE,
+                        "cannot enable the ledger, because replica " + replica.id()
+                                + (summary == null
+                                        ? " does not respond. Start it"
+                                        : " runs an earlier release. Upgrade it")
+                                + " and retry. Nothing was changed");
+            }
+        }
     }
 
     private boolean raisesResultLimit(ProtocolParameters next) {

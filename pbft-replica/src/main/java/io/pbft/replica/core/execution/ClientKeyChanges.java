@@ -1,9 +1,11 @@
 package io.pbft.replica.core.execution;
 
 import io.pbft.crypto.PublicKey;
+import io.pbft.protocol.Rights;
 import io.pbft.replica.core.Effect;
 import io.pbft.replica.core.Effects;
 import io.pbft.replica.core.state.ReplicaState;
+import java.util.List;
 import java.util.Map;
 
 /**
@@ -23,7 +25,11 @@ final class ClientKeyChanges {
     /** Publishes the keys if they have changed since the last call. */
     void publishIfChanged(Effects out) {
         if (hasUnpublishedChanges && state.registry.hasAdministrators()) {
-            out.add(new Effect.PublishClientKeys(state.registry.activeKeys(), state.registry.adminKeySuccessions()));
+            Map<Integer, PublicKey> keys = state.registry.activeKeys();
+            List<Integer> observers = keys.keySet().stream()
+                    .filter(client -> state.registry.permissions(client).equals(Rights.OBSERVER))
+                    .toList();
+            out.add(new Effect.PublishClientKeys(keys, state.registry.adminKeySuccessions(), observers));
         }
         hasUnpublishedChanges = false;
     }
@@ -51,7 +57,9 @@ final class ClientKeyChanges {
     /** Handles key changes that arrived with an installed state. */
     void onRegistryReplaced(Map<Integer, PublicKey> before) {
         dropRequestsOfChangedKeys(before, state.registry.activeKeys());
-        hasUnpublishedChanges |= !state.registry.adminKeySuccessions().isEmpty();
+        // The observers may have changed although no key has.
+        hasUnpublishedChanges |= state.parameters.hasLedger()
+                || !state.registry.adminKeySuccessions().isEmpty();
     }
 
     private void dropRequestsOfChangedKeys(Map<Integer, PublicKey> before, Map<Integer, PublicKey> after) {

@@ -64,7 +64,7 @@ public final class LedgerCommitment {
                 digest,
                 outcomes.tree().root(),
                 outcomes.tree().size());
-        out.add(new Effect.AppendLedger(frontier.size(), entry, batch, outcomes.leaves()));
+        out.add(new Effect.AppendLedger(frontier, entry, batch, outcomes.leaves()));
         frontier = frontier.append(entry.leafHash());
         lastCoveringSeq = state.config.checkpointFrom(seq);
         startWaiting();

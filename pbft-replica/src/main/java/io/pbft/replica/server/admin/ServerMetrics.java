@@ -17,6 +17,7 @@ import io.pbft.protocol.message.Message;
 import io.pbft.replica.TransferReport;
 import io.pbft.replica.core.CoreEvent;
 import io.pbft.replica.core.ReplicaReport;
+import io.pbft.replica.ledger.LedgerStatus;
 import io.pbft.replica.server.DiskStatus;
 import io.pbft.replica.server.net.Admission;
 import io.pbft.replica.server.net.Inbox;
@@ -61,6 +62,23 @@ public final class ServerMetrics implements AutoCloseable {
         this.transportStats = transportStats;
         this.journal = journal;
         this.diskStatus = diskStatus;
+    }
+
+    /** Registers the meters of a replica that has a ledger. */
+    public void registerLedgerMetrics(Supplier<LedgerStatus> ledger) {
+        Gauge.builder("pbft.ledger.entries", () -> ledger.get().entries())
+                .description("Certified entries of the ledger")
+                .register(registry);
+        Gauge.builder("pbft.ledger.missing.entries", () -> ledger.get().missingEntries())
+                .description("Certified entries that this replica has yet to fetch or verify")
+                .register(registry);
+        Gauge.builder("pbft.ledger.missing.proofs", () -> ledger.get().missingProofs())
+                .description("Era transition proofs that this replica's ledger has yet to fetch or verify")
+                .register(registry);
+        FunctionCounter.builder(
+                        "pbft.ledger.corruptions", this, unused -> ledger.get().corruptions())
+                .description("Times that scrubbing found a corrupt ledger file")
+                .register(registry);
     }
 
     /** Registers the meters. This is slow, so the replica calls it after it has started serving. */

@@ -83,6 +83,12 @@ public final class StoredConfiguration {
         requireSameReplicas(eraStartConfig);
         requireSameParameter(
                 "checkpointInterval", eraStartConfig.parameters().checkpointInterval(), cluster.parameters());
+        if (eraStartConfig.parameters().ledger() != cluster.parameters().ledger()) {
+            throw changedFieldException(
+                    "parameters.ledger",
+                    "found " + cluster.parameters().ledger() + ", but this replica's checkpoints are valid only with "
+                            + eraStartConfig.parameters().ledger() + ". " + restoreAdvice());
+        }
         // The end of an era is computed from the window, so replicas must never disagree on it, not even during a
         // rolling restart.
         if (cluster.administrators().exist()

@@ -14,6 +14,7 @@ import io.pbft.protocol.ClusterConfig;
 import io.pbft.protocol.NodeId;
 import io.pbft.protocol.Sealer;
 import io.pbft.protocol.codec.Codec;
+import io.pbft.protocol.ledger.LedgerHead;
 import io.pbft.protocol.message.Checkpoint;
 import io.pbft.protocol.message.CheckpointCertificate;
 import io.pbft.protocol.message.Signed;
@@ -158,13 +159,17 @@ public final class ClusterRestorer implements AutoCloseable {
 
     private CheckpointCertificate signCertificate(long seq, Digest root) {
         List<Signed<Checkpoint>> signed = new ArrayList<>();
+        // The new cluster has its own ID and keys, so its ledger starts empty and is no fork of the old one.
+        Optional<LedgerHead> ledger =
+                cluster.parameters().hasLedger() ? Optional.of(LedgerHead.EMPTY) : Optional.empty();
         for (int id = 0; id < cluster.quorum().quorum(); id++) {
             Sealer sealer = new Sealer(
                     cluster.clusterId(),
                     NodeId.replica(id),
                     new Ed25519()
                             .signer(KeyFiles.readPrivate(replicaDirectory(id).key())));
-            signed.add(sealer.seal(new Checkpoint(seq, root, id)).message());
+            signed.add(sealer.seal(new Checkpoint(seq, root, id, 0, Optional.empty(), ledger))
+                    .message());
         }
         return new CheckpointCertificate(seq, root, signed);
     }

@@ -71,6 +71,7 @@ public final class Diagnosis {
         diagnosis.checkDivergence();
         diagnosis.checkStateSize();
         diagnosis.checkLearners();
+        diagnosis.runningReplicas.forEach(seen -> diagnosis.findings.addAll(LedgerChecks.of(seen)));
         diagnosis.findings.addAll(PeerReportChecks.of(cluster, diagnosis.runningReplicas));
         diagnosis.findings.sort((a, b) -> Boolean.compare(b.blocks(), a.blocks()));
         return List.copyOf(diagnosis.findings);

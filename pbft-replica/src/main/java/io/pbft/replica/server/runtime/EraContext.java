@@ -3,12 +3,14 @@ package io.pbft.replica.server.runtime;
 import io.pbft.protocol.ClusterConfig;
 import io.pbft.replica.ReplicaDriver;
 import io.pbft.replica.core.Input;
+import io.pbft.replica.ledger.VoterLedger;
 import io.pbft.replica.server.ReplicaFolder;
 import io.pbft.replica.server.ServerOptions;
 import io.pbft.replica.server.admin.RecentEvents;
 import io.pbft.replica.server.net.Inbox;
 import io.pbft.replica.server.net.MessageCounters;
 import io.pbft.replica.server.status.LocalStatus;
+import java.util.Optional;
 import java.util.concurrent.ConcurrentSkipListSet;
 import java.util.function.Supplier;
 
@@ -27,6 +29,9 @@ final class EraContext {
     final ConcurrentSkipListSet<Integer> connectedMembers = new ConcurrentSkipListSet<>();
 
     final LocalStatus localStatus;
+
+    /** The ledger, if this era has one. It is set before the network and the core start. */
+    volatile Optional<VoterLedger> ledger = Optional.empty();
 
     private final Supplier<ReplicaDriver> driver;
 

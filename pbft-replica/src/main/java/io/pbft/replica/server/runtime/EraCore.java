@@ -3,6 +3,7 @@ package io.pbft.replica.server.runtime;
 import io.pbft.protocol.Sealer;
 import io.pbft.protocol.message.Message;
 import io.pbft.replica.DriverListener;
+import io.pbft.replica.LedgerSink;
 import io.pbft.replica.Outbox;
 import io.pbft.replica.ReplicaDriver;
 import io.pbft.replica.StateMachine;
@@ -84,7 +85,8 @@ final class EraCore {
                 start.stateMachine(),
                 parts.outbox(),
                 listener,
-                this::runReplyTask);
+                this::runReplyTask,
+                context.ledger.map(LedgerSink.class::cast).orElse(LedgerSink.NONE));
         CpuTransferThrottle throttle = context.resources.add(CpuTransferThrottle.ofThisProcess(
                 context.options.ownProcess() ? JitCompilerThreads::lowerPriority : () -> {}));
         return new ReplicaDriver(start.config(), parts.core(), start.recovered().reserved(), seams, throttle);

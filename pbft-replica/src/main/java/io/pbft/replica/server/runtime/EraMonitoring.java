@@ -2,6 +2,7 @@ package io.pbft.replica.server.runtime;
 
 import io.pbft.replica.ReplicaDriver;
 import io.pbft.replica.core.Input;
+import io.pbft.replica.ledger.VoterLedger;
 import io.pbft.replica.server.ReplicaStatus;
 import io.pbft.replica.server.admin.AdminEndpoint;
 import io.pbft.replica.server.admin.ServerMetrics;
@@ -58,6 +59,7 @@ final class EraMonitoring {
     void start(Admission admission, InetSocketAddress listenAddress) {
         metrics.register(admission, context.inbox, context.driver()::settings);
         metrics.registerClusterMetrics(context.cluster, context.id, clusterMonitor);
+        context.ledger.ifPresent(ledger -> metrics.registerLedgerMetrics(ledger::status));
         clusterMonitor.start(listenAddress);
     }
 
@@ -76,7 +78,11 @@ final class EraMonitoring {
     /** Returns the replica's status, which may be a few hundred milliseconds old. */
     ReplicaStatus status() {
         return context.localStatus.buildStatus(
-                loop.report(), loop.transferReport(), eraStorage.diskStatus(), peerConfigs.differences());
+                loop.report(),
+                loop.transferReport(),
+                eraStorage.diskStatus(),
+                peerConfigs.differences(),
+                context.ledger.map(VoterLedger::status));
     }
 
     /** Requests a checkpoint, because a backup must include everything executed so far, even on an idle cluster. */

@@ -8,6 +8,7 @@ import io.pbft.protocol.Verifier;
 import io.pbft.protocol.membership.LearnerIds;
 import io.pbft.protocol.membership.Succession;
 import io.pbft.protocol.message.Message;
+import io.pbft.replica.ledger.VoterLedger;
 import io.pbft.replica.server.net.Admission;
 import io.pbft.replica.server.net.ConnectionFlow;
 import io.pbft.replica.server.net.Inbox;
@@ -19,12 +20,14 @@ import io.pbft.replica.server.net.VoteQuota;
 import io.pbft.replica.server.status.ClusterMonitor;
 import io.pbft.transport.FrameHandler;
 import io.pbft.transport.InboundConnection;
+import io.pbft.transport.Lane;
 import io.pbft.transport.Transport;
 import io.pbft.transport.TransportConfig;
 import java.net.InetAddress;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.Optional;
 import java.util.TreeMap;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.Supplier;
@@ -177,6 +180,7 @@ final class EraNetwork {
                     from.peer().isClient() && LearnerIds.isLearner(from.peer().index());
             if (clusterMonitor.get().tryHandleFrame(from, frame)
                     || wantsOnlyProofs
+                    || tryHandleLedgerFrame(from, frame)
                     || (from.peer().isReplica()
                             && jarCheck.shouldDrop(from.peer().index(), frame))) {
                 return;
@@ -188,6 +192,12 @@ final class EraNetwork {
             }
             SubscriptionFrame.subscriptionId(from.peer(), frame).ifPresent(from::recordRequest);
             verifiers.submit(from.peer(), frame, new ConnectionFlow(from));
+        }
+
+        private boolean tryHandleLedgerFrame(InboundConnection from, Bytes frame) {
+            Optional<VoterLedger> ledger = context.ledger;
+            return ledger.isPresent()
+                    && ledger.get().tryHandleFrame(from.peer(), frame, response -> from.respond(Lane.BULK, response));
         }
 
         @Override

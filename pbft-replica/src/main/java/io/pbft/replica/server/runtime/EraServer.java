@@ -34,10 +34,12 @@ import io.pbft.replica.server.net.ReplicaIdentity;
 import io.pbft.replica.server.net.TransportOutbox;
 import io.pbft.replica.server.status.ClusterMonitor;
 import io.pbft.replica.server.status.Readiness;
+import io.pbft.transport.Lane;
 import io.pbft.transport.Transport;
 import java.net.InetSocketAddress;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
@@ -90,6 +92,8 @@ public final class EraServer implements AutoCloseable {
             Verifier verifier = configuration.createVerifier(scheme, served::get);
             Config config = configuration.coreConfig(eras);
 
+            // The ledger is opened first and thus closed last, because the state store's thread writes to it.
+            Optional<EraLedger> ledger = openLedger(config, scheme);
             this.eraStorage = new EraStorage(id, folder, before, context.inbox, context::halt);
             Recovered recovered = recover(config, verifier, storage, options);
             Storage.OpenStores disk = eraStorage.openStores();
@@ -123,7 +127,9 @@ public final class EraServer implements AutoCloseable {
             this.monitoring = new EraMonitoring(context, core.loop(), eraStorage, transport, neighbours);
 
             jars.checkActiveVersions();
+            context.ledger.ifPresent(open -> open.start(config, recovered));
             network.start(before);
+            ledger.ifPresent(EraLedger::start);
             core.start();
             monitoring.start(network.admission(), transport.listenAddress());
             missedEras.start(transport, neighbours.greeting());
@@ -133,6 +139,16 @@ public final class EraServer implements AutoCloseable {
             context.resources.closeAll();
             throw e;
         }
+    }
+
+    private Optional<EraLedger> openLedger(Config config, Ed25519 scheme) {
+        if (!config.parameters().hasLedger()) {
+            return Optional.empty();
+        }
+        EraLedger opened = context.resources.add(new EraLedger(
+                context, config, scheme, (to, frame) -> network.transport().send(to, Lane.BULK, frame)));
+        context.ledger = Optional.of(opened.ledger());
+        return Optional.of(opened);
     }
 
     private Recovered recover(Config config, Verifier verifier, Storage storage, ServerOptions options) {

@@ -5,6 +5,7 @@ import io.pbft.protocol.Era;
 import io.pbft.replica.TransferReport;
 import io.pbft.replica.core.CoreEvent;
 import io.pbft.replica.core.ReplicaReport;
+import io.pbft.replica.ledger.LedgerStatus;
 import io.pbft.replica.server.DiskStatus;
 import io.pbft.replica.server.ReplicaStatus;
 import io.pbft.replica.server.net.MessageCounters;
@@ -48,7 +49,8 @@ public final class LocalStatus {
             ReplicaReport report,
             Optional<TransferReport> transfer,
             DiskStatus disk,
-            Map<Integer, List<String>> otherConfigurations) {
+            Map<Integer, List<String>> otherConfigurations,
+            Optional<LedgerStatus> ledger) {
         Throwable cause = haltCause;
         return new ReplicaStatus(
                 id,
@@ -73,7 +75,8 @@ public final class LocalStatus {
                 otherConfigurations,
                 cause == null ? null : HaltCause.text(cause),
                 report.concerns(),
-                cluster.era().number());
+                cluster.era().number(),
+                ledger.orElse(null));
     }
 
     private String role(ReplicaReport report) {

@@ -175,6 +175,11 @@ class FindingTest {
                 switch (kind) {
                     case NO_QUORUM -> after(() -> each(2, this::away));
                     case STATE_NEAR_LIMIT -> after(() -> each(2, id -> usesOfLimit(id, 90)));
+                    case LEDGER_FILLS_DISK ->
+                        after(() -> says(3, "'state':'NORMAL','ledger':{'bytesPerDay':200000000000}"), 3);
+                    case LEDGER_GAPS ->
+                        after(() -> says(3, "'state':'NORMAL','ledger':{'entries':9,'missingEntries':1}"), 3);
+                    case LEDGER_CORRUPT -> after(() -> says(3, "'state':'NORMAL','ledger':{'corruptions':1}"), 3);
                     case NO_FAULT_MARGIN -> after(() -> away(3));
                     case PROBES_TIMED_OUT ->
                         after(() ->

@@ -1,0 +1,66 @@
+package io.pbft.cli.recover;
+
+import io.pbft.replica.ledger.VoterLedger;
+import io.pbft.replica.server.ReplicaFolder;
+import java.io.IOException;
+import java.nio.file.FileVisitResult;
+import java.nio.file.Files;
+import java.nio.file.LinkOption;
+import java.nio.file.Path;
+import java.nio.file.SimpleFileVisitor;
+import java.nio.file.attribute.BasicFileAttributes;
+import java.nio.file.attribute.PosixFileAttributes;
+import java.nio.file.attribute.PosixFilePermissions;
+import java.util.Optional;
+import java.util.Set;
+
+/**
+ * Moves a quarantined ledger into a rebuilt data directory, because it may be too large to fetch again and may be the last
+ * copy of some entries. An intruder may have written anything there. Only regular files with a single link move, so that
+ * no name leads to another file such as the new key. The files that record what the replica has verified stay behind, so
+ * the replica verifies every entry and transition proof again.
+ */
+final class LedgerCarryOver {
+    private static final int DEPTH = 3;
+
+    private LedgerCarryOver() {}
+
+    /** Moves the ledger of {@code from}, if it has one, and gives the new directories to {@code owner}. */
+    static void move(ReplicaFolder from, ReplicaFolder to, PosixFileAttributes owner) throws IOException {
+        if (!Files.isDirectory(from.path(), LinkOption.NOFOLLOW_LINKS)) {
+            return;
+        }
+        Files.walkFileTree(from.ledger(), Set.of(), DEPTH, new SimpleFileVisitor<>() {
+            @Override
+            public FileVisitResult visitFile(Path file, BasicFileAttributes attributes) throws IOException {
+                Optional<Path> target = VoterLedger.nameAfterRecovery(
+                                from.ledger().relativize(file).toString())
+                        .map(to.ledger()::resolve)
+                        .filter(Files::notExists);
+                if (target.isPresent()
+                        && attributes.isRegularFile()
+                        && attributes.size() > 0
+                        && Files.getAttribute(file, "unix:nlink", LinkOption.NOFOLLOW_LINKS)
+                                .equals(1)) {
+                    createDirectories(target.get().resolveSibling(""), owner);
+                    Files.setPosixFilePermissions(
+                            Files.move(file, target.get()), PosixFilePermissions.fromString("rw-------"));
+                }
+                return FileVisitResult.CONTINUE;
+            }
+
+            @Override
+            public FileVisitResult visitFileFailed(Path file, IOException failure) {
+                // The replica fetches whatever is missing.
+                return FileVisitResult.CONTINUE;
+            }
+        });
+    }
+
+    private static void createDirectories(Path directory, PosixFileAttributes owner) throws IOException {
+        if (!Files.exists(directory)) {
+            createDirectories(directory.resolveSibling(""), owner);
+            Files.setOwner(Files.createDirectory(directory), owner.owner());
+        }
+    }
+}

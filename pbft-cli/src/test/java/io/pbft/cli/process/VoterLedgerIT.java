@@ -1,0 +1,171 @@
+package io.pbft.cli.process;
+
+import static io.pbft.cli.ClusterFixture.run;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import io.pbft.cli.ClusterFixture;
+import io.pbft.cli.CommandRun;
+import io.pbft.cli.Eventually;
+import io.pbft.cli.PbftProcess;
+import io.pbft.cli.cluster.ClusterDirectory;
+import io.pbft.cli.cluster.StatusResult;
+import io.pbft.client.ClientConfig;
+import io.pbft.client.PbftClient;
+import io.pbft.crypto.Bytes;
+import io.pbft.crypto.Ed25519;
+import io.pbft.crypto.KeyFiles;
+import io.pbft.protocol.ClusterConfig;
+import io.pbft.protocol.NodeId;
+import io.pbft.protocol.kv.KvOperation;
+import io.pbft.protocol.ledger.LedgerHead;
+import io.pbft.replica.kv.KvStateMachine;
+import io.pbft.replica.ledger.LedgerBody;
+import io.pbft.replica.ledger.LedgerReader;
+import io.pbft.replica.ledger.LedgerSource;
+import io.pbft.replica.ledger.RemoteLedgerSource;
+import io.pbft.replica.server.ReplicaFolder;
+import io.pbft.replica.server.ReplicaServer;
+import io.pbft.replica.server.ReplicaStatus;
+import io.pbft.transport.FrameHandler;
+import io.pbft.transport.InboundConnection;
+import io.pbft.transport.Lane;
+import io.pbft.transport.Transport;
+import io.pbft.transport.TransportConfig;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
+import java.util.stream.Stream;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+/** Replicas 0 to 2 run in this process. Replica 3 has a process of its own, so that it can be killed. */
+class VoterLedgerIT {
+    private final List<ReplicaServer> servers = new ArrayList<>();
+
+    @TempDir
+    private Path dir;
+
+    @AfterEach
+    void stopReplicas() {
+        servers.forEach(ReplicaServer::close);
+    }
+
+    @Test
+    void ledgerSurvivesKillLostDiskAndStateTransfer() throws Exception {
+        ClusterConfig genesis = ClusterFixture.create(dir, 1);
+        for (int id = 0; id < 3; id++) {
+            servers.add(ReplicaServer.fromDirectory(dir, id, new KvStateMachine()));
+        }
+        assertThat(CommandRun.of("params", "set", "--dir", dir, "ledger=1").err())
+                .contains("replica 3 does not respond");
+        try (PbftProcess killed = startLastReplica()) {
+            CommandRun enable =
+                    CommandRun.of("params", "set", "--dir", dir, "ledger=1", "checkpointInterval=4", "window=16");
+            assertThat(enable.exit()).as(enable.err() + killed.err()).isZero();
+            assertThat(enable.err()).contains("releases before 0.4.0");
+            write(10);
+        }
+        assertThat(CommandRun.of("params", "set", "--dir", dir, "ledger=0").err())
+                .contains("cannot disable the ledger");
+        write(100);
+        try (PbftProcess restarted = startLastReplica()) {
+            restarted.awaitErr(line -> line.contains("STATE_TRANSFER_FINISHED"));
+            awaitCompleteLedgers(genesis, 110);
+        }
+
+        ReplicaFolder lost = ReplicaFolder.of(dir, 3);
+        Path oldDisk = Files.move(lost.path(), dir.resolve("old-disk"));
+        Files.createDirectory(lost.path());
+        Files.move(oldDisk.resolve("key.pem"), lost.key());
+        Files.move(oldDisk.resolve("cluster.first.json"), lost.firstCluster());
+        try (PbftProcess rejoined = startLastReplica("--rejoin")) {
+            write(5);
+            rejoined.awaitErr(line -> line.contains("STATE_TRANSFER_FINISHED"));
+            awaitCompleteLedgers(genesis, 115);
+        }
+
+        int observer = Integer.parseInt(run("client", "add", "--dir", dir, "--observer"));
+        assertThat(readOverTheNetwork(observer, genesis)).hasSizeGreaterThanOrEqualTo(115);
+        assertThatThrownBy(() -> readOverTheNetwork(0, genesis)).hasMessageContaining("only to observers");
+    }
+
+    private PbftProcess startLastReplica(Object... options) throws Exception {
+        PbftProcess process =
+                PbftProcess.start(Stream.concat(Stream.of("replica", "--dir", dir, "--id", 3), Stream.of(options))
+                        .toArray());
+        process.awaitErr(line -> line.contains("serves on"));
+        return process;
+    }
+
+    private void write(int count) {
+        try (PbftClient client = PbftClient.connect(ClientConfig.fromDirectory(dir, 0))) {
+            for (int i = 0; i < count; i++) {
+                client.call(new KvOperation.Put(Bytes.utf8("key"), Bytes.utf8("value " + i)).encode());
+            }
+        }
+    }
+
+    /** The last writes become certified although no further request arrives. */
+    private void awaitCompleteLedgers(ClusterConfig genesis, int writes) throws Exception {
+        for (int id = 0; id < 4; id++) {
+            int replica = id;
+            Eventually.holds(
+                    "replica " + id + " has the whole ledger",
+                    () -> Optional.ofNullable(StatusResult.query(new ClusterDirectory(dir), replica)
+                                    .status())
+                            .map(ReplicaStatus::ledger)
+                            .filter(ledger -> ledger.entries() >= writes && !ledger.hasGaps())
+                            .isPresent());
+            assertThat(read(LedgerSource.open(ReplicaFolder.of(dir, id).ledger().toString()), genesis))
+                    .filteredOn(body -> body.leaves().stream().anyMatch(leaf -> leaf.client() == 0))
+                    .hasSizeGreaterThanOrEqualTo(writes);
+        }
+    }
+
+    private static List<LedgerBody> read(LedgerSource source, ClusterConfig genesis) {
+        LedgerReader reader = new LedgerReader(source);
+        LedgerHead head =
+                LedgerReader.await(reader.verifiedHead(genesis, new Ed25519())).tree();
+        return LedgerReader.await(reader.verifiedRecords(0, head.size(), head).thenCompose(reader::bodies));
+    }
+
+    private List<LedgerBody> readOverTheNetwork(int client, ClusterConfig genesis) {
+        Bytes key = KeyFiles.readPrivate(
+                new ClusterDirectory(dir).clientDirectory(client).resolve("key.pem"));
+        NodeId replica = NodeId.replica(1);
+        CompletableFuture<Transport> connected = new CompletableFuture<>();
+        RemoteLedgerSource source = new RemoteLedgerSource(
+                "replica 1", frame -> connected.join().send(replica, Lane.BULK, frame), System::nanoTime);
+        CompletableFuture<Boolean> up = new CompletableFuture<>();
+        FrameHandler handler = new FrameHandler() {
+            @Override
+            public void onFrame(InboundConnection from, Bytes frame) {
+                source.onResponse(frame);
+            }
+
+            @Override
+            public void onPeerConnection(NodeId peer, boolean isUp) {
+                if (peer.equals(replica)) {
+                    up.complete(isUp);
+                }
+            }
+        };
+        try (Transport transport = new Transport(
+                TransportConfig.client(
+                        genesis,
+                        NodeId.client(client),
+                        new Ed25519().signer(key).publicKey(),
+                        key),
+                handler)) {
+            transport.start();
+            up.join();
+            connected.complete(transport);
+            return read(source, genesis);
+        }
+    }
+}

@@ -1,0 +1,48 @@
+package io.pbft.replica.server.doctor;
+
+import io.pbft.replica.ledger.LedgerStatus;
+import io.pbft.replica.server.status.HealthReport;
+import io.pbft.replica.server.status.ProbeResult;
+import java.util.ArrayList;
+import java.util.List;
+
+/** Produces the findings about a replica's ledger. */
+final class LedgerChecks {
+    private static final int FORECAST_DAYS = 7;
+
+    private LedgerChecks() {}
+
+    static List<Finding> of(ProbeResult seen) {
+        HealthReport health = seen.news();
+        LedgerStatus ledger = health == null ? null : health.status().ledger();
+        if (health == null || ledger == null) {
+            return List.of();
+        }
+        List<Finding> findings = new ArrayList<>();
+        if (health.freeBytes() >= 0 && health.freeBytes() / FORECAST_DAYS < ledger.bytesPerDay()) {
+            findings.add(new Finding(
+                    false,
+                    Finding.Kind.LEDGER_FILLS_DISK.summary(seen.id()),
+                    "It grows by " + ledger.bytesPerDay() / 1_000_000 + " MB per day, so the free "
+                            + health.freeBytes() / 1_000_000 + " MB last about "
+                            + Math.round(24.0 * health.freeBytes() / ledger.bytesPerDay()) + " hours.",
+                    "Enlarge the disk, or free space with pbft ledger prune. A replica halts if its disk is full."));
+        }
+        if (ledger.hasGaps()) {
+            findings.add(
+                    new Finding(
+                            false,
+                            Finding.Kind.LEDGER_GAPS.summary(seen.id()),
+                            "It has yet to fetch or verify " + ledger.describeGaps() + ".",
+                            "Wait while it copies them from its peers. Do not remove a replica or erase a disk in the meantime."));
+        }
+        if (ledger.corruptions() > 0) {
+            findings.add(new Finding(
+                    false,
+                    Finding.Kind.LEDGER_CORRUPT.summary(seen.id()),
+                    "Its log names the file. It fetches the corrupt parts again.",
+                    "Check the health of its disk, and whether another program writes to its data directory."));
+        }
+        return findings;
+    }
+}
