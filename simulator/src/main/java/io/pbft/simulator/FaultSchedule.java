@@ -126,6 +126,7 @@ final class FaultSchedule {
                     CHANGE_RIGHTS,
                     ROTATE_ADMINISTRATOR,
                     ACTIVATE_VERSION,
+                    SET_QUOTA,
                     REPLACE_REPLICA,
                     ROTATE_REPLICA,
                     RECOVER_REPLICA -> () -> submitAdminTask(fault.kind(), fault.targetId());
@@ -169,6 +170,7 @@ final class FaultSchedule {
                     CHANGE_RIGHTS,
                     ROTATE_ADMINISTRATOR,
                     ACTIVATE_VERSION,
+                    SET_QUOTA,
                     REPLACE_REPLICA,
                     ROTATE_REPLICA,
                     RECOVER_REPLICA,

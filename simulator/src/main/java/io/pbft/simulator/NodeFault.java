@@ -117,7 +117,9 @@ public record NodeFault(Kind kind, int targetId, long atMicros, long untilMicros
         /** Gives the replica's recovery key to an attacker, who submits plans that this key must not authorize. */
         STEAL_RECOVERY_KEY("--steal-recovery-key", Target.REPLICA, Syntax.MOMENT, Impact.NONE),
         /** Has administrators change parameters while the replicas run. */
-        CHANGE_PARAMETERS("--change-parameters", Target.CLUSTER, Syntax.SETTINGS, Impact.NONE);
+        CHANGE_PARAMETERS("--change-parameters", Target.CLUSTER, Syntax.SETTINGS, Impact.NONE),
+        /** Has administrators give the client a storage quota. See {@link io.pbft.simulator.workload.QuotaApplication}. */
+        SET_QUOTA("--set-quota", Target.CLIENT, Syntax.MOMENT, Impact.NONE);
 
         private final String option;
         private final Target target;
@@ -163,6 +165,7 @@ public record NodeFault(Kind kind, int targetId, long atMicros, long untilMicros
                         CHANGE_RIGHTS,
                         ROTATE_ADMINISTRATOR,
                         ACTIVATE_VERSION,
+                        SET_QUOTA,
                         BREAK_IN,
                         STEAL_RECOVERY_KEY -> true;
                 default -> endsEra();

@@ -145,17 +145,24 @@ final class AccessCheck {
                             + call.operation().toUtf8()
                             + ", which is not signed with the key of " + client);
             if (call.client() >= Administrators.FIRST_ID) {
-                boolean isAgreed = AdminOperation.decode(call.operation())
-                                instanceof AdminOperation.ActivateService serve
-                        && hasEnoughApprovals(serve.change().approvals())
-                        && serve.change().isSigned(clusterId, scheme)
-                        && execute.timeMillis() <= serve.change().change().validUntilMillis();
                 require(
-                        isAgreed,
+                        isApprovedForApplication(AdminOperation.decode(call.operation()), execute.timeMillis()),
                         () -> "replica " + replica + " gives the application at " + execute.seq()
                                 + " what too few administrators have signed in time: " + call);
             }
         }
+    }
+
+    private boolean isApprovedForApplication(AdminOperation operation, long timeMillis) {
+        if (operation instanceof AdminOperation.ChangeQuota quota) {
+            return hasEnoughApprovals(quota.change().approvals())
+                    && quota.change().isSigned(clusterId, scheme)
+                    && timeMillis <= quota.change().change().validUntilMillis();
+        }
+        return operation instanceof AdminOperation.ActivateService serve
+                && hasEnoughApprovals(serve.change().approvals())
+                && serve.change().isSigned(clusterId, scheme)
+                && timeMillis <= serve.change().change().validUntilMillis();
     }
 
     private boolean isSignedWithKey(long seq, Batch batch, Effect.OperationCall call, PublicKey key) {

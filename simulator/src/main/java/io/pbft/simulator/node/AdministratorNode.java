@@ -1,5 +1,7 @@
 package io.pbft.simulator.node;
 
+import io.pbft.protocol.membership.QuotaChange;
+import io.pbft.simulator.workload.QuotaApplication;
 import io.pbft.client.core.AgreedReply;
 import io.pbft.client.core.CallFailure;
 import io.pbft.client.core.Effect;
@@ -89,6 +91,7 @@ public final class AdministratorNode implements SimNetwork.Endpoint {
     private long timeoutMicros;
     private boolean requestInFlight;
     private long finishedTaskCount;
+    private long settingsRevision;
 
     /** Whether the next new replica was started as a learner. */
     private boolean learnerStarted;
@@ -223,6 +226,8 @@ public final class AdministratorNode implements SimNetwork.Endpoint {
             process.step(new Input.Read(currentTicket, new AdminOperation.ReadEraStatus().encode(), false));
         } else if (tasks.element().kind() == NodeFault.Kind.ACTIVATE_VERSION) {
             activateVersion(0, 0);
+        } else if (tasks.element().kind() == NodeFault.Kind.SET_QUOTA) {
+            setQuota(tasks.element().targetId());
         } else {
             submit(new AdminOperation.ListRegistrations(subjectId(tasks.element())));
         }
@@ -237,6 +242,20 @@ public final class AdministratorNode implements SimNetwork.Endpoint {
                 : new ServiceChange(service, from, to, until);
         submit(new AdminOperation.ActivateService(
                 change.approve(world.clusterId(), chooseSigners(world.genesis().requiredApprovals(), to))));
+    }
+
+    private void setQuota(int client) {
+        long until = World.START_WALL_MILLIS + world.now() / 1_000 + EraPlanBuilder.VALIDITY_PERIOD_MILLIS;
+        submit(new AdminOperation.ChangeQuota(new QuotaChange(settingsRevision, client, QuotaApplication.QUOTA_BYTES, until)
+                .approve(world.clusterId(), chooseSigners(world.genesis().requiredApprovals(), client))));
+    }
+
+    /** A change is outdated only if an earlier attempt of the same task has succeeded. */
+    private void onQuotaResult(AdminResult.ChangeResult result) {
+        if (result.verdict() == AdminResult.Verdict.DONE || result.verdict() == AdminResult.Verdict.OUTDATED) {
+            settingsRevision = result.number();
+            completeTask(tasks.element());
+        }
     }
 
     private void onActiveVersion(int version) {
@@ -381,6 +400,8 @@ public final class AdministratorNode implements SimNetwork.Endpoint {
             onRegistryPage(page);
         } else if (result instanceof AdminResult.EraStatus now) {
             onEraStatus(now);
+        } else if (registryActivated && tasks.element().kind() == NodeFault.Kind.SET_QUOTA) {
+            onQuotaResult((AdminResult.ChangeResult) result);
         } else if (registryActivated && tasks.element().kind() == NodeFault.Kind.ACTIVATE_VERSION) {
             AdminResult.ChangeResult changeResult = (AdminResult.ChangeResult) result;
             if (changeResult.verdict() == AdminResult.Verdict.DONE) {

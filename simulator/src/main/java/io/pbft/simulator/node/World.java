@@ -1,5 +1,6 @@
 package io.pbft.simulator.node;
 
+import io.pbft.simulator.workload.QuotaApplication;
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Digest;
 import io.pbft.crypto.Ed25519;
@@ -90,7 +91,7 @@ public final class World {
         this(
                 options,
                 keepTrace,
-                keyedRandom -> new BuiltInApplication(
+                keyedRandom -> options.hasFault(NodeFault.Kind.SET_QUOTA) ? new QuotaApplication(keyedRandom) : new BuiltInApplication(
                         options.workload(),
                         options.readShare(),
                         keyedRandom,

@@ -3,6 +3,11 @@ package io.pbft.guest.machine;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import java.util.function.Supplier;
+import java.lang.reflect.Proxy;
+import io.pbft.checkpoint.testing.ForwardingState;
+import io.pbft.checkpoint.State;
+import io.pbft.checkpoint.SizeLimit;
 import io.pbft.checkpoint.StateView;
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Digest;
@@ -55,6 +60,26 @@ class GuestMachineTest {
                 .allSatisfy(output -> assertThat(output.acceptedBytes()).isZero());
         replica.client = 0;
         assertThat(replica.increment(NAME, 2)).isEqualTo(1);
+    }
+
+    @Test
+    void stepIsChargedToTheOwnerOfTheGuest() {
+        List<Object> payers = new ArrayList<>();
+        SizeLimit recorder = (SizeLimit) Proxy.newProxyInstance(
+                getClass().getClassLoader(), new Class<?>[] {SizeLimit.class}, (proxy, method, arguments) -> {
+                    assertThat(method.getName()).isEqualTo("chargeTo");
+                    payers.add(arguments[0]);
+                    return ((Supplier<?>) arguments[1]).get();
+                });
+        replica.client = 1;
+        Operation step = replica.operation(GuestRequest.Step.idle(NAME).encode());
+        replica.transact(true, state -> replica.machine.apply(step, new ForwardingState(state) {
+            @Override
+            public SizeLimit sizeLimit() {
+                return recorder;
+            }
+        }));
+        assertThat(payers).containsExactly(0);
     }
 
     @Test
