@@ -1,7 +1,5 @@
 package io.pbft.simulator.node;
 
-import io.pbft.protocol.membership.QuotaChange;
-import io.pbft.simulator.workload.QuotaApplication;
 import io.pbft.client.core.AgreedReply;
 import io.pbft.client.core.CallFailure;
 import io.pbft.client.core.Effect;
@@ -18,12 +16,14 @@ import io.pbft.protocol.membership.AdminOperation;
 import io.pbft.protocol.membership.AdminResult;
 import io.pbft.protocol.membership.Change;
 import io.pbft.protocol.membership.Plan;
+import io.pbft.protocol.membership.QuotaChange;
 import io.pbft.protocol.membership.Registration;
 import io.pbft.protocol.membership.ServiceChange;
 import io.pbft.protocol.message.Message;
 import io.pbft.replica.core.GenesisRegistry;
 import io.pbft.simulator.NodeFault;
 import io.pbft.simulator.SimOptions;
+import io.pbft.simulator.workload.QuotaApplication;
 import io.pbft.simulator.world.InFlightMessage;
 import io.pbft.simulator.world.RandomDecisionKind;
 import io.pbft.simulator.world.SimNetwork;
@@ -246,7 +246,8 @@ public final class AdministratorNode implements SimNetwork.Endpoint {
 
     private void setQuota(int client) {
         long until = World.START_WALL_MILLIS + world.now() / 1_000 + EraPlanBuilder.VALIDITY_PERIOD_MILLIS;
-        submit(new AdminOperation.ChangeQuota(new QuotaChange(settingsRevision, client, QuotaApplication.QUOTA_BYTES, until)
+        submit(new AdminOperation.ChangeQuota(new QuotaChange(
+                        settingsRevision, client, QuotaApplication.QUOTA_BYTES, until)
                 .approve(world.clusterId(), chooseSigners(world.genesis().requiredApprovals(), client))));
     }
 

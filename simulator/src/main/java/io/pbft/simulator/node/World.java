@@ -1,6 +1,5 @@
 package io.pbft.simulator.node;
 
-import io.pbft.simulator.workload.QuotaApplication;
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Digest;
 import io.pbft.crypto.Ed25519;
@@ -23,6 +22,7 @@ import io.pbft.simulator.NodeFault;
 import io.pbft.simulator.SimOptions;
 import io.pbft.simulator.workload.Application;
 import io.pbft.simulator.workload.BuiltInApplication;
+import io.pbft.simulator.workload.QuotaApplication;
 import io.pbft.simulator.world.EventQueue;
 import io.pbft.simulator.world.FaultPlan;
 import io.pbft.simulator.world.InsecureSignatureScheme;
@@ -91,15 +91,17 @@ public final class World {
         this(
                 options,
                 keepTrace,
-                keyedRandom -> options.hasFault(NodeFault.Kind.SET_QUOTA) ? new QuotaApplication(keyedRandom) : new BuiltInApplication(
-                        options.workload(),
-                        options.readShare(),
-                        keyedRandom,
-                        options.faults().stream()
-                                .filter(fault -> fault.kind() == NodeFault.Kind.ACTIVATE_VERSION)
-                                .mapToInt(fault -> Math.max(1, fault.targetId()))
-                                .max()
-                                .orElse(0)));
+                keyedRandom -> options.hasFault(NodeFault.Kind.SET_QUOTA)
+                        ? new QuotaApplication(keyedRandom)
+                        : new BuiltInApplication(
+                                options.workload(),
+                                options.readShare(),
+                                keyedRandom,
+                                options.faults().stream()
+                                        .filter(fault -> fault.kind() == NodeFault.Kind.ACTIVATE_VERSION)
+                                        .mapToInt(fault -> Math.max(1, fault.targetId()))
+                                        .max()
+                                        .orElse(0)));
     }
 
     /** @param applications creates the replicated application from the run's source of randomness */

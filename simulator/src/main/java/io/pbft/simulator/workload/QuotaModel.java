@@ -78,7 +78,11 @@ final class QuotaModel implements Specification {
         }
 
         void fireTimers(long timeMillis) {
-            for (int i = 0; i < TIMERS_PER_OPERATION && !timers.isEmpty() && timers.first().dueMillis() <= timeMillis; i++) {
+            for (int i = 0;
+                    i < TIMERS_PER_OPERATION
+                            && !timers.isEmpty()
+                            && timers.first().dueMillis() <= timeMillis;
+                    i++) {
                 PendingTimer timer = timers.first();
                 timers.remove(timer);
                 String entry = timer.client() + timer.call().key();
@@ -90,13 +94,20 @@ final class QuotaModel implements Specification {
         }
 
         boolean trySetTimer(int client, Call call, long timeMillis) {
-            timers.removeIf(timer -> timer.client() == client && timer.call().key().equals(call.key()));
+            timers.removeIf(
+                    timer -> timer.client() == client && timer.call().key().equals(call.key()));
             timers.add(new PendingTimer(timeMillis + QuotaApplication.TIMER_DELAY.toMillis(), client, call));
-            return tryResize(client, client + call.key(), TIMER_BYTES + INDEX_BYTES + call.encode().size());
+            return tryResize(
+                    client,
+                    client + call.key(),
+                    TIMER_BYTES + INDEX_BYTES + call.encode().size());
         }
 
         KeyModel.Response sizeResponse() {
-            return new KeyModel.Response(false, Long.toString(sizes.values().stream().mapToLong(Long::longValue).sum()));
+            return new KeyModel.Response(
+                    false,
+                    Long.toString(
+                            sizes.values().stream().mapToLong(Long::longValue).sum()));
         }
     }
 
@@ -105,7 +116,8 @@ final class QuotaModel implements Specification {
     private long revision;
 
     @Override
-    public Optional<KeyModel.Response> apply(Effect.Execute batch, Effect.OperationCall call, ResultBudget.Meter meter) {
+    public Optional<KeyModel.Response> apply(
+            Effect.Execute batch, Effect.OperationCall call, ResultBudget.Meter meter) {
         if (call.client() >= Administrators.FIRST_ID) {
             if (AdminOperation.decode(call.operation()) instanceof AdminOperation.ChangeQuota quota) {
                 setQuota(quota.change().change());
@@ -139,7 +151,8 @@ final class QuotaModel implements Specification {
 
     private static KeyModel.Response run(Contents next, int client, Call call, long timeMillis) {
         next.fireTimers(timeMillis);
-        boolean fits = call.verb().equals("later") ? next.trySetTimer(client, call, timeMillis) : next.tryWrite(client, call);
+        boolean fits =
+                call.verb().equals("later") ? next.trySetTimer(client, call, timeMillis) : next.tryWrite(client, call);
         return fits ? next.sizeResponse() : new KeyModel.Response(true, EXCEEDED);
     }
 

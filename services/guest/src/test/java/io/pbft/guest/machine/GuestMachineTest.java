@@ -3,12 +3,9 @@ package io.pbft.guest.machine;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import java.util.function.Supplier;
-import java.lang.reflect.Proxy;
-import io.pbft.checkpoint.testing.ForwardingState;
-import io.pbft.checkpoint.State;
 import io.pbft.checkpoint.SizeLimit;
 import io.pbft.checkpoint.StateView;
+import io.pbft.checkpoint.testing.ForwardingState;
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Digest;
 import io.pbft.guest.linux.TestGuests;
@@ -22,9 +19,11 @@ import io.pbft.guest.wire.StepResult;
 import io.pbft.protocol.MalformedMessage;
 import io.pbft.protocol.Rights;
 import io.pbft.replica.Operation;
+import java.lang.reflect.Proxy;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Random;
+import java.util.function.Supplier;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 
@@ -73,12 +72,14 @@ class GuestMachineTest {
                 });
         replica.client = 1;
         Operation step = replica.operation(GuestRequest.Step.idle(NAME).encode());
-        replica.transact(true, state -> replica.machine.apply(step, new ForwardingState(state) {
-            @Override
-            public SizeLimit sizeLimit() {
-                return recorder;
-            }
-        }));
+        replica.transact(
+                true,
+                state -> replica.machine.apply(step, new ForwardingState(state) {
+                    @Override
+                    public SizeLimit sizeLimit() {
+                        return recorder;
+                    }
+                }));
         assertThat(payers).containsExactly(0);
     }
 
