@@ -64,7 +64,7 @@ import picocli.CommandLine.Spec;
             "  --administrators-after SEQ            no administrators until SEQ",
             "  --add-client J@T --revoke-client J@T --change-rights J@T",
             "  --rotate-client J@T --rotate-administrator K@T     key rotation",
-            "  --set-quota C@T                       a storage quota; selects a workload with timers",
+            "  --set-quota C@T                       with a workload that uses timers",
             "  --activate-version V@T                2 or 3, of the application",
             "  --replace-replica I@T --rotate-replica I@T",
             "  --change-parameters T=FIELD=NUMBER[,...]           while replicas run",
