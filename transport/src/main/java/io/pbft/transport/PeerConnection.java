@@ -57,6 +57,8 @@ final class PeerConnection extends ByteToMessageDecoder implements InboundConnec
     private final TransportCounters counters;
     private final Bytes greeting;
     private final boolean compactReplies;
+    private final ReplyGroupMember replyGroup;
+    private final GroupFrames groupFrames = new GroupFrames();
 
     /** Whether this connection's key is still registered for its peer. */
     private final BooleanSupplier isKeyRegistered;
@@ -95,6 +97,7 @@ final class PeerConnection extends ByteToMessageDecoder implements InboundConnec
             SharedSendBudget capacity,
             Bytes greeting,
             boolean compactReplies,
+            ReplyGroupMember replyGroup,
             BooleanSupplier isKeyRegistered) {
         this.peer = peer;
         this.outgoing = outgoing;
@@ -108,6 +111,7 @@ final class PeerConnection extends ByteToMessageDecoder implements InboundConnec
         this.counters = counters;
         this.greeting = greeting;
         this.compactReplies = compactReplies;
+        this.replyGroup = replyGroup;
         this.isKeyRegistered = isKeyRegistered;
     }
 
@@ -158,6 +162,26 @@ final class PeerConnection extends ByteToMessageDecoder implements InboundConnec
         return send(lane, frame);
     }
 
+    /** Works like {@link #send}, but may use a different connection of the client's reply group. */
+    boolean sendReply(Bytes reply) {
+        return replyGroup.tryForward(this, reply) || send(Lane.BULK, reply);
+    }
+
+    /** Adds a group frame to the next write pass, provided that a pass is already scheduled and can write. */
+    boolean tryAddToPendingWrite(Bytes groupFrame) {
+        ChannelHandlerContext current = context;
+        return current != null
+                && !closed
+                && !keyRetired
+                && current.channel().isWritable()
+                && groupFrames.tryAdd(groupFrame, flushScheduled::get);
+    }
+
+    void sendGroupFrame(Bytes groupFrame) {
+        groupFrames.tryAdd(groupFrame, () -> true);
+        scheduleFlush();
+    }
+
     private void scheduleFlush() {
         ChannelHandlerContext current = context;
         if (current != null && flushScheduled.compareAndSet(false, true)) {
@@ -172,7 +196,12 @@ final class PeerConnection extends ByteToMessageDecoder implements InboundConnec
         if (current == null || closed) {
             return;
         }
-        boolean wrote = false;
+        // Forwarded replies go first, because the client may close this connection once it has its own reply.
+        ByteBuf forGroup = groupFrames.drain(current.alloc(), counters);
+        boolean wrote = forGroup != null;
+        if (wrote) {
+            current.write(forGroup);
+        }
         while (current.channel().isWritable()) {
             Bytes frame = sendQueue.poll(Integer.MAX_VALUE);
             if (frame == null) {
@@ -256,6 +285,7 @@ final class PeerConnection extends ByteToMessageDecoder implements InboundConnec
 
     private void establish() {
         established = true;
+        replyGroup.onEstablished(this);
         if (isKeyRegistered.getAsBoolean()) {
             connections.handler().onGreeting(peer, greeting);
         }
@@ -336,6 +366,7 @@ final class PeerConnection extends ByteToMessageDecoder implements InboundConnec
         if (keepAliveTask != null) {
             keepAliveTask.cancel(false);
         }
+        replyGroup.onClosed();
         connections.remove(this);
         LOG.debug("connection with {} closed: {}", peer, incident);
     }
@@ -398,7 +429,11 @@ final class PeerConnection extends ByteToMessageDecoder implements InboundConnec
                 return;
             }
             int size = in.getInt(in.readerIndex());
-            if (size < 0 || size > frameBytesMax) {
+            if ((size & GroupFrames.FLAG) != 0) {
+                decodeGroupFrame(in, size & ~GroupFrames.FLAG);
+                return;
+            }
+            if (size > frameBytesMax) {
                 close(Incident.CLOSED_BAD_FRAME);
                 return;
             }
@@ -413,6 +448,31 @@ final class PeerConnection extends ByteToMessageDecoder implements InboundConnec
         partialFrame = whole ? null : frame;
         if (whole) {
             deliverFrame(frame);
+        }
+    }
+
+    private void decodeGroupFrame(ByteBuf in, int size) {
+        if (!compactReplies || size > ReplyGroupMember.FRAME_BYTES_MAX) {
+            close(Incident.CLOSED_BAD_FRAME);
+        } else if (in.readableBytes() >= HEADER_BYTES + size) {
+            byte[] frame = new byte[size];
+            in.skipBytes(HEADER_BYTES).readBytes(frame);
+            counters.countFrameIn(size);
+            if (!replyGroup.onGroupFrame(Bytes.wrap(frame))) {
+                close(Incident.CLOSED_BAD_FRAME);
+            }
+        }
+    }
+
+    /**
+     * Delivers a reply that arrived on a different connection of this event loop. While reading is paused, the reply is
+     * dropped, because a faulty replica could otherwise bypass the handler's backpressure.
+     */
+    void deliverForwarded(Bytes reply) {
+        if (readingPaused || keyRetired) {
+            counters.count(Incident.DROPPED_BULK_FULL);
+        } else {
+            connections.handler().onFrame(this, reply);
         }
     }
 

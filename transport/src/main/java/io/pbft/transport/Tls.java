@@ -76,7 +76,7 @@ final class Tls {
             new ASN1ObjectIdentifier("2.25.180542637169126751259920706748495824072");
 
     /**
-     * The application protocol (RFC 7301) of connections that may carry compact replies. Releases up to 0.3.0 neither
+     * The application protocol (RFC 7301) of connections that may carry compact replies and group frames. Releases up to 0.3.0 neither
      * offer nor select a protocol.
      */
     static final String COMPACT_REPLIES_PROTOCOL = "pbft/2";
@@ -250,6 +250,15 @@ final class Tls {
             return chain.length == 1 ? keyOwner(chain[0]) : null;
         } catch (SSLPeerUnverifiedException e) {
             return null;
+        }
+    }
+
+    /** Returns the encoded key of an authenticated session's peer. */
+    static Bytes peerKey(SSLSession session) {
+        try {
+            return Bytes.wrap(session.getPeerCertificates()[0].getPublicKey().getEncoded());
+        } catch (SSLPeerUnverifiedException e) {
+            throw new IllegalStateException("the peer is not authenticated", e);
         }
     }
 

@@ -72,6 +72,7 @@ public final class Transport implements AutoCloseable {
     private final Tls tls;
     private final TransportCounters counters = new TransportCounters();
     private final SharedSendBudget clientSendBudget = new SharedSendBudget(TransportConfig.CLIENT_QUEUES_BYTES_MAX);
+    private final ReplicaReplyGroups replyGroups = new ReplicaReplyGroups();
     private final ConnectionRegistry connections;
     private final HandshakeLimiter handshakeLimiter;
     private final ReplicaAddressResolver addressResolver;
@@ -97,7 +98,12 @@ public final class Transport implements AutoCloseable {
 
     /** Creates a transport with its own threads. It does not use the network until {@link #start}. */
     public Transport(TransportConfig config, FrameHandler handler) {
-        this(config, handler, new TransportThreads("pbft-" + config.self(), config.eventLoopCount()), true);
+        this(config, handler, new TransportThreads(threadPrefix(config.self()), config.eventLoopCount()), true);
+    }
+
+    /** A replica's prefix is short, because Linux shows only the first 15 bytes of a thread's name. */
+    private static String threadPrefix(NodeId self) {
+        return "pbft-" + (self.isReplica() ? Integer.toString(self.index()) : self.toString());
     }
 
     /**
@@ -253,13 +259,13 @@ public final class Transport implements AutoCloseable {
 
     /**
      * Works like {@link #send} for a reply on the bulk lane. Processes of different releases may share a key, so each
-     * connection gets the encoding that it negotiated.
+     * connection gets the encoding that it negotiated. Replies may overtake each other; see {@link ReplyGroupMember}.
      */
     public boolean sendReply(NodeId to, Supplier<Bytes> compact, Supplier<Bytes> original) {
         return sendOnEach(to, connection -> {
             Bytes frame = (connection.allowsCompactReplies() ? compact : original).get();
             checkSize(to, frame);
-            return connection.send(Lane.BULK, frame);
+            return connection.sendReply(frame);
         });
     }
 
@@ -506,8 +512,21 @@ public final class Transport implements AutoCloseable {
                                         sendBudgetFor(peer),
                                         greeting,
                                         Tls.allowsCompactReplies(ssl.engine()),
+                                        replyGroupMember(peer, channel, ssl.engine()),
                                         () -> peer.equals(tls.peer(ssl.engine().getSession()))),
                                 authenticated));
+    }
+
+    private ReplyGroupMember replyGroupMember(NodeId peer, SocketChannel channel, SSLEngine engine) {
+        if (!Tls.allowsCompactReplies(engine)) {
+            return ReplyGroupMember.NONE;
+        }
+        if (peer.isClient()) {
+            return replyGroups.newMember();
+        }
+        return config.self().isClient() && !ownsThreads
+                ? threads.replyGroups().newMember(channel.eventLoop(), Tls.peerKey(engine.getSession()))
+                : ReplyGroupMember.NONE;
     }
 
     private SharedSendBudget sendBudgetFor(NodeId peer) {

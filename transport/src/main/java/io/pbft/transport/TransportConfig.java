@@ -291,7 +291,7 @@ public record TransportConfig(
                 greeting);
     }
 
-    TransportConfig withThreads(int other) {
+    public TransportConfig withThreads(int other) {
         return new TransportConfig(
                 self,
                 privateKey,

@@ -23,6 +23,7 @@ public final class TransportThreads implements AutoCloseable {
     private final EventLoopGroup eventLoops;
     private final ExecutorService dnsExecutor;
     private final ExecutorService handshakeExecutor;
+    private final ClientReplyGroups replyGroups = new ClientReplyGroups();
 
     /**
      * Creates the threads.
@@ -50,6 +51,10 @@ public final class TransportThreads implements AutoCloseable {
 
     EventLoopGroup eventLoops() {
         return eventLoops;
+    }
+
+    ClientReplyGroups replyGroups() {
+        return replyGroups;
     }
 
     ExecutorService dnsExecutor() {

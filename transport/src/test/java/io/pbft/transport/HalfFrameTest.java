@@ -37,6 +37,7 @@ class HalfFrameTest {
                 new SharedSendBudget(FRAME_BYTES),
                 Bytes.EMPTY,
                 false,
+                ReplyGroupMember.NONE,
                 () -> true);
         EmbeddedChannel channel = new EmbeddedChannel(connection);
         ByteBuf half = Unpooled.buffer().writeInt(FRAME_BYTES).writeZero(FRAME_BYTES / 2);

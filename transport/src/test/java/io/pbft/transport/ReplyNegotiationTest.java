@@ -5,6 +5,7 @@ import static io.pbft.transport.TransportFixture.R0;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.pbft.crypto.Bytes;
+import java.io.IOException;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
 import javax.net.ssl.SSLServerSocket;
@@ -21,6 +22,15 @@ class ReplyNegotiationTest {
         net.close();
     }
 
+    /** Skips keep-alives. */
+    private static int nextFrameSize(RawPeer peer) throws IOException {
+        int size = 0;
+        while (size == 0) {
+            size = peer.in.readInt();
+        }
+        return size;
+    }
+
     @Test
     void oldAndNewProcessesWithOneKeyEachGetTheirEncoding() throws Exception {
         Transport replica = net.start(R0, new RecordingHandler());
@@ -31,11 +41,7 @@ class ReplyNegotiationTest {
             assertThat(replica.sendReply(C0, () -> Bytes.utf8("compact"), () -> Bytes.utf8("original")))
                     .isTrue();
             assertThat(current.takeFrame().content()).isEqualTo(Bytes.utf8("compact"));
-            int size = old.in.readInt();
-            while (size == 0) {
-                size = old.in.readInt();
-            }
-            assertThat(Bytes.wrap(old.in.readNBytes(size))).isEqualTo(Bytes.utf8("original"));
+            assertThat(Bytes.wrap(old.in.readNBytes(nextFrameSize(old)))).isEqualTo(Bytes.utf8("original"));
         }
     }
 
@@ -48,16 +54,15 @@ class ReplyNegotiationTest {
             server.setNeedClientAuth(true);
             net.addresses.put(R0, new InetSocketAddress(loopback, server.getLocalPort()));
             RecordingHandler handler = new RecordingHandler();
-            Transport client = net.start(C0, handler);
-            try (RawPeer old = new RawPeer((SSLSocket) server.accept())) {
-                old.frame(new byte[0]);
-                handler.awaitUp(R0);
-                client.send(R0, Lane.BULK, Bytes.utf8("request"));
-                int size = old.in.readInt();
-                while (size == 0) {
-                    size = old.in.readInt();
+            try (TransportThreads threads = new TransportThreads("shared", 1);
+                    Transport client = new Transport(net.config(C0), handler, threads)) {
+                client.start();
+                try (RawPeer old = new RawPeer((SSLSocket) server.accept())) {
+                    old.frame(new byte[0]);
+                    handler.awaitUp(R0);
+                    client.send(R0, Lane.BULK, Bytes.utf8("request"));
+                    assertThat(nextFrameSize(old)).isEqualTo("request".length());
                 }
-                assertThat(size).isEqualTo("request".length());
             }
         }
     }

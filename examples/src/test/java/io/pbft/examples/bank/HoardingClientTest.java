@@ -14,6 +14,7 @@ import io.pbft.protocol.Sealer;
 import io.pbft.protocol.Verifier;
 import io.pbft.protocol.VerifierResult;
 import io.pbft.protocol.codec.Codec;
+import io.pbft.protocol.codec.CompactReplyCodec;
 import io.pbft.protocol.kv.KvOperation;
 import io.pbft.protocol.message.client.Reply;
 import io.pbft.protocol.message.client.Request;
@@ -92,7 +93,8 @@ class HoardingClientTest {
             this.transport = new Transport(known, new FrameHandler() {
                 @Override
                 public void onFrame(InboundConnection from, Bytes frame) {
-                    if (verifier.verify(from.peer(), Codec.decode(frame)) instanceof VerifierResult.Accepted accepted
+                    if (verifier.verify(from.peer(), CompactReplyCodec.decode(frame))
+                                    instanceof VerifierResult.Accepted accepted
                             && accepted.message().message() instanceof Reply reply) {
                         replies.add(reply);
                     }

@@ -25,7 +25,7 @@ import java.util.Optional;
 public final class CompactReplyCodec {
     private static final byte CODE = 96;
 
-    /** Bounds the paths that one frame can make a client compute. */
+    /** Bounds the number of paths that a client computes per frame. */
     static final int ITEMS_MAX = 1_024;
 
     /** Only small results may repeat, because the client hashes the result of every item. */
