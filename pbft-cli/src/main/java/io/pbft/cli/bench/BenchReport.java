@@ -6,7 +6,9 @@ import com.google.errorprone.annotations.FormatMethod;
 import io.pbft.cli.load.LoadGenerator;
 import io.pbft.cli.support.Json;
 import java.io.PrintWriter;
+import java.util.List;
 import java.util.Locale;
+import java.util.stream.Collectors;
 import org.HdrHistogram.Histogram;
 
 /** Formats the result of {@code pbft bench} as a table or as JSON. */
@@ -36,14 +38,19 @@ record BenchReport(int clients, Bench.Plan plan, Bench.Result result) {
         document.put("clientCpuSecondsPerThousand", perThousandOperations(result.clientCpuSeconds()));
         ArrayNode replicas = document.putArray("replicas");
         for (ReplicaCost cost : result.replicaCosts()) {
-            replicas.addObject()
+            ArrayNode threads = replicas.addObject()
                     .put("id", cost.id())
                     .put("cpuSecondsPerThousand", perThousandOperations(cost.cpuSeconds()))
                     .put("bytesInPerOperation", cost.perOperation(cost.bytesIn()))
                     .put("bytesOutPerOperation", cost.perOperation(cost.bytesOut()))
                     .put("syncWritesPerOperation", cost.perOperation(cost.syncWrites()))
                     .put("contextSwitchesPerOperation", cost.perOperation((double) cost.contextSwitches()))
-                    .put("residentMiB", cost.residentBytes() / MIB);
+                    .put("residentMiB", cost.residentBytes() / MIB)
+                    .putArray("busiestThreads");
+            cost.busiestThreads()
+                    .forEach(thread -> threads.addObject()
+                            .put("name", thread.name())
+                            .put("cpuMicrosPerOperation", cost.perOperation(1e6 * thread.cpuSeconds())));
         }
         document.set("stages", result.stageTimes().toJson());
         ObjectNode errors = document.putObject("errors");
@@ -119,6 +126,24 @@ record BenchReport(int clients, Bench.Plan plan, Bench.Result result) {
                 "");
         out.println();
         result.stageTimes().printTable(out);
+        printBusiestThreads(out);
+    }
+
+    private void printBusiestThreads(PrintWriter out) {
+        List<ReplicaCost> costs = result.replicaCosts().stream()
+                .filter(cost -> !cost.busiestThreads().isEmpty())
+                .toList();
+        if (!costs.isEmpty()) {
+            out.println();
+            printLine(out, "%-14s %s", "", "busiest threads, CPU us/op");
+        }
+        for (ReplicaCost cost : costs) {
+            String threads = cost.busiestThreads().stream()
+                    .map(thread ->
+                            thread.name() + " " + Numbers.format(cost.perOperation(1e6 * thread.cpuSeconds()), 1))
+                    .collect(Collectors.joining(", "));
+            printLine(out, "%-14s %s", "replica " + cost.id(), threads);
+        }
     }
 
     private static void printLatencyRow(String name, LoadGenerator.IntervalResult measured, int kind, PrintWriter out) {

@@ -27,6 +27,7 @@ import org.slf4j.LoggerFactory;
  * @param bytesOut frame bytes sent to replicas and clients, excluding encryption overhead
  * @param syncWrites synced group commits of the journal, excluding the periodic checkpoint writes
  * @param operations operations that all clients completed during the measurement
+ * @param busiestThreads the threads that used the most CPU time, in descending order
  */
 record ReplicaCost(
         int id,
@@ -36,13 +37,15 @@ record ReplicaCost(
         double bytesIn,
         double bytesOut,
         double syncWrites,
-        long operations) {
+        long operations,
+        List<ThreadTimes.ThreadTime> busiestThreads) {
     private static final Logger LOG = LoggerFactory.getLogger(ReplicaCost.class);
+    private static final int BUSIEST_THREADS = 4;
     private static final int TIMEOUT_MILLIS = 2_000;
     private static final int RESPONSE_BYTES_MAX = 4 << 20;
 
     /** A replica's counters at one point in time. */
-    record Sample(int id, long pid, ProcessUsage usage, Map<String, Double> metrics) {
+    record Sample(int id, long pid, ProcessUsage usage, Map<String, Double> metrics, ThreadTimes threads) {
         /** Returns the value of a series, or 0 if it is missing. */
         double metric(String series) {
             return metrics.getOrDefault(series, 0.0);
@@ -61,7 +64,12 @@ record ReplicaCost(
                 AdminEndpoint.Address address = AdminEndpoint.readAddress(
                         ReplicaFolder.of(directory.path(), replica.id()).admin());
                 Map<String, Double> metrics = scrapeMetrics(address.port());
-                samples.add(new Sample(replica.id(), address.pid(), ProcessUsage.of(address.pid()), metrics));
+                samples.add(new Sample(
+                        replica.id(),
+                        address.pid(),
+                        ProcessUsage.of(address.pid()),
+                        metrics,
+                        ThreadTimes.of(address.pid())));
             } catch (IOException e) {
                 LOG.debug("cannot sample replica {}, because it is not running on this machine", replica.id(), e);
             }
@@ -92,7 +100,8 @@ record ReplicaCost(
                 metricDelta(begin, end, "pbft_network_bytes_total{direction=\"in\"}"),
                 metricDelta(begin, end, "pbft_network_bytes_total{direction=\"out\"}"),
                 metricDelta(begin, end, "pbft_journal_writes_total"),
-                operations);
+                operations,
+                end.threads().busiestSince(begin.threads(), BUSIEST_THREADS));
     }
 
     private static double metricDelta(Sample begin, Sample end, String metric) {

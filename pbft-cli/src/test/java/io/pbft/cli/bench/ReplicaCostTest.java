@@ -2,6 +2,7 @@ package io.pbft.cli.bench;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.pbft.cli.bench.ThreadTimes.ThreadTime;
 import io.pbft.cli.load.ProcessUsage;
 import java.util.List;
 import java.util.Map;
@@ -30,12 +31,21 @@ class ReplicaCostTest {
     }
 
     @Test
+    void threadsAreRankedByTheirTimeDuringTheMeasurement() {
+        ThreadTimes before = new ThreadTimes(Map.of("1", new ThreadTime("jit", 50), "2", new ThreadTime("core", 1)));
+        ThreadTimes after = new ThreadTimes(
+                Map.of("1", new ThreadTime("jit", 51), "2", new ThreadTime("core", 4), "3", new ThreadTime("new", 2)));
+        assertThat(after.busiestSince(before, 2)).containsExactly(new ThreadTime("core", 3), new ThreadTime("new", 2));
+        assertThat(ThreadTimes.of(Long.MAX_VALUE)).isEqualTo(ThreadTimes.NONE);
+    }
+
+    @Test
     void restartedReplicaIsOmitted() {
         assertThat(ReplicaCost.between(List.of(sample(7, 1, Map.of())), List.of(sample(8, 1, Map.of())), 10))
                 .isEmpty();
     }
 
     private static ReplicaCost.Sample sample(long pid, double cpuSeconds, Map<String, Double> metrics) {
-        return new ReplicaCost.Sample(0, pid, new ProcessUsage(cpuSeconds, 0, 0, 0, 0), metrics);
+        return new ReplicaCost.Sample(0, pid, new ProcessUsage(cpuSeconds, 0, 0, 0, 0), metrics, ThreadTimes.NONE);
     }
 }

@@ -30,7 +30,7 @@ class StageTimesTest {
             all.put("pbft_stage_seconds_count" + label, (double) operations);
             all.put("pbft_stage_seconds_sum" + label, operations * 1e-3 * ++millis);
         }
-        return new ReplicaCost.Sample(id, pid, new ProcessUsage(0, 0, 0, 0, 0), all);
+        return new ReplicaCost.Sample(id, pid, new ProcessUsage(0, 0, 0, 0, 0), all, ThreadTimes.NONE);
     }
 
     private static Histogram latency(int operations, long micros) {
@@ -114,7 +114,8 @@ class StageTimesTest {
                 .isEqualTo(replaced);
         assertThat(between(primary, sample(0, 7, BACKUP, 100)).unavailableReason())
                 .isEqualTo("the primary does not run on this machine");
-        ReplicaCost.Sample older = new ReplicaCost.Sample(1, 8, new ProcessUsage(0, 0, 0, 0, 0), PRIMARY);
+        ReplicaCost.Sample older =
+                new ReplicaCost.Sample(1, 8, new ProcessUsage(0, 0, 0, 0, 0), PRIMARY, ThreadTimes.NONE);
         assertThat(between(older, older).unavailableReason()).isEqualTo("replica 1, the primary, did not measure it");
         StageTimes none = StageTimes.between(List.of(primary), List.of(primary), latency(0, 1), 0);
         assertThat(table(none)).isEqualTo("No latency breakdown is available: no operation was ordered.\n");
@@ -134,13 +135,22 @@ class StageTimesTest {
         assertThat(times.primary()).isEqualTo(1);
     }
 
-    /** The stage table comes last, so that the lines printed by earlier releases keep their positions. */
+    /** New tables come last, so that the lines printed by earlier releases keep their positions. */
     @Test
-    void reportEndsWithTheStageTable() {
+    void reportEndsWithTheStagesAndTheBusiestThreads() {
         LoadGenerator.IntervalResult measured = new LoadGenerator.IntervalResult(
                 10, List.of(latency(100, 30_000), latency(0, 1)), Map.<String, Long>of());
         StageTimes times = between(sample(1, 8, PRIMARY, 0), sample(1, 8, PRIMARY, 100));
-        ReplicaCost cost = new ReplicaCost(1, 0.5, 100 << 20, 200, 300_000, 400_000, 50, 100);
+        ReplicaCost cost = new ReplicaCost(
+                1,
+                0.5,
+                100 << 20,
+                200,
+                300_000,
+                400_000,
+                50,
+                100,
+                List.of(new ThreadTimes.ThreadTime("pbft-1-core", 0.00125)));
         BenchReport report = new BenchReport(
                 1,
                 new Bench.Plan(1, 100, 100, 0, ReadMode.ORDERED, 0, 0, 10, Optional.empty(), false),
@@ -157,7 +167,15 @@ class StageTimesTest {
                 replica 1             5.000        3,000     4,000     0.500      2.00       100
                 this client           1.000
 
-                """ + table(times));
+                """ + table(times) + """
+
+                               busiest threads, CPU us/op
+                replica 1      pbft-1-core 12.5
+                """);
+        assertThat(report.toJson()
+                        .at("/replicas/0/busiestThreads/0/cpuMicrosPerOperation")
+                        .asDouble())
+                .isEqualTo(12.5);
         assertThat(report.toJson().path("stages")).isEqualTo(times.toJson());
     }
 }
