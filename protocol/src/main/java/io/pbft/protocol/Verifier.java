@@ -40,6 +40,7 @@ import io.pbft.protocol.message.client.Reply;
 import io.pbft.protocol.message.client.ReplyFetch;
 import io.pbft.protocol.message.client.Request;
 import io.pbft.protocol.message.client.SubscribeRequest;
+import io.pbft.protocol.validation.ParallelChecks;
 import io.pbft.protocol.validation.SignatureCache;
 import io.pbft.protocol.validation.StatementValidator;
 import io.pbft.protocol.validation.StatementValidator.ValidationFailure;
@@ -70,6 +71,7 @@ public final class Verifier {
     private final StatementValidator validator;
     private final SignatureScheme scheme;
     private final SignatureCache cache;
+    private final ParallelChecks parallel;
 
     /**
      * The client keys that are accepted in each context.
@@ -112,15 +114,26 @@ public final class Verifier {
     }
 
     private Verifier(VerifierContext context, ClientKeys clients, SignatureScheme scheme, SignatureCache cache) {
-        this(context, new AcceptedClients(clients, clients, Optional.of(clients), false, false), scheme, cache);
+        this(
+                context,
+                new AcceptedClients(clients, clients, Optional.of(clients), false, false),
+                scheme,
+                cache,
+                ParallelChecks.SEQUENTIAL);
     }
 
-    private Verifier(VerifierContext context, AcceptedClients clients, SignatureScheme scheme, SignatureCache cache) {
+    private Verifier(
+            VerifierContext context,
+            AcceptedClients clients,
+            SignatureScheme scheme,
+            SignatureCache cache,
+            ParallelChecks parallel) {
         this.context = context;
         this.clients = clients;
         this.validator = new StatementValidator(context, clients::has, clients.batchKeyPolicy());
         this.scheme = scheme;
         this.cache = cache;
+        this.parallel = parallel;
     }
 
     public Verifier(ClusterConfig config, SignatureScheme scheme, int cacheEntriesMax) {
@@ -132,7 +145,7 @@ public final class Verifier {
      * which helps because one signed reply tree serves every client that has a leaf in it.
      */
     public Verifier withSelf(NodeId self) {
-        return new Verifier(context.withSelf(self), clients, scheme, cache);
+        return new Verifier(context.withSelf(self), clients, scheme, cache, parallel);
     }
 
     /**
@@ -148,7 +161,8 @@ public final class Verifier {
                 new AcceptedClients(
                         direct, fromOthers, Optional.of(fromOthers), false, clients.skipsClientSignatures()),
                 scheme,
-                cache);
+                cache,
+                parallel);
     }
 
     /**
@@ -173,7 +187,11 @@ public final class Verifier {
 
     private Verifier withClientsInState(ClientKeys now, Optional<ClientKeys> before) {
         return new Verifier(
-                context, new AcceptedClients(now, now, before, true, clients.skipsClientSignatures()), scheme, cache);
+                context,
+                new AcceptedClients(now, now, before, true, clients.skipsClientSignatures()),
+                scheme,
+                cache,
+                parallel);
     }
 
     /**
@@ -184,7 +202,12 @@ public final class Verifier {
     public Verifier forLocalJournal() {
         AcceptedClients known = new AcceptedClients(
                 clients.directKeys(), clients.relayedKeys(), clients.keylessBatchKeys(), clients.keysInState(), true);
-        return new Verifier(context, known, scheme, cache);
+        return new Verifier(context, known, scheme, cache, parallel);
+    }
+
+    /** Returns a verifier that spreads the client signatures of a batch over several threads. Its verdicts are the same. */
+    public Verifier withParallelChecks(ParallelChecks checks) {
+        return new Verifier(context, clients, scheme, cache, checks);
     }
 
     /**
@@ -498,26 +521,22 @@ public final class Verifier {
                 }
             }
         }
-        if (clients.skipsClientSignatures()) {
-            return;
+        if (!clients.skipsClientSignatures()) {
+            parallel.run(requests.size(), index -> checkBatchedRequest(batch, index));
         }
-        if (batch.keys().isEmpty()) {
-            for (Signed<Request> request : requests) {
-                ClientKeys known = clients.keylessBatchKeys().orElse(clients.relayedKeys());
-                if (findSigningKey(request, known.of(request.statement().client()))
-                        .isEmpty()) {
-                    throw badSignature(request);
-                }
-                checkAdminOperations(request.statement());
-            }
-            return;
+    }
+
+    private void checkBatchedRequest(Batch batch, int index) {
+        Signed<Request> request = batch.requests().get(index);
+        List<PublicKey> known = batch.keys().isEmpty()
+                ? clients.keylessBatchKeys()
+                        .orElse(clients.relayedKeys())
+                        .of(request.statement().client())
+                : List.of(batch.keys().get(index));
+        if (findSigningKey(request, known).isEmpty()) {
+            throw badSignature(request);
         }
-        for (int i = 0; i < requests.size(); i++) {
-            if (!isSignatureValid(requests.get(i), batch.keys().get(i))) {
-                throw badSignature(requests.get(i));
-            }
-            checkAdminOperations(requests.get(i).statement());
-        }
+        checkAdminOperations(request.statement());
     }
 
     /** Checks that admin operations are well-formed and validly signed. Execution checks their authorization. */

@@ -114,6 +114,9 @@ public final class ReplicaCommand implements Callable<Integer> {
                     + " startup.")
     private double scrubHours = ServerOptions.SCRUB.toHours();
 
+    @Mixin
+    private final ThreadOptions threadOptions = new ThreadOptions();
+
     @Option(
             names = "--log-format",
             paramLabel = "text|json",
@@ -181,7 +184,8 @@ public final class ReplicaCommand implements Callable<Integer> {
                 traceFile.isPresent() ? Optional.of(traceRecording(traceFile.get())) : byzantineCorruption();
         CompletableFuture<Integer> end = new CompletableFuture<>();
         CompletableFuture<Void> closed = new CompletableFuture<>();
-        ServerOptions options = ServerOptions.DEFAULT
+        ServerOptions options = threadOptions
+                .applyTo(ServerOptions.DEFAULT)
                 .withOwnProcess(true)
                 .withRejoin(rejoin)
                 .withScrub(scrubInterval())

@@ -178,7 +178,7 @@ public final class ReplicaServer implements AutoCloseable {
     }
 
     private void switchEraAsync(ClusterConfig next, boolean skips) {
-        Thread thread = new Thread(() -> switchEra(next, skips), "pbft-replica-" + id + "-era");
+        Thread thread = new Thread(() -> switchEra(next, skips), "pbft-" + id + "-era");
         thread.setDaemon(true);
         thread.start();
     }

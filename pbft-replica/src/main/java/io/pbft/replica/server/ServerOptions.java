@@ -21,6 +21,8 @@ import java.util.function.Consumer;
  * @param ownProcess whether the replica has the JVM to itself. If so, and a state transfer competes with other
  *     processes for CPU, the JIT compiler threads yield to those processes from then on
  * @param corruption makes the replica Byzantine for a test; otherwise empty
+ * @param networkThreads the number of threads that serve connections; ignored if {@code verifierThreads} is 0
+ * @param replyThreads the number of threads that sign replies; ignored if {@code verifierThreads} is 0
  */
 public record ServerOptions(
         boolean rejoin,
@@ -30,24 +32,42 @@ public record ServerOptions(
         Optional<Corruption> corruption,
         Optional<InetSocketAddress> listen,
         Optional<InetSocketAddress> admin,
-        boolean ownProcess) {
+        boolean ownProcess,
+        int networkThreads,
+        int replyThreads) {
     /** The default scan duration. Little corruption accumulates in a day, and even a large scan causes little load. */
     public static final Duration SCRUB = Duration.ofDays(1);
 
-    private static final int VERIFIER_THREADS_MAX = 64;
+    /** The limit on each of the thread counts. */
+    public static final int THREADS_MAX = 64;
 
-    /** The defaults, with no verifier threads on a machine with up to two CPUs and two on a larger machine. */
-    public static final ServerOptions DEFAULT = new ServerOptions(
-            false, Runtime.getRuntime().availableProcessors() > 2 ? 2 : 0, SCRUB, cause -> {}, Optional.empty());
+    /**
+     * The defaults. A machine with up to two CPUs has no verifier threads. A larger machine has a verifier thread for
+     * every two CPUs, but at least two, a network thread for every four CPUs and a reply thread for every eight.
+     */
+    public static final ServerOptions DEFAULT = new ServerOptions(false, 0, SCRUB, cause -> {}, Optional.empty())
+            .withThreadsFor(Runtime.getRuntime().availableProcessors());
 
     public ServerOptions {
-        if (verifierThreads < 0 || verifierThreads > VERIFIER_THREADS_MAX) {
-            throw new IllegalArgumentException(
-                    "verifierThreads: expected 0 to " + VERIFIER_THREADS_MAX + ", found " + verifierThreads);
-        }
+        checkThreads("verifierThreads", verifierThreads, 0);
+        checkThreads("networkThreads", networkThreads, 1);
+        checkThreads("replyThreads", replyThreads, 1);
         if (scrub.isNegative()) {
             throw new IllegalArgumentException("scrub: expected a non-negative duration, found " + scrub);
         }
+    }
+
+    /** Creates options with one network thread and one reply thread. */
+    public ServerOptions(
+            boolean rejoin,
+            int verifierThreads,
+            Duration scrub,
+            Consumer<Throwable> onHalt,
+            Optional<Corruption> corruption,
+            Optional<InetSocketAddress> listen,
+            Optional<InetSocketAddress> admin,
+            boolean ownProcess) {
+        this(rejoin, verifierThreads, scrub, onHalt, corruption, listen, admin, ownProcess, 1, 1);
     }
 
     /** Creates options that listen on the configured address and serve the admin endpoint only on loopback. */
@@ -61,39 +81,128 @@ public record ServerOptions(
     }
 
     public ServerOptions withRejoin(boolean other) {
-        return new ServerOptions(other, verifierThreads, scrub, onHalt, corruption, listen, admin, ownProcess);
+        return new ServerOptions(
+                other,
+                verifierThreads,
+                scrub,
+                onHalt,
+                corruption,
+                listen,
+                admin,
+                ownProcess,
+                networkThreads,
+                replyThreads);
     }
 
     public ServerOptions withVerifierThreads(int other) {
-        return new ServerOptions(rejoin, other, scrub, onHalt, corruption, listen, admin, ownProcess);
+        return new ServerOptions(
+                rejoin, other, scrub, onHalt, corruption, listen, admin, ownProcess, networkThreads, replyThreads);
     }
 
     public ServerOptions withScrub(Duration other) {
-        return new ServerOptions(rejoin, verifierThreads, other, onHalt, corruption, listen, admin, ownProcess);
+        return new ServerOptions(
+                rejoin,
+                verifierThreads,
+                other,
+                onHalt,
+                corruption,
+                listen,
+                admin,
+                ownProcess,
+                networkThreads,
+                replyThreads);
     }
 
     public ServerOptions withOnHalt(Consumer<Throwable> other) {
-        return new ServerOptions(rejoin, verifierThreads, scrub, other, corruption, listen, admin, ownProcess);
+        return new ServerOptions(
+                rejoin,
+                verifierThreads,
+                scrub,
+                other,
+                corruption,
+                listen,
+                admin,
+                ownProcess,
+                networkThreads,
+                replyThreads);
     }
 
     public ServerOptions withCorruption(Corruption other) {
-        return new ServerOptions(rejoin, verifierThreads, scrub, onHalt, Optional.of(other), listen, admin, ownProcess);
+        return new ServerOptions(
+                rejoin,
+                verifierThreads,
+                scrub,
+                onHalt,
+                Optional.of(other),
+                listen,
+                admin,
+                ownProcess,
+                networkThreads,
+                replyThreads);
     }
 
     /** Returns a copy that binds the given address; see {@link #listen()}. */
     public ServerOptions withListen(InetSocketAddress other) {
         return new ServerOptions(
-                rejoin, verifierThreads, scrub, onHalt, corruption, Optional.of(other), admin, ownProcess);
+                rejoin,
+                verifierThreads,
+                scrub,
+                onHalt,
+                corruption,
+                Optional.of(other),
+                admin,
+                ownProcess,
+                networkThreads,
+                replyThreads);
     }
 
     /** Returns a copy that also serves the admin endpoint on the given address; see {@link #admin()}. */
     public ServerOptions withAdmin(InetSocketAddress other) {
         return new ServerOptions(
-                rejoin, verifierThreads, scrub, onHalt, corruption, listen, Optional.of(other), ownProcess);
+                rejoin,
+                verifierThreads,
+                scrub,
+                onHalt,
+                corruption,
+                listen,
+                Optional.of(other),
+                ownProcess,
+                networkThreads,
+                replyThreads);
     }
 
     /** Returns a copy with the given value of {@link #ownProcess()}. */
     public ServerOptions withOwnProcess(boolean other) {
-        return new ServerOptions(rejoin, verifierThreads, scrub, onHalt, corruption, listen, admin, other);
+        return new ServerOptions(
+                rejoin, verifierThreads, scrub, onHalt, corruption, listen, admin, other, networkThreads, replyThreads);
+    }
+
+    /** Returns a copy with the given number of {@link #networkThreads()}. */
+    public ServerOptions withNetworkThreads(int other) {
+        return new ServerOptions(
+                rejoin, verifierThreads, scrub, onHalt, corruption, listen, admin, ownProcess, other, replyThreads);
+    }
+
+    /** Returns a copy with the given number of {@link #replyThreads()}. */
+    public ServerOptions withReplyThreads(int other) {
+        return new ServerOptions(
+                rejoin, verifierThreads, scrub, onHalt, corruption, listen, admin, ownProcess, networkThreads, other);
+    }
+
+    /** Returns a copy with the default thread counts of a machine with {@code cpus} CPUs. */
+    ServerOptions withThreadsFor(int cpus) {
+        return withVerifierThreads(cpus > 2 ? Math.max(2, share(cpus, 2)) : 0)
+                .withNetworkThreads(share(cpus, 4))
+                .withReplyThreads(share(cpus, 8));
+    }
+
+    private static int share(int cpus, int divisor) {
+        return Math.max(1, Math.min(cpus / divisor, THREADS_MAX));
+    }
+
+    private static void checkThreads(String name, int count, int min) {
+        if (count < min || count > THREADS_MAX) {
+            throw new IllegalArgumentException(name + ": expected " + min + " to " + THREADS_MAX + ", found " + count);
+        }
     }
 }

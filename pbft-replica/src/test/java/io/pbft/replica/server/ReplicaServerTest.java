@@ -128,12 +128,12 @@ class ReplicaServerTest {
         }
     }
 
-    /** With 0 verifier threads, the replica runs on a single thread. */
+    /** With two CPUs, the replica runs on a single thread. */
     @ParameterizedTest
-    @ValueSource(ints = {0, 2})
+    @ValueSource(ints = {2, 16})
     @Tag("slow")
-    void metricsReportPerStageLatency(int verifierThreads) throws Exception {
-        try (TestCluster cluster = new TestCluster(directory, true, Duration.ZERO, verifierThreads)) {
+    void metricsReportPerStageLatency(int cpus) throws Exception {
+        try (TestCluster cluster = new TestCluster(directory, true, Duration.ZERO, cpus)) {
             double queued = 0;
             for (int id = 0; id < TestCluster.REPLICAS; id++) {
                 // A replica that is not connected yet learns decisions without voting and records no stages.
@@ -166,11 +166,11 @@ class ReplicaServerTest {
         return values;
     }
 
-    /** With 0 verifier threads, the replica runs on a single thread. */
+    /** With two CPUs, the replica runs on a single thread. */
     @ParameterizedTest
-    @ValueSource(ints = {0, 2})
-    void restartedServersRecoverFromTheirJournals(int verifierThreads) throws Exception {
-        try (TestCluster cluster = new TestCluster(directory, true, Duration.ZERO, verifierThreads)) {
+    @ValueSource(ints = {2, 16})
+    void restartedServersRecoverFromTheirJournals(int cpus) throws Exception {
+        try (TestCluster cluster = new TestCluster(directory, true, Duration.ZERO, cpus)) {
             run(cluster, new KvOperation.Put(KEY, Bytes.utf8("before")));
             for (int id = 0; id < TestCluster.REPLICAS; id++) {
                 cluster.stop(id);
@@ -254,12 +254,12 @@ class ReplicaServerTest {
         }
     }
 
-    /** With 0 verifier threads, the replica runs on a single thread. */
+    /** With two CPUs, the replica runs on a single thread. */
     @ParameterizedTest
-    @ValueSource(ints = {0, 2})
+    @ValueSource(ints = {2, 16})
     @Tag("slow")
-    void primaryHandsOverOnGracefulShutdown(int verifierThreads) throws Exception {
-        try (TestCluster cluster = new TestCluster(directory, false, Duration.ZERO, verifierThreads)) {
+    void primaryHandsOverOnGracefulShutdown(int cpus) throws Exception {
+        try (TestCluster cluster = new TestCluster(directory, false, Duration.ZERO, cpus)) {
             while (cluster.servers.get(0).status().connectedReplicas().size() < TestCluster.REPLICAS - 1) {
                 Thread.onSpinWait();
             }

@@ -12,6 +12,7 @@ import io.pbft.protocol.Sealer;
 import io.pbft.protocol.Verifier;
 import io.pbft.protocol.VerifierResult;
 import io.pbft.protocol.codec.Codec;
+import io.pbft.protocol.codec.CompactReplyCodec;
 import io.pbft.protocol.message.client.Reply;
 import io.pbft.protocol.message.client.Request;
 import io.pbft.replica.StateMachine;
@@ -58,7 +59,7 @@ public final class TestCluster implements AutoCloseable {
     private final Path directory;
     private final boolean onDisk;
     private final Duration scrub;
-    private final int verifierThreads;
+    private final ServerOptions threads;
     private final Transport client;
     private final Verifier verifier;
     private final Map<Long, Map<Integer, Reply.Item>> replies = new ConcurrentHashMap<>();
@@ -77,12 +78,13 @@ public final class TestCluster implements AutoCloseable {
 
     /** {@code scrub} is the duration of one disk scan, or zero for none. */
     TestCluster(Path directory, boolean onDisk, Duration scrub) throws IOException {
-        this(directory, onDisk, scrub, ServerOptions.DEFAULT.verifierThreads());
+        this(directory, onDisk, scrub, Runtime.getRuntime().availableProcessors());
     }
 
-    TestCluster(Path directory, boolean onDisk, Duration scrub, int verifierThreads) throws IOException {
+    /** The replicas have the threads of a machine with {@code cpus} CPUs. */
+    TestCluster(Path directory, boolean onDisk, Duration scrub, int cpus) throws IOException {
         this.scrub = scrub;
-        this.verifierThreads = verifierThreads;
+        this.threads = ServerOptions.DEFAULT.withThreadsFor(cpus);
         this.directory = directory;
         this.onDisk = onDisk;
         this.config = config(directory);
@@ -127,12 +129,8 @@ public final class TestCluster implements AutoCloseable {
                         id,
                         ReplicaFolder.of(directory, id),
                         applications.getOrDefault(id, new KvStateMachine()),
-                        ServerOptions.DEFAULT
-                                .withRejoin(rejoin)
-                                .withScrub(scrub)
-                                .withVerifierThreads(verifierThreads)
-                                .withOnHalt(halted::complete),
-                        onDisk ? Storage.onDisk(verifierThreads > 0) : disks.get(id)));
+                        threads.withRejoin(rejoin).withScrub(scrub).withOnHalt(halted::complete),
+                        onDisk ? Storage.onDisk(threads.verifierThreads() > 0) : disks.get(id)));
     }
 
     void stop(int id) {
@@ -182,7 +180,8 @@ public final class TestCluster implements AutoCloseable {
     private final class Frames implements FrameHandler {
         @Override
         public void onFrame(InboundConnection from, Bytes frame) {
-            if (verifier.verify(from.peer(), Codec.decode(frame)) instanceof VerifierResult.Accepted accepted
+            if (verifier.verify(from.peer(), CompactReplyCodec.decode(frame))
+                            instanceof VerifierResult.Accepted accepted
                     && accepted.message().message() instanceof Reply reply) {
                 for (Reply.Item item : reply.items()) {
                     replies.computeIfAbsent(item.leaf().number(), key -> new ConcurrentHashMap<>())

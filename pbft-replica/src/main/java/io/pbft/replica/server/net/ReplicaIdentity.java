@@ -118,6 +118,7 @@ public final class ReplicaIdentity {
         InetSocketAddress listen = options.listen()
                 .map(chosen -> new InetSocketAddress(chosen.getHostString(), chosen.getPort()))
                 .orElseGet(() -> ListenAddress.of(self.index(), ownAddress.getHostString(), ownAddress.getPort()));
-        return TransportConfig.replica(self, privateKey, listen, TransportConfig.addresses(cluster), keys);
+        return TransportConfig.replica(self, privateKey, listen, TransportConfig.addresses(cluster), keys)
+                .withThreads(options.verifierThreads() == 0 ? 1 : options.networkThreads());
     }
 }

@@ -10,10 +10,7 @@ import io.pbft.protocol.VerifierResult;
 import io.pbft.protocol.codec.Codec;
 import io.pbft.protocol.message.Message;
 import io.pbft.protocol.message.Signed;
-import java.util.ArrayList;
-import java.util.List;
-import java.util.concurrent.BlockingQueue;
-import java.util.concurrent.LinkedBlockingQueue;
+import io.pbft.protocol.validation.ParallelChecks;
 import java.util.function.BiConsumer;
 import java.util.function.Consumer;
 import java.util.function.Predicate;
@@ -23,11 +20,11 @@ import org.slf4j.LoggerFactory;
 import org.slf4j.event.Level;
 
 /**
- * Decodes and verifies frames, either on worker threads or, if there are none, on the core's thread. All frames of a
- * sender go to the same worker, which preserves their order. A rejected frame is counted by sender and reason, logged
- * the first time, and dropped, so no frame can stop a worker. An {@link Error} such as running out of memory is not
- * blamed on the frame. It is passed to {@code onFailure}, or propagates on the core's thread. A sender whose own signature
- * is invalid or whose votes conflict is blocked briefly; see {@link Admission}.
+ * Decodes and verifies frames, either on {@link VerifierThreads} or, if there are none, on the core's thread. Each
+ * sender's frames stay in order, and the threads share the client signatures of a batch. A rejected frame is counted by
+ * sender and reason, logged the first time, and dropped, so no frame can stop a thread. An {@link Error} such as running
+ * out of memory is not blamed on the frame. It is passed to {@code onFailure}, or propagates on the core's thread. A
+ * sender whose own signature is invalid or whose votes conflict is blocked briefly; see {@link Admission}.
  *
  * <p>Votes that are no longer needed are not verified; see {@link io.pbft.replica.ObsoleteVoteFilter}. If the core's thread
  * verifies, that filter is always up to date.
@@ -37,8 +34,6 @@ import org.slf4j.event.Level;
 public final class VerifierPool implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(VerifierPool.class);
 
-    private static final long CLOSE_MILLIS_MAX = 1_000;
-
     private final Verifier verifier;
     private final Predicate<Message> isObsolete;
     private final VoteQuota voteQuota;
@@ -47,7 +42,8 @@ public final class VerifierPool implements AutoCloseable {
     private final MessageCounters counters;
     private final NextEraFrames nextEraFrames;
     private final Consumer<Throwable> onFailure;
-    private final List<Worker> workers = new ArrayList<>();
+    private final VerifierThreads<Frame> workers;
+    private final boolean hasWorkers;
     private volatile boolean closed;
 
     /** A frame and its authenticated sender. */
@@ -99,7 +95,9 @@ public final class VerifierPool implements AutoCloseable {
             NextEraFrames nextEraFrames,
             Consumer<Throwable> onFailure,
             String name) {
-        this.verifier = verifier;
+        this.workers = new VerifierThreads<>(threads, name, this::verifyAndEnqueue);
+        this.hasWorkers = threads > 0;
+        this.verifier = verifier.withParallelChecks(new ParallelChecks(workers, Math.max(0, threads - 1)));
         this.isObsolete = isObsolete;
         this.voteQuota = voteQuota;
         this.admission = admission;
@@ -107,14 +105,10 @@ public final class VerifierPool implements AutoCloseable {
         this.counters = counters;
         this.nextEraFrames = nextEraFrames;
         this.onFailure = onFailure;
-        for (int i = 0; i < threads; i++) {
-            Worker worker = new Worker(name + "-verify-" + i);
-            workers.add(worker);
-            worker.start();
-        }
+        workers.start();
     }
 
-    /** Submits a frame without blocking. Calls for the same sender must not overlap. */
+    /** Submits a frame without blocking. */
     public void submit(NodeId from, Bytes bytes, Admission.FlowControl flow) {
         if (closed) {
             return;
@@ -128,35 +122,25 @@ public final class VerifierPool implements AutoCloseable {
             return;
         }
         Frame frame = new Frame(from, bytes);
-        if (workers.isEmpty()) {
+        if (hasWorkers) {
+            workers.submit(from, frame);
+        } else {
             inbox.put(frame);
-            return;
         }
-        int lane = from.isReplica() ? from.index() : from.index() + 1;
-        workers.get(lane % workers.size()).frames.add(frame);
     }
 
     /** Stops the workers and waits briefly for verifications in progress. */
     @Override
     public void close() {
         closed = true;
-        workers.forEach(Thread::interrupt);
-        try {
-            for (Worker worker : workers) {
-                worker.join(CLOSE_MILLIS_MAX);
-            }
-        } catch (InterruptedException e) {
-            Thread.currentThread().interrupt();
-        }
+        workers.close();
     }
 
     /** Passes the unprocessed frames to {@code to}. Call it after {@link #close}. */
     public void drain(BiConsumer<NodeId, Bytes> to) {
-        for (Worker worker : workers) {
-            for (Frame frame = worker.frames.poll(); frame != null; frame = worker.frames.poll()) {
-                admission.release(frame.from(), frame.sizeBytes());
-                to.accept(frame.from(), frame.frame());
-            }
+        for (Frame frame : workers.drain()) {
+            admission.release(frame.from(), frame.sizeBytes());
+            to.accept(frame.from(), frame.frame());
         }
     }
 
@@ -251,25 +235,5 @@ public final class VerifierPool implements AutoCloseable {
     private static boolean isSignedBySender(NodeId from, Message message) {
         return message instanceof Signed<?> signed
                 && signed.statement().signer().equals(from);
-    }
-
-    private final class Worker extends Thread {
-        private final BlockingQueue<Frame> frames = new LinkedBlockingQueue<>();
-
-        Worker(String name) {
-            super(name);
-            setDaemon(true);
-        }
-
-        @Override
-        public void run() {
-            try {
-                while (!closed) {
-                    verifyAndEnqueue(frames.take());
-                }
-            } catch (InterruptedException e) {
-                Thread.currentThread().interrupt();
-            }
-        }
     }
 }

@@ -58,7 +58,7 @@ final class EraContext {
 
     /** Returns the prefix of the names of the replica's threads. */
     String threadNamePrefix() {
-        return "pbft-replica-" + id;
+        return "pbft-" + id;
     }
 
     /** Must not be called before the server has created the driver. */

@@ -28,7 +28,7 @@ final class EraCore {
 
     private final EraContext context;
     private final TransportOutbox outbox;
-    private final ReplyThread replyThread;
+    private final ReplyThreads replyThreads;
     private final Supplier<EraMonitoring> monitoring;
     private final ReplicaDriver driver;
     private final CoreLoop loop;
@@ -45,12 +45,12 @@ final class EraCore {
             StartParameters start,
             EraNetwork network,
             TransportOutbox outbox,
-            ReplyThread replyThread,
+            ReplyThreads replyThreads,
             DriverListener listener,
             Supplier<EraMonitoring> monitoring) {
         this.context = context;
         this.outbox = outbox;
-        this.replyThread = replyThread;
+        this.replyThreads = replyThreads;
         this.monitoring = monitoring;
         LostVoteDetector ownVotes = new LostVoteDetector(context.id, start.recovered());
         this.driver = createDriver(
@@ -164,7 +164,7 @@ final class EraCore {
             signing.run();
             return;
         }
-        replyThread.execute(signing);
+        replyThreads.execute(signing);
     }
 
     ReplicaDriver driver() {

@@ -100,8 +100,8 @@ public final class EraServer implements AutoCloseable {
             PeerJars peerJars =
                     configuration.checkAndRecordJars(disk.store().state(), recovered, () -> hasNoCheckpoint(recovered));
             JarVersionCheck jars = new JarVersionCheck(context, eraStorage, services, peerJars);
-            ReplyThread replies =
-                    context.resources.add(new ReplyThread(context.threadNamePrefix() + "-replies", context::halt));
+            ReplyThreads replies = context.resources.add(
+                    new ReplyThreads(options.replyThreads(), context.threadNamePrefix(), context::halt));
 
             PeerConnections peers = new PeerConnections(context, neighbours, jars, missedEras);
             this.network =

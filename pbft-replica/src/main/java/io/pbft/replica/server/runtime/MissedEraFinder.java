@@ -75,7 +75,7 @@ final class MissedEraFinder implements AutoCloseable {
 
     void start(Transport transport, Bytes greeting) {
         if (cluster.administrators().exist()) {
-            Thread thread = new Thread(() -> runChecks(transport, greeting), "pbft-replica-" + id + "-discovery");
+            Thread thread = new Thread(() -> runChecks(transport, greeting), "pbft-" + id + "-discovery");
             thread.setDaemon(true);
             stopAction = thread::interrupt;
             thread.start();

@@ -26,7 +26,7 @@ public final class ProofMerger implements AutoCloseable {
     /** Starts a merge unless one is running. */
     public synchronized void startMergeIfDue(long era) {
         if (era >= ProofFiles.SEGMENT_ERAS && (thread == null || !thread.isAlive())) {
-            thread = new Thread(() -> merge(era), "pbft-replica-" + id + "-proofs");
+            thread = new Thread(() -> merge(era), "pbft-" + id + "-proofs");
             thread.setDaemon(true);
             thread.start();
         }

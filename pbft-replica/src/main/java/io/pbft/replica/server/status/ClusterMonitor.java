@@ -128,7 +128,7 @@ public final class ClusterMonitor implements AutoCloseable {
         this.directory = directory;
         this.problemLog = new PeerProblemLog(self, quorum, cluster.parameters().clockSkewMillis());
         this.scheduler = Executors.newSingleThreadScheduledExecutor(task -> {
-            Thread newThread = new Thread(task, "pbft-replica-" + self + "-watch");
+            Thread newThread = new Thread(task, "pbft-" + self + "-watch");
             newThread.setDaemon(true);
             return newThread;
         });

@@ -10,21 +10,27 @@ import io.pbft.crypto.PublicKey;
 import io.pbft.crypto.Signature;
 import io.pbft.crypto.SignatureScheme;
 import io.pbft.crypto.Signer;
+import io.pbft.protocol.MessageType;
 import io.pbft.protocol.NodeId;
 import io.pbft.protocol.Verified;
 import io.pbft.protocol.Verifier;
 import io.pbft.protocol.codec.Codec;
+import io.pbft.protocol.message.Batch;
+import io.pbft.protocol.message.BatchBody;
 import io.pbft.protocol.message.Commit;
 import io.pbft.protocol.message.Message;
 import io.pbft.protocol.message.Signed;
+import io.pbft.protocol.message.client.Request;
 import io.pbft.replica.DriverFixture;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.LinkedBlockingQueue;
+import java.util.concurrent.Phaser;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Predicate;
+import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
@@ -49,7 +55,7 @@ class VerifierPoolTest {
     /** Takes the given number of accepted messages, as the core would, and releases the rejected frames. */
     private List<Verified<?>> take(int messages) {
         List<Verified<?>> taken = new ArrayList<>();
-        while (taken.size() < messages) {
+        while (taken.size() < messages && !Thread.currentThread().isInterrupted()) {
             inbox.drainCompletions(new ArrayList<>(), TimeUnit.SECONDS.toNanos(1));
             Inbox.ReceivedFrame arrival = inbox.pollMessage();
             if (arrival != null) {
@@ -83,7 +89,7 @@ class VerifierPoolTest {
     }
 
     @ParameterizedTest
-    @ValueSource(ints = {0, 1, 2})
+    @ValueSource(ints = {0, 1, 8})
     void senderOrderIsPreservedAndRejectionsAreCounted(int threads) {
         try (VerifierPool pool = pool(threads, DriverFixture.VERIFIER)) {
             NodeId one = NodeId.replica(1);
@@ -183,7 +189,9 @@ class VerifierPoolTest {
     @ValueSource(ints = {0, 1})
     void errorIsReportedAndNotBlamedOnTheSender(int threads) throws InterruptedException {
         Error noMemory = new OutOfMemoryError("tried");
-        SignatureScheme broken = new BrokenScheme(noMemory);
+        SignatureScheme broken = new ObservedScheme(() -> {
+            throw noMemory;
+        });
         try (VerifierPool pool = pool(threads, DriverFixture.verifier(broken))) {
             pool.submit(NodeId.replica(1), frame(commit(1, 1)), new CountingFlow());
             if (threads == 0) {
@@ -214,8 +222,48 @@ class VerifierPoolTest {
         }
     }
 
-    /** A signature scheme that throws an {@link Error} on verification. */
-    private record BrokenScheme(Error error) implements SignatureScheme {
+    /** Returns a batch of 16 requests, of which the one at {@code forged} has an invalid signature. */
+    private static Bytes batchBody(int forged) {
+        Signature none = Signature.copyOf(new byte[Signature.SIZE], 0, Signature.SIZE);
+        List<Signed<Request>> requests = new ArrayList<>();
+        for (int i = 0; i < 16; i++) {
+            Signed<Request> request =
+                    DriverFixture.batch(0, i + 1, "op").requests().get(0);
+            requests.add(i == forged ? new Signed<>(request.statement(), none) : request);
+        }
+        return frame(new BatchBody(new Batch(1_000, requests)));
+    }
+
+    @Test
+    void signaturesOfOneBatchAreSpreadOverTheThreadsWithoutReorderingTheSender() {
+        // The first verification on each of four threads waits for the other three threads.
+        Phaser fourThreads = new Phaser(4);
+        SignatureScheme meeting = new ObservedScheme(() -> {
+            if (fourThreads.getPhase() == 0) {
+                fourThreads.arriveAndAwaitAdvance();
+            }
+        });
+        try (VerifierPool pool = pool(8, DriverFixture.verifier(meeting))) {
+            pool.submit(NodeId.replica(1), batchBody(-1), new CountingFlow());
+            pool.submit(NodeId.replica(1), frame(commit(1, 1)), new CountingFlow());
+            assertThat(take(2)).extracting(Verified::type).containsExactly(MessageType.BATCH_BODY, MessageType.COMMIT);
+        }
+    }
+
+    @ParameterizedTest
+    @ValueSource(ints = {0, 8})
+    void invalidSignatureAtAnyPositionRejectsTheBatch(int threads) {
+        try (VerifierPool pool = pool(threads, DriverFixture.VERIFIER)) {
+            for (int forged = 0; forged <= 16; forged++) {
+                pool.submit(NodeId.replica(1), batchBody(forged), new CountingFlow());
+            }
+            take(1);
+            assertThat(counters.rejectionsByReason()).isEqualTo(Map.of("BAD_SIGNATURE", 16L));
+        }
+    }
+
+    /** Runs {@code beforeVerifying} before each verification. */
+    private record ObservedScheme(Runnable beforeVerifying) implements SignatureScheme {
         @Override
         public PublicKey publicKey(Bytes encoded) {
             return new Ed25519().publicKey(encoded);
@@ -228,7 +276,8 @@ class VerifierPoolTest {
 
         @Override
         public boolean verify(PublicKey key, byte[] payload, Signature signature) {
-            throw error;
+            beforeVerifying.run();
+            return DriverFixture.SCHEME.verify(key, payload, signature);
         }
     }
 

@@ -4,30 +4,32 @@ import java.util.concurrent.ArrayBlockingQueue;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.ThreadPoolExecutor;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.Consumer;
 
 /**
- * Signs replies off the core's thread. If the queue is full, the core's thread signs them itself, which applies
+ * Signs replies off the core's thread, one batch per thread at a time. If the queue is full, the core's thread signs them itself, which applies
  * backpressure to execution. Thread-safe.
  */
-final class ReplyThread implements AutoCloseable {
+final class ReplyThreads implements AutoCloseable {
     /** The maximum number of batches waiting to be signed. */
     private static final int QUEUED_BATCHES_MAX = 128;
 
-    private final ExecutorService thread;
+    private final ExecutorService threads;
     private final Consumer<Throwable> onFailure;
 
-    /** Creates the thread, which reports exceptions to {@code onFailure}. */
-    ReplyThread(String name, Consumer<Throwable> onFailure) {
+    /** Creates the threads, which report exceptions to {@code onFailure}. */
+    ReplyThreads(int count, String name, Consumer<Throwable> onFailure) {
         this.onFailure = onFailure;
-        this.thread = new ThreadPoolExecutor(
-                1,
-                1,
+        AtomicInteger created = new AtomicInteger();
+        this.threads = new ThreadPoolExecutor(
+                count,
+                count,
                 0,
                 TimeUnit.SECONDS,
                 new ArrayBlockingQueue<>(QUEUED_BATCHES_MAX),
                 task -> {
-                    Thread thread = new Thread(task, name);
+                    Thread thread = new Thread(task, name + "-reply-" + created.getAndIncrement());
                     thread.setDaemon(true);
                     return thread;
                 },
@@ -35,7 +37,7 @@ final class ReplyThread implements AutoCloseable {
     }
 
     void execute(Runnable signing) {
-        thread.execute(() -> {
+        threads.execute(() -> {
             try {
                 signing.run();
             } catch (Throwable cause) {
@@ -44,9 +46,9 @@ final class ReplyThread implements AutoCloseable {
         });
     }
 
-    /** Stops the thread without waiting for queued replies. */
+    /** Stops the threads without waiting for queued replies. */
     @Override
     public void close() {
-        thread.shutdownNow();
+        threads.shutdownNow();
     }
 }
