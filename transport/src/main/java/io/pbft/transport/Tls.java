@@ -76,8 +76,8 @@ final class Tls {
             new ASN1ObjectIdentifier("2.25.180542637169126751259920706748495824072");
 
     /**
-     * The application protocol (RFC 7301) of connections that may carry compact replies and group frames. Releases up to 0.3.0 neither
-     * offer nor select a protocol.
+     * The application protocol (RFC 7301) of connections that may carry compact replies and group frames. Releases up
+     * to 0.3.0 neither offer nor select a protocol.
      */
     static final String COMPACT_REPLIES_PROTOCOL = "pbft/2";
 

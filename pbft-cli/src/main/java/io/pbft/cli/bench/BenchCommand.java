@@ -46,7 +46,8 @@ import picocli.CommandLine.Spec;
             "",
             "A write puts a value of B bytes; a read gets a value of R bytes. Progress goes to standard error.",
             "For each local replica, the report shows CPU time per 1000 operations; network bytes,"
-                    + " fsyncs and context switches per operation; final resident memory; and, on Linux, the CPU time per operation of its busiest threads.",
+                    + " fsyncs and context switches per operation; final resident memory; and, on Linux, the"
+                    + " CPU time per operation of its busiest threads.",
             "If the primary is local, the report also shows the mean latency of each protocol stage."
         })
 public final class BenchCommand implements Callable<Integer> {

@@ -8,7 +8,7 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Runs the independent checks of one message, such as the client signatures of a batch, on the calling thread and on
- * helper threads. The outcome is that of running them in order: the failure with the lowest index is thrown.
+ * helper threads. The outcome equals that of a sequential run, so the failure with the lowest index is thrown.
  *
  * <p>A helper runs one chunk and then returns to the end of the executor's queue, so a large message delays other work
  * by only one chunk per thread. The caller takes every chunk that no helper has started. It therefore never waits for a

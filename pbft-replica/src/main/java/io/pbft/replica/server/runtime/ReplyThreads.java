@@ -8,7 +8,7 @@ import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.Consumer;
 
 /**
- * Signs replies off the core's thread, one batch per thread at a time. If the queue is full, the core's thread signs them itself, which applies
+ * Signs replies off the core's thread. If the queue is full, the core's thread signs them itself, which applies
  * backpressure to execution. Thread-safe.
  */
 final class ReplyThreads implements AutoCloseable {
