@@ -30,6 +30,7 @@ import io.pbft.cli.kv.IncrCommand;
 import io.pbft.cli.kv.PutCommand;
 import io.pbft.cli.kv.ScanCommand;
 import io.pbft.cli.kv.WatchCommand;
+import io.pbft.cli.ledger.LedgerCommand;
 import io.pbft.cli.recover.RecoverCommand;
 import io.pbft.cli.run.EtcdCommand;
 import io.pbft.cli.run.ReplicaCommand;
@@ -95,6 +96,7 @@ import picocli.CommandLine.Spec;
             ExportCommand.class,
             ImportCommand.class,
             VerifyCommand.class,
+            LedgerCommand.class,
             BenchCommand.class,
             FailoverCommand.class,
             SimCommand.class,

@@ -5,9 +5,9 @@ import io.pbft.cli.cluster.KnownEras;
 import io.pbft.cli.cluster.ReceiptProofFile;
 import io.pbft.cli.support.CliException;
 import io.pbft.cli.support.Exit;
-import io.pbft.cli.support.Failures;
 import io.pbft.cli.support.InputFile;
 import io.pbft.cli.support.Json;
+import io.pbft.cli.support.KvText;
 import io.pbft.cli.text.TerminalText;
 import io.pbft.client.Receipt;
 import io.pbft.crypto.Bytes;
@@ -18,7 +18,6 @@ import io.pbft.protocol.MalformedMessage;
 import io.pbft.protocol.Outcome;
 import io.pbft.protocol.Statement;
 import io.pbft.protocol.Verifier;
-import io.pbft.protocol.kv.KvOperation;
 import io.pbft.protocol.kv.KvResult;
 import io.pbft.protocol.message.Vote;
 import io.pbft.protocol.proof.Equivocation;
@@ -147,7 +146,7 @@ public final class VerifyCommand implements Callable<Integer> {
         Receipt receipt = Receipt.decode(content);
         List<Integer> signed = new ArrayList<>();
         receipt.trees().forEach(tree -> tree.signatories().forEach(by -> signed.add(by.replica())));
-        String operation = describeOperation(receipt.operation());
+        String operation = KvText.operation(receipt.operation());
         String result = describeResult(receipt);
         document.put("client", receipt.leaf().client());
         document.put("seq", receipt.leaf().seq());
@@ -210,54 +209,12 @@ public final class VerifyCommand implements Callable<Integer> {
         return statement.toString();
     }
 
-    /** Formats an operation as a key-value command if possible, and in hexadecimal otherwise. */
-    private static String describeOperation(Bytes payload) {
-        try {
-            KvOperation operation = KvOperation.decode(payload);
-            if (operation instanceof KvOperation.Put put) {
-                return "put " + Json.quote(put.key()) + " " + Json.quote(put.value());
-            }
-            if (operation instanceof KvOperation.Get get) {
-                return "get " + Json.quote(get.key());
-            }
-            if (operation instanceof KvOperation.Delete delete) {
-                return "delete " + Json.quote(delete.key());
-            }
-            if (operation instanceof KvOperation.CompareAndSet cas) {
-                return "cas " + Json.quote(cas.key()) + " "
-                        + cas.expected().map(Json::quote).orElse("(absent)") + " " + Json.quote(cas.value());
-            }
-            if (operation instanceof KvOperation.Increment increment) {
-                return "incr " + Json.quote(increment.key()) + " " + increment.by();
-            }
-            return "scan " + Json.quote(((KvOperation.Scan) operation).prefix());
-        } catch (MalformedMessage e) {
-            return "0x" + payload.toHex();
-        }
-    }
-
     private static String describeResult(Receipt receipt) {
         if (receipt.leaf().outcome() != Outcome.EXECUTED) {
             return receipt.leaf().outcome() + " " + Json.quote(receipt.result());
         }
         try {
-            KvResult result = KvResult.decode(receipt.result());
-            if (result instanceof KvResult.Value value) {
-                return value.value().map(Json::quote).orElse("absent");
-            }
-            if (result instanceof KvResult.Deleted deleted) {
-                return deleted.existed() ? "deleted" : "there was none";
-            }
-            if (result instanceof KvResult.Swapped swapped) {
-                return swapped.done() ? "swapped" : "not swapped";
-            }
-            if (result instanceof KvResult.Incremented incremented) {
-                return Long.toString(incremented.value());
-            }
-            if (result instanceof KvResult.Entries entries) {
-                return Failures.pluralize(entries.entries().size(), "key");
-            }
-            return "done";
+            return KvText.result(KvResult.decode(receipt.result()));
         } catch (MalformedMessage e) {
             return "0x" + receipt.result().toHex();
         }

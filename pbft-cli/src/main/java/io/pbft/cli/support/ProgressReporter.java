@@ -28,10 +28,17 @@ public final class ProgressReporter implements BackupFile.ProgressListener {
 
     @Override
     public void onProgress(long count, long bytes) {
-        if (count % 256 == 0 && System.nanoTime() - nextReportNanos >= 0) {
+        if (count % 256 == 0) {
+            report(count, totalEntries, bytes);
+        }
+    }
+
+    /** Prints the progress if it is time to, for callers that advance in larger steps. */
+    public void report(long count, long total, long bytes) {
+        if (System.nanoTime() - nextReportNanos >= 0) {
             nextReportNanos = System.nanoTime() + INTERVAL_NANOS;
-            String of = totalEntries == 0 ? "" : String.format(Locale.ROOT, " of %,d", totalEntries);
-            String share = totalEntries == 0 ? "" : " (" + 100 * count / totalEntries + " %)";
+            String of = total == 0 ? "" : String.format(Locale.ROOT, " of %,d", total);
+            String share = total == 0 ? "" : " (" + 100 * count / total + " %)";
             err.println(String.format(
                     Locale.ROOT,
                     "%s: %,d%s entries%s, %s",

@@ -3,6 +3,7 @@ package io.pbft.replica.ledger;
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Digest;
 import io.pbft.crypto.MerkleTree;
+import io.pbft.crypto.PublicKey;
 import io.pbft.protocol.Limits;
 import io.pbft.protocol.MalformedMessage;
 import io.pbft.protocol.Outcome;
@@ -10,7 +11,6 @@ import io.pbft.protocol.ReplyLeaf;
 import io.pbft.protocol.codec.Codec;
 import io.pbft.protocol.ledger.LedgerEntry;
 import io.pbft.protocol.message.Batch;
-import io.pbft.protocol.message.Signed;
 import io.pbft.protocol.message.client.Request;
 import io.pbft.protocol.wire.WireReader;
 import io.pbft.protocol.wire.WireWriter;
@@ -18,6 +18,7 @@ import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 
 /**
  * The batch and the outcomes that an entry commits to. A stored leaf omits the sequence number and the time, because
@@ -30,8 +31,14 @@ public record LedgerBody(Batch batch, List<ReplyLeaf> leaves) {
 
     static final int BYTES_MAX = Limits.BATCH_BYTES_MAX + Limits.BATCH_OPERATIONS_MAX * LEAF_BYTES;
 
-    /** An operation that has an outcome. Its bytes are a view of the batch. */
-    public record Operation(ReplyLeaf leaf, Bytes bytes) {}
+    /**
+     * An operation that has an outcome. Its bytes are a view of the batch.
+     *
+     * @param key the client's key, unless the batch lists no keys, or lists the same operation with two keys
+     */
+    public record Operation(ReplyLeaf leaf, Bytes bytes, Optional<PublicKey> key) {}
+
+    private record Ordered(Bytes bytes, Optional<PublicKey> key) {}
 
     private record OperationId(int client, long epoch, long number, Digest digest) {}
 
@@ -115,23 +122,28 @@ public record LedgerBody(Batch batch, List<ReplyLeaf> leaves) {
      * @throws LedgerException if a leaf belongs to no operation of the batch
      */
     public List<Operation> operations(IndexRecord record) {
-        Map<OperationId, Bytes> ordered = new HashMap<>();
-        for (Signed<Request> signed : batch.requests()) {
-            Request request = signed.statement();
+        Map<OperationId, Ordered> ordered = new HashMap<>();
+        for (int r = 0; r < batch.requests().size(); r++) {
+            Request request = batch.requests().get(r).statement();
+            Optional<PublicKey> key = batch.keys().isEmpty()
+                    ? Optional.empty()
+                    : Optional.of(batch.keys().get(r));
             for (int i = 0; i < request.operations().size(); i++) {
                 Bytes bytes = request.operation(i);
-                long number = request.firstNumber() + i;
-                ordered.put(new OperationId(request.client(), request.epoch(), number, Digest.of(bytes)), bytes);
+                ordered.merge(
+                        new OperationId(request.client(), request.epoch(), request.firstNumber() + i, Digest.of(bytes)),
+                        new Ordered(bytes, key),
+                        (first, second) -> first.equals(second) ? first : new Ordered(bytes, Optional.empty()));
             }
         }
         List<Operation> operations = new ArrayList<>(leaves.size());
         for (ReplyLeaf leaf : leaves) {
-            Bytes bytes = ordered.get(new OperationId(leaf.client(), leaf.epoch(), leaf.number(), leaf.operation()));
-            if (bytes == null) {
-                throw record.invalidBody("client " + leaf.client() + " has an outcome for an operation that the batch"
-                        + " does not contain");
+            Ordered match = ordered.get(new OperationId(leaf.client(), leaf.epoch(), leaf.number(), leaf.operation()));
+            if (match == null) {
+                throw record.invalidBody(
+                        "client " + leaf.client() + " has an outcome for an operation that is not in the batch");
             }
-            operations.add(new Operation(leaf, bytes));
+            operations.add(new Operation(leaf, match.bytes(), match.key()));
         }
         return operations;
     }

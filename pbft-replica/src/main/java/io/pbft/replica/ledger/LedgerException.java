@@ -6,6 +6,18 @@ public final class LedgerException extends RuntimeException {
 
     /** The place and the description of a fault. A number is -1 if it is unknown or does not apply. */
     public record Problem(String file, long offset, long entry, long seq, String description) {
+        /** Returns this problem as one that also affects the entries up to {@code last}. */
+        Problem repeatedUntil(long last) {
+            return last == entry
+                    ? this
+                    : new Problem(
+                            file,
+                            offset,
+                            entry,
+                            seq,
+                            description + "; the bodies up to entry " + last + " are invalid too");
+        }
+
         @Override
         public String toString() {
             return (entry < 0 ? "" : "entry " + entry + ", ") + (seq < 0 ? "" : "sequence number " + seq + ", ")
@@ -31,6 +43,15 @@ public final class LedgerException extends RuntimeException {
     static LedgerException inIndex(long entry, long seq, String description) {
         return new LedgerException(
                 LedgerLayout.indexFile(entry), LedgerLayout.recordOffset(entry), entry, seq, description);
+    }
+
+    static LedgerException pruned(long from, long to) {
+        return new LedgerException(
+                LedgerLayout.bodiesFile(from),
+                0,
+                from,
+                -1,
+                "this copy has pruned the operations of " + new EntryRanges.Range(from, to));
     }
 
     public Problem problem() {

@@ -11,7 +11,6 @@ import io.pbft.protocol.message.CheckpointCertificate;
 import io.pbft.protocol.proof.EraProofChain;
 import io.pbft.protocol.proof.EraProofChain.ProofResponse;
 import io.pbft.protocol.wire.WireReader;
-import io.pbft.protocol.wire.WireWriter;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
@@ -248,15 +247,18 @@ public final class LedgerReader {
     static LedgerFrontier checkRecord(Bytes stored, long first, LedgerFrontier before, Consumer<IndexRecord> checked) {
         long index = before.size();
         IndexRecord record = decodeRecord(stored, first, index);
-        WireWriter hashes = WireWriter.scratch();
+        List<Digest> hashes = new ArrayList<>();
         LedgerFrontier after =
-                new Subtree(0, index).appendTo(before, record.entry().leafHash(), hashes::digest);
+                new Subtree(0, index).appendTo(before, record.entry().leafHash(), hashes::add);
         int start = startOfRecord(first, index) + LedgerLayout.RECORD_BYTES;
-        if (!stored.view(start, start + hashes.size()).equals(hashes.toBytes())) {
-            throw LedgerException.inIndex(
-                    index,
-                    record.entry().seq(),
-                    "the entry does not match the stored hashes, so a record was changed, removed or moved");
+        for (int level = 0; level < hashes.size(); level++) {
+            if (!hashes.get(level).isAt(stored, start + level * Digest.SIZE)) {
+                throw LedgerException.inIndex(
+                        index,
+                        record.entry().seq(),
+                        "a record was changed, removed or moved: the stored hash does not match "
+                                + new EntryRanges.Range(index + 1 - (1L << level), index + 1));
+            }
         }
         checked.accept(record);
         return after;
@@ -269,7 +271,8 @@ public final class LedgerReader {
     private static IndexRecord decodeRecord(Bytes stored, long first, long index) {
         int start = startOfRecord(first, index);
         int end = start + LedgerLayout.recordBytes(index);
-        if (stored.size() < end) {
+        // A hole in the file reads as sequence number 0, which no entry has.
+        if (stored.size() < end || stored.getLong(start) == 0) {
             throw LedgerException.inIndex(index, -1, "the record is missing or truncated");
         }
         try {

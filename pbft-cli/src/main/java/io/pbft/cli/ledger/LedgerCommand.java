@@ -1,0 +1,11 @@
+package io.pbft.cli.ledger;
+
+import io.pbft.cli.support.CommandGroup;
+import picocli.CommandLine.Command;
+
+/** {@code pbft ledger}: the commands that work on a copy of the ledger. */
+@Command(
+        name = "ledger",
+        description = "Audit, read and prune the verifiable history of a cluster.",
+        subcommands = {LedgerVerifyCommand.class, ShowCommand.class, PruneCommand.class})
+public final class LedgerCommand extends CommandGroup {}

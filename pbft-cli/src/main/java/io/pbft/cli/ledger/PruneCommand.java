@@ -1,0 +1,88 @@
+package io.pbft.cli.ledger;
+
+import io.pbft.cli.support.CliException;
+import io.pbft.cli.support.Exit;
+import io.pbft.cli.support.Failures;
+import io.pbft.cli.support.Json;
+import io.pbft.cli.support.ProgressReporter;
+import io.pbft.cli.text.TerminalText;
+import io.pbft.replica.PlainText;
+import io.pbft.replica.ledger.LedgerPruner;
+import java.io.IOException;
+import java.io.PrintWriter;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.concurrent.Callable;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Model.CommandSpec;
+import picocli.CommandLine.Option;
+import picocli.CommandLine.Parameters;
+import picocli.CommandLine.Spec;
+
+/** {@code pbft ledger prune}: deletes old bodies from one copy. */
+@Command(
+        name = "prune",
+        description = {
+            "Delete old operations from one copy of the ledger, after verifying that other copies have them.",
+            "Only whole segments of 4,096 entries are pruned. Their index and heads remain. The replica or observer"
+                    + " may keep running. The other copies must keep these operations, or they are lost."
+        },
+        footer = {"Examples:", "  pbft ledger prune my-cluster/replica-0/ledger --before 5000000 --copy /mnt/archive"})
+final class PruneCommand implements Callable<Integer> {
+    @Spec
+    private CommandSpec spec;
+
+    @Parameters(index = "0", paramLabel = "DIR", description = "The ledger directory to prune.")
+    private Path dir;
+
+    @Option(
+            names = "--before",
+            paramLabel = "SEQ",
+            required = true,
+            description = "Keep the operations from this sequence number on.")
+    private long beforeSeq;
+
+    @Option(
+            names = "--copy",
+            paramLabel = "DIR|URL",
+            required = true,
+            description = "A different copy that keeps the operations. Repeat the option to require several.")
+    private List<String> copies = new ArrayList<>();
+
+    @Option(names = "--json", description = "Print one JSON document.")
+    private boolean json;
+
+    @Override
+    public Integer call() throws Exception {
+        if (!Files.isDirectory(dir)) {
+            throw CliException.usage(dir + " is not a directory. Run the command on the machine that has the copy");
+        }
+        LedgerPruner pruner =
+                new LedgerPruner(dir, copies.stream().map(LedgerOptions::open).toList());
+        ProgressReporter progress = new ProgressReporter(spec.commandLine().getErr(), "verified in a copy", 0);
+        LedgerPruner.Result result;
+        try {
+            result = LedgerOptions.reportFailures(() -> pruner.prune(beforeSeq, progress::report));
+        } catch (LedgerPruner.Refused e) {
+            throw CliException.failed("cannot prune, because " + TerminalText.escapeLine("" + e.getMessage())
+                    + ". Name a complete, separate copy with --copy");
+        } catch (IOException e) {
+            throw CliException.usage("cannot prune " + dir + ": " + Failures.describeFileError(e), e);
+        }
+        PrintWriter out = spec.commandLine().getOut();
+        if (json) {
+            Json.print(
+                    out,
+                    Json.object().put("prunedEntries", result.prunedEntries()).put("freedBytes", result.freedBytes()));
+        } else if (result.freedBytes() == 0) {
+            out.println("Nothing was deleted: no further segment is complete below sequence number " + beforeSeq + ".");
+        } else {
+            out.println("Freed " + PlainText.formatMegabytes(result.freedBytes()) + ". The first "
+                    + result.prunedEntries() + " entries are now pruned.");
+        }
+        out.flush();
+        return Exit.OK;
+    }
+}

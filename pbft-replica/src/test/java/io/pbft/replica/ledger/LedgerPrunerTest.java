@@ -1,0 +1,116 @@
+package io.pbft.replica.ledger;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import io.pbft.crypto.Bytes;
+import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.Optional;
+import java.util.function.Predicate;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+/** Tests that pruning never deletes the last copy. */
+class LedgerPrunerTest {
+    private static final int SEGMENT = LedgerLayout.SEGMENT_ENTRIES;
+    private static final String FIRST_BODIES = "bodies/0/0";
+    private static final SignedHistory HISTORY =
+            new SignedHistory().execute(SEGMENT + 5, "a").checkpoint();
+
+    private final MemoryLedgerFiles copy = new MemoryLedgerFiles();
+
+    @TempDir
+    private Path temp;
+
+    private Path dir;
+
+    @BeforeEach
+    void write() {
+        HISTORY.write(copy);
+        dir = temp.resolve("ledger");
+        copyTo(dir, name -> true);
+    }
+
+    private void copyTo(Path target, Predicate<String> selected) {
+        LedgerFiles disk = new DiskLedgerFiles(target);
+        copy.names().stream()
+                .filter(selected)
+                .forEach(name -> disk.replace(name, copy.read(name, 0, Integer.MAX_VALUE)));
+    }
+
+    private LedgerPruner.Result prune(long beforeSeq, LedgerSource... copies) throws Exception {
+        return new LedgerPruner(dir, List.of(copies)).prune(beforeSeq, (entries, total, bytes) -> {});
+    }
+
+    private void assertRefused(LedgerSource other, String reason) {
+        assertThatThrownBy(() -> prune(Long.MAX_VALUE, other))
+                .isInstanceOf(LedgerPruner.Refused.class)
+                .hasMessageContaining(reason);
+        assertThat(dir.resolve(FIRST_BODIES)).exists();
+        assertThat(new LedgerReader(LedgerSource.open(dir.toString())).pruned().join())
+                .isZero();
+    }
+
+    private static Bytes marker(long entries) {
+        return Bytes.wrap(ByteBuffer.allocate(Long.BYTES).putLong(entries).array());
+    }
+
+    @Test
+    void prunesOnlyWholeSegmentsBelowTheSequenceNumber() throws Exception {
+        assertThat(prune(SEGMENT, LedgerSource.of(copy)).prunedEntries()).isZero();
+
+        assertThat(prune(SEGMENT + 1, LedgerSource.of(copy)))
+                .isEqualTo(new LedgerPruner.Result(SEGMENT, copy.size(FIRST_BODIES)));
+
+        assertThat(dir.resolve(FIRST_BODIES)).doesNotExist();
+        assertThat(new LedgerVerifier(LedgerSource.open(dir.toString()), HISTORY.genesis, SignedHistory.SCHEME)
+                        .verify(Optional.empty(), (entries, total, bytes) -> {})
+                        .problems())
+                .extracting(LedgerException.Problem::description)
+                .containsExactly("this copy has pruned the operations of entries 0 to 4095");
+    }
+
+    @Test
+    void sameFilesUnderADifferentNameAreNoCopy() throws IOException {
+        Path linked = temp.resolve("linked");
+        copyTo(linked, name -> !name.startsWith("bodies"));
+        Files.createSymbolicLink(linked.resolve("bodies"), dir.resolve("bodies"));
+
+        assertRefused(LedgerSource.open(dir + "/../ledger"), "shares its files");
+        assertRefused(LedgerSource.open(linked.toString()), "shares its files");
+    }
+
+    @Test
+    void corruptOrPrunedCopyDoesNotCount() {
+        copy.write(FIRST_BODIES, 5_000, Bytes.utf8("edit"));
+        assertRefused(LedgerSource.of(copy), "incomplete or different");
+
+        copy.replace("pruned", marker(SEGMENT));
+        assertRefused(LedgerSource.of(copy), "has pruned");
+    }
+
+    @Test
+    void copyThatStartsToPruneMeanwhileDoesNotCount() {
+        assertRefused(
+                (file, offset, length) -> {
+                    if (file.equals(FIRST_BODIES)) {
+                        copy.replace("pruned", marker(SEGMENT));
+                    }
+                    return LedgerSource.of(copy).read(file, offset, length);
+                },
+                "is being pruned");
+    }
+
+    @Test
+    void interruptedRunIsCompleted() throws Exception {
+        new DiskLedgerFiles(dir).replace("pruned", marker(SEGMENT));
+        Files.move(dir.resolve(FIRST_BODIES), dir.resolve(FIRST_BODIES + ".pruning"));
+
+        assertThat(prune(0, LedgerSource.of(copy)).freedBytes()).isEqualTo(copy.size(FIRST_BODIES));
+    }
+}
