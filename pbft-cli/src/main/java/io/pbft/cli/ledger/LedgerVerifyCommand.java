@@ -44,7 +44,7 @@ import picocli.CommandLine.Spec;
         footer = {
             "Examples:",
             "  pbft ledger verify copy --genesis genesis.json --save-head mine.head",
-            "  pbft ledger verify http://127.0.0.1:8080 --genesis genesis.json --head mine.head"
+            "  pbft ledger verify copy --genesis genesis.json --head mine.head"
         })
 final class LedgerVerifyCommand implements Callable<Integer> {
     @Spec

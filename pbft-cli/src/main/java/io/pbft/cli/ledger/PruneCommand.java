@@ -29,7 +29,7 @@ import picocli.CommandLine.Spec;
             "Only whole segments of 4,096 entries are pruned. Their index and heads remain. The replica or observer"
                     + " may keep running. The other copies must keep these operations, or they are lost."
         },
-        footer = {"Examples:", "  pbft ledger prune my-cluster/replica-0/ledger --before 5000000 --copy /mnt/archive"})
+        footer = {"Examples:", "  pbft ledger prune replica-0/ledger --before 5000000 --copy /mnt/archive"})
 final class PruneCommand implements Callable<Integer> {
     @Spec
     private CommandSpec spec;

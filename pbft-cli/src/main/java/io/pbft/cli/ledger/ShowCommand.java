@@ -41,7 +41,7 @@ import picocli.CommandLine.Spec;
         footer = {
             "Examples:",
             "  pbft ledger show copy --genesis genesis.json --key greeting",
-            "  pbft ledger show copy --genesis genesis.json --client 3 --since 2026-01-01T00:00:00Z --json"
+            "  pbft ledger show copy --genesis genesis.json --client 3 --since 2026-01-31"
         })
 final class ShowCommand implements Callable<Integer> {
     @Spec
