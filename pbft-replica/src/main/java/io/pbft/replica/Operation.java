@@ -4,6 +4,7 @@ import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Digest;
 import io.pbft.protocol.Limits;
 import io.pbft.protocol.Rights;
+import java.util.Set;
 
 /**
  * A client operation and its execution context. Replicas create operations, and state machine tests can create their
@@ -24,9 +25,24 @@ import io.pbft.protocol.Rights;
  * @param resultBytesMax the size of the largest result that the client can receive, which is identical on all replicas.
  *     It is below {@link Limits#RESULT_BYTES_MAX} if too many results are unacknowledged. An operation with a larger
  *     result is rolled back after it has run, so check this value before expensive work
+ * @param revokedClients the clients that a cluster with a charter has revoked, and otherwise empty. A layer that stores
+ *     operations for later, like timers, must not run theirs. The set must be immutable
  */
 public record Operation(
-        Bytes payload, int client, long seq, long timeMillis, Digest seed, Rights rights, int resultBytesMax) {
+        Bytes payload,
+        int client,
+        long seq,
+        long timeMillis,
+        Digest seed,
+        Rights rights,
+        int resultBytesMax,
+        Set<Integer> revokedClients) {
+    /** Creates an operation in a cluster without revoked clients. */
+    public Operation(
+            Bytes payload, int client, long seq, long timeMillis, Digest seed, Rights rights, int resultBytesMax) {
+        this(payload, client, seq, timeMillis, seed, rights, resultBytesMax, Set.of());
+    }
+
     /** Creates an operation whose result may have the maximum size. */
     public Operation(Bytes payload, int client, long seq, long timeMillis, Digest seed, Rights rights) {
         this(payload, client, seq, timeMillis, seed, rights, Limits.RESULT_BYTES_MAX);
@@ -59,30 +75,30 @@ public record Operation(
     }
 
     public Operation withPayload(Bytes other) {
-        return new Operation(other, client, seq, timeMillis, seed, rights, resultBytesMax);
+        return new Operation(other, client, seq, timeMillis, seed, rights, resultBytesMax, revokedClients);
     }
 
     public Operation withClient(int other) {
-        return new Operation(payload, other, seq, timeMillis, seed, rights, resultBytesMax);
+        return new Operation(payload, other, seq, timeMillis, seed, rights, resultBytesMax, revokedClients);
     }
 
     public Operation withSeq(long other) {
-        return new Operation(payload, client, other, timeMillis, seed, rights, resultBytesMax);
+        return new Operation(payload, client, other, timeMillis, seed, rights, resultBytesMax, revokedClients);
     }
 
     public Operation withTimeMillis(long other) {
-        return new Operation(payload, client, seq, other, seed, rights, resultBytesMax);
+        return new Operation(payload, client, seq, other, seed, rights, resultBytesMax, revokedClients);
     }
 
     public Operation withSeed(Digest other) {
-        return new Operation(payload, client, seq, timeMillis, other, rights, resultBytesMax);
+        return new Operation(payload, client, seq, timeMillis, other, rights, resultBytesMax, revokedClients);
     }
 
     public Operation withRights(Rights other) {
-        return new Operation(payload, client, seq, timeMillis, seed, other, resultBytesMax);
+        return new Operation(payload, client, seq, timeMillis, seed, other, resultBytesMax, revokedClients);
     }
 
     public Operation withResultBytesMax(int other) {
-        return new Operation(payload, client, seq, timeMillis, seed, rights, other);
+        return new Operation(payload, client, seq, timeMillis, seed, rights, other, revokedClients);
     }
 }

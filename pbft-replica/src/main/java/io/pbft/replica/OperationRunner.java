@@ -76,7 +76,8 @@ final class OperationRunner {
                     batch.timeMillis(),
                     batch.seed(),
                     call.permissions(),
-                    budgetMeter.availableBytes(call.client()));
+                    budgetMeter.availableBytes(call.client()),
+                    batch.revokedClients());
             results.add(apply(operation, budgetMeter, events));
         }
         return results;

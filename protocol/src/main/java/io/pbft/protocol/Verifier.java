@@ -587,6 +587,9 @@ public final class Verifier {
         if (adminOperation instanceof AdminOperation.ChangeQuota quota) {
             return quota.change().isSigned(context.clusterId(), scheme);
         }
+        if (adminOperation instanceof AdminOperation.SubmitProposal submit) {
+            return submit.approved().isSigned(scheme);
+        }
         if (adminOperation instanceof AdminOperation.CancelTimers cancel) {
             return cancel.cancellation().isSigned(context.clusterId(), scheme);
         }

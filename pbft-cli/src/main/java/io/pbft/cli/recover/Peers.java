@@ -11,6 +11,7 @@ import io.pbft.crypto.Ed25519;
 import io.pbft.protocol.ClusterConfig;
 import io.pbft.protocol.membership.AdminOperation;
 import io.pbft.protocol.membership.AdminResult;
+import io.pbft.protocol.membership.KeyRenewal;
 import io.pbft.protocol.membership.Plan;
 import io.pbft.protocol.membership.RecoveryAgentIds;
 import io.pbft.replica.server.status.ProbeResult;
@@ -30,7 +31,7 @@ interface Peers {
     List<ProbeResult> probe(ClusterConfig cluster);
 
     /** Submits a renewal and returns the verdict, or empty if the outcome is unknown. */
-    Optional<AdminResult.Verdict> submitRenewal(ClusterConfig cluster, Plan plan, Duration timeout);
+    Optional<AdminResult.Verdict> submitRenewal(ClusterConfig cluster, Plan plan, Bytes newKey, Duration timeout);
 
     /** Reaches the replicas over the network, with the recovery key of {@code replica}. */
     record OverNetwork(int replica, Bytes recoveryKey) implements Peers {
@@ -54,8 +55,10 @@ interface Peers {
         }
 
         @Override
-        public Optional<AdminResult.Verdict> submitRenewal(ClusterConfig cluster, Plan plan, Duration timeout) {
-            Plan.Approved signed = plan.approve(cluster.clusterId(), List.of(new Ed25519().signer(recoveryKey)));
+        public Optional<AdminResult.Verdict> submitRenewal(
+                ClusterConfig cluster, Plan plan, Bytes newKey, Duration timeout) {
+            Plan.Approved signed = KeyRenewal.approve(
+                    plan, cluster.clusterId(), new Ed25519().signer(recoveryKey), new Ed25519().signer(newKey));
             ClientConfig config = ClientConfig.of(cluster, RecoveryAgentIds.clientId(replica), recoveryKey)
                     .withDeadline(timeout)
                     .withCloseTimeout(CLOSE_TIMEOUT);

@@ -325,15 +325,9 @@ final class RecoveryAgent {
         var unused = requireRegistration(cluster);
         int leader = chooseNextPrimary(cluster, margin.votingPeers());
         long deadline = System.nanoTime() + renewalTimeout.toNanos();
-        Plan current = new Plan(
-                cluster.era().number(),
-                cluster.replicas(),
-                cluster.parameters(),
-                cluster.era().leader(),
-                0,
-                cluster.era().recovery());
-        Plan plan = KeyRenewal.buildPlan(current, id, AgentDirectory.publicKey(next), leader, clock.getAsLong());
-        Optional<AdminResult.Verdict> verdict = peers.submitRenewal(cluster, plan, renewalTimeout);
+        Plan plan =
+                KeyRenewal.buildPlan(Plan.of(cluster), id, AgentDirectory.publicKey(next), leader, clock.getAsLong());
+        Optional<AdminResult.Verdict> verdict = peers.submitRenewal(cluster, plan, next, renewalTimeout);
         if (verdict.isPresent() && verdict.get() != AdminResult.Verdict.DONE) {
             if (verdict.get() == AdminResult.Verdict.KEY_IN_USE) {
                 discardNextKey();

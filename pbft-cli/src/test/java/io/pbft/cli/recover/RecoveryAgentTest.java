@@ -696,7 +696,8 @@ class RecoveryAgentTest {
         }
 
         @Override
-        public Optional<AdminResult.Verdict> submitRenewal(ClusterConfig known, Plan plan, Duration timeout) {
+        public Optional<AdminResult.Verdict> submitRenewal(
+                ClusterConfig known, Plan plan, Bytes newKey, Duration timeout) {
             if (reachesNoPeer()) {
                 return Optional.empty();
             }

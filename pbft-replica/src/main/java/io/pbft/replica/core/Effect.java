@@ -20,6 +20,7 @@ import io.pbft.protocol.message.client.Request;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.Set;
 import java.util.TreeMap;
 
 /**
@@ -43,11 +44,23 @@ public sealed interface Effect {
      * Runs operations on the state machine and responds with {@link Input.Executed}. Each sequence number is emitted
      * once, in ascending order and without gaps. If a result does not fit into {@code budget}, the operation is rolled
      * back and its outcome is {@link Outcome#RESULTS_FULL}.
+     *
+     * @param revokedClients an immutable set; see {@link io.pbft.replica.Operation#revokedClients}
      */
-    record Execute(long seq, long timeMillis, Digest seed, List<OperationCall> calls, ResultBudget budget)
+    record Execute(
+            long seq,
+            long timeMillis,
+            Digest seed,
+            List<OperationCall> calls,
+            ResultBudget budget,
+            Set<Integer> revokedClients)
             implements Effect {
         public Execute {
             calls = List.copyOf(calls);
+        }
+
+        public Execute(long seq, long timeMillis, Digest seed, List<OperationCall> calls, ResultBudget budget) {
+            this(seq, timeMillis, seed, calls, budget, Set.of());
         }
     }
 

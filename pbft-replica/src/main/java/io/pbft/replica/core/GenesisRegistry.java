@@ -1,15 +1,18 @@
 package io.pbft.replica.core;
 
+import io.pbft.crypto.Digest;
 import io.pbft.crypto.PublicKey;
 import io.pbft.protocol.Administrators;
 import io.pbft.protocol.ClientKeys;
 import io.pbft.protocol.ClusterConfig;
 import io.pbft.protocol.Rights;
+import io.pbft.protocol.governance.EraConfig;
 import io.pbft.protocol.membership.ClusterIds;
 import io.pbft.protocol.membership.KeyRenewal;
 import io.pbft.protocol.membership.Registration;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Optional;
 import java.util.TreeMap;
 
 /**
@@ -24,13 +27,17 @@ import java.util.TreeMap;
  *     {@link #NOT_ACTIVATED} if an administrator has yet to activate it. Before activation the clients are the same, but
  *     batches do not carry their keys
  * @param prunesRenewals whether the cluster removes old renewals from its state without an activation
+ * @param clusterId the ID that proposals must name
+ * @param founding the configuration of era 0 if it has a charter, because no plan describes that era
  */
 public record GenesisRegistry(
         int requiredApprovals,
         List<Registration> registrations,
         List<PublicKey> replicaKeys,
         long activeAfterSeq,
-        boolean prunesRenewals) {
+        boolean prunesRenewals,
+        Digest clusterId,
+        Optional<EraConfig> founding) {
     /** The empty registry of a cluster whose clients are listed in {@code cluster.json}. */
     public static final GenesisRegistry NONE = new GenesisRegistry(0, List.of(), List.of());
 
@@ -50,12 +57,13 @@ public record GenesisRegistry(
 
     /** Creates a registry that is active from the start. */
     public GenesisRegistry(int requiredApprovals, List<Registration> registrations, List<PublicKey> replicaKeys) {
-        this(requiredApprovals, registrations, replicaKeys, 0, false);
+        this(requiredApprovals, registrations, replicaKeys, 0, false, Digest.ZERO, Optional.empty());
     }
 
     /** Returns a copy that becomes active after {@code seq}. */
     public GenesisRegistry activatedAfter(long seq) {
-        return new GenesisRegistry(requiredApprovals, registrations, replicaKeys, seq, prunesRenewals);
+        return new GenesisRegistry(
+                requiredApprovals, registrations, replicaKeys, seq, prunesRenewals, clusterId, founding);
     }
 
     public static GenesisRegistry of(ClusterConfig cluster) {
@@ -73,7 +81,16 @@ public record GenesisRegistry(
                         .map(ClusterConfig.ReplicaInfo::publicKey)
                         .toList());
         boolean prunes = ClusterIds.generation(cluster.clusterId()) >= KeyRenewal.PRUNING_GENERATION;
-        return new GenesisRegistry(founders.requiredApprovals, founders.registrations, founders.replicaKeys, 0, prunes);
+        // The charter defines the operators, and only proposals register clients, whatever the file lists.
+        boolean chartered = cluster.charter().exists();
+        return new GenesisRegistry(
+                founders.requiredApprovals,
+                chartered ? List.of() : founders.registrations,
+                founders.replicaKeys,
+                0,
+                prunes,
+                cluster.clusterId(),
+                chartered && cluster.era().number() == 0 ? Optional.of(EraConfig.of(cluster)) : Optional.empty());
     }
 
     /**

@@ -20,7 +20,8 @@ import java.util.List;
  * <p>Timers use the agreed time, which advances only when operations are ordered. Before each operation, up to {@value
  * #FIRED_PER_OPERATION_MAX} due timers fire in order of their due time. On an idle cluster, timers therefore wait for the next
  * operation. A scheduled operation runs as the client that set the timer, with the permissions that the client had at
- * that time. If it fails, only that operation is rolled back, and the timer records the error.
+ * that time. If it fails, only that operation is rolled back, and the timer records the error. In a cluster with a
+ * charter, the timers of a revoked client are discarded when they are due.
  *
  * <p>Place this layer around {@link Services} or inside a named service. Its keys start with the bytes 0xFF 0xFF, which
  * the wrapped service cannot use.
@@ -80,7 +81,7 @@ public final class Timers implements StateMachine {
     /** Removes a timer, runs its operation and returns the bytes that it emitted. */
     private int fireTimer(TimerTable.DueTimer due, Operation now, State state) {
         TimerTable.Entry timer = new TimerTable(state).removeDue(due).orElse(null);
-        if (timer == null) {
+        if (timer == null || now.revokedClients().contains(due.client())) {
             return 0;
         }
         NestedTransaction attempt = new NestedTransaction(state, TIMER_EMITTED_BYTES_MAX);

@@ -5,9 +5,11 @@ import io.pbft.crypto.Digest;
 import io.pbft.crypto.PublicKey;
 import io.pbft.protocol.Administrators;
 import io.pbft.protocol.ClusterConfig.ReplicaInfo;
+import io.pbft.protocol.Rights;
 import io.pbft.protocol.membership.AdminResult.Verdict;
 import io.pbft.protocol.membership.Change.Approval;
 import io.pbft.protocol.membership.RecoveryPolicy;
+import io.pbft.protocol.membership.Registration;
 import io.pbft.protocol.wire.WireReader;
 import io.pbft.protocol.wire.WireWriter;
 import java.util.ArrayList;
@@ -122,6 +124,20 @@ public record Charter(Digest id, int threshold, List<Organization> organizations
             keys.add(organization.operatorKey());
         }
         return new Administrators(threshold, keys);
+    }
+
+    /** Internal. Returns the registrations under which the operators connect. */
+    public List<Registration> operatorRegistrations() {
+        return organizations.stream()
+                .map(each -> new Registration(
+                        Administrators.FIRST_ID + each.id(),
+                        each.operatorKey(),
+                        each.name(),
+                        Rights.ALL,
+                        true,
+                        1,
+                        each.name()))
+                .toList();
     }
 
     /**

@@ -1,11 +1,13 @@
 package io.pbft.protocol.governance;
 
+import io.pbft.crypto.PublicKey;
 import io.pbft.protocol.ClusterConfig;
 import io.pbft.protocol.ClusterConfig.ReplicaInfo;
 import io.pbft.protocol.ProtocolParameters;
 import io.pbft.protocol.membership.Plan;
 import io.pbft.protocol.membership.RecoveryPolicy;
 import java.util.List;
+import java.util.stream.Stream;
 
 /** The part of an era's configuration that proposals change. Replicas, clients and reviewers derive the next one alike. */
 public record EraConfig(
@@ -25,6 +27,16 @@ public record EraConfig(
 
     public static EraConfig of(Plan plan) {
         return new EraConfig(plan.era(), plan.replicas(), plan.parameters(), plan.recovery(), plan.charter());
+    }
+
+    /** Returns the keys of the replicas, their recovery agents and the organizations. */
+    public List<PublicKey> keys() {
+        return Stream.of(
+                        replicas.stream().map(ReplicaInfo::publicKey),
+                        recovery.agents().stream().map(RecoveryPolicy.Agent::key),
+                        charter.keys().stream())
+                .flatMap(keys -> keys)
+                .toList();
     }
 
     /**

@@ -4,6 +4,7 @@ import io.pbft.crypto.Bytes;
 import io.pbft.protocol.Limits;
 import io.pbft.protocol.MalformedMessage;
 import io.pbft.protocol.MalformedMessage.Reason;
+import io.pbft.protocol.governance.Proposal;
 import io.pbft.protocol.wire.WireReader;
 import io.pbft.protocol.wire.WireWriter;
 
@@ -93,6 +94,9 @@ public sealed interface AdminOperation {
     /** Sets or removes a client's quota, and returns {@link AdminResult.ChangeResult} with the settings' revision. */
     record ChangeQuota(QuotaChange.Approved change) implements AdminOperation {}
 
+    /** Executes a proposal in a cluster with a charter, and returns {@link AdminResult.ChangeResult}. */
+    record SubmitProposal(Proposal.Approved approved) implements AdminOperation {}
+
     default Bytes encode() {
         WireWriter out = new WireWriter();
         if (this instanceof ChangeRegistration make) {
@@ -140,6 +144,9 @@ public sealed interface AdminOperation {
         } else if (this instanceof ChangeQuota quota) {
             out.u8(16);
             quota.change().put(out);
+        } else if (this instanceof SubmitProposal submit) {
+            out.u8(17);
+            submit.approved().put(out);
         }
         return out.toBytes();
     }
@@ -152,7 +159,7 @@ public sealed interface AdminOperation {
     static AdminOperation decode(Bytes encoding) {
         WireReader in = new WireReader(encoding);
         try {
-            int code = in.u8("code", 16);
+            int code = in.u8("code", 17);
             AdminOperation operation = switch (code) {
                 case 1 -> new ChangeRegistration(Change.read(in));
                 case 2 -> new ListRegistrations(in.u32("from", Integer.MAX_VALUE));
@@ -170,7 +177,8 @@ public sealed interface AdminOperation {
                 case 14 -> new ChangeSettings(SettingsChange.Approved.read(in));
                 case 15 -> new ListQuotas(in.u32("from", Integer.MAX_VALUE));
                 case 16 -> new ChangeQuota(QuotaChange.Approved.read(in));
-                default -> throw in.malformed(Reason.UNKNOWN_CODE, "code", "1 to 16", code);
+                case 17 -> new SubmitProposal(Proposal.Approved.read(in));
+                default -> throw in.malformed(Reason.UNKNOWN_CODE, "code", "1 to 17", code);
             };
             in.requireEnd();
             return operation;

@@ -14,6 +14,7 @@ import io.pbft.protocol.MalformedMessage;
 import io.pbft.protocol.ProtocolParameters;
 import io.pbft.protocol.Quorum;
 import io.pbft.protocol.governance.Charter;
+import io.pbft.protocol.governance.EraConfig;
 import io.pbft.protocol.governance.Proposal;
 import io.pbft.protocol.wire.WireReader;
 import io.pbft.protocol.wire.WireWriter;
@@ -21,7 +22,6 @@ import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
-import java.util.stream.Stream;
 
 /**
  * The complete configuration of the next {@link Era}, in the form that administrators sign. A plan names the era that
@@ -177,12 +177,7 @@ public record Plan(
 
     /** Returns the keys of the replicas, their recovery agents and the organizations. */
     public List<PublicKey> keys() {
-        return Stream.of(
-                        replicas.stream().map(ReplicaInfo::publicKey),
-                        recovery.agents().stream().map(RecoveryPolicy.Agent::key),
-                        charter.keys().stream())
-                .flatMap(keys -> keys)
-                .toList();
+        return EraConfig.of(this).keys();
     }
 
     public Members members() {

@@ -42,6 +42,10 @@ public record Registration(
         this(id, key, name, rights, active, configuration, "");
     }
 
+    public Registration withConfiguration(long number) {
+        return new Registration(id, key, name, rights, active, number, owner);
+    }
+
     public boolean isAdministrator() {
         return id >= Administrators.FIRST_ID;
     }

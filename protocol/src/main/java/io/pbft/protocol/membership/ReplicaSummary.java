@@ -3,6 +3,7 @@ package io.pbft.protocol.membership;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import io.pbft.crypto.Bytes;
+import io.pbft.protocol.governance.Charter;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
@@ -20,9 +21,14 @@ import java.util.TreeMap;
  * @param services the installed versions of each versioned service, by name
  * @param managesTimers whether the replica's build can list and cancel timers
  * @param settingsRevision the revision of the cluster's settings, or {@link #NO_SETTINGS} if the build lacks them
+ * @param supportsCharter whether the replica's build can run a cluster with a charter
  */
 public record ReplicaSummary(
-        boolean serving, Map<String, List<Integer>> services, boolean managesTimers, long settingsRevision) {
+        boolean serving,
+        Map<String, List<Integer>> services,
+        boolean managesTimers,
+        long settingsRevision,
+        boolean supportsCharter) {
     public static final long NO_SETTINGS = -1;
 
     /** The feature that a replica reports if it can list and cancel timers. */
@@ -47,6 +53,12 @@ public record ReplicaSummary(
     /** Creates the summary of a replica of a release before 0.4.0. */
     public ReplicaSummary(boolean serving, Map<String, List<Integer>> services, boolean managesTimers) {
         this(serving, services, managesTimers, NO_SETTINGS);
+    }
+
+    /** Creates the summary of a replica that does not support charters. */
+    public ReplicaSummary(
+            boolean serving, Map<String, List<Integer>> services, boolean managesTimers, long settingsRevision) {
+        this(serving, services, managesTimers, settingsRevision, false);
     }
 
     /** Encodes a status query. */
@@ -76,12 +88,14 @@ public record ReplicaSummary(
         boolean serving = !status.hasNonNull("halted")
                 && !NOT_SERVING_STATES.contains(status.path("state").asText());
         boolean managesTimers = false;
+        boolean supportsCharter = false;
         for (JsonNode feature : reply.path("versions").path("features")) {
             managesTimers |= feature.asText().equals(TIMER_ADMIN_FEATURE);
+            supportsCharter |= feature.asText().equals(Charter.FEATURE);
         }
         long settingsRevision = reply.path("settings").path("revision").asLong(NO_SETTINGS);
-        return Optional.of(
-                new ReplicaSummary(serving, services(reply.path("versions")), managesTimers, settingsRevision));
+        return Optional.of(new ReplicaSummary(
+                serving, services(reply.path("versions")), managesTimers, settingsRevision, supportsCharter));
     }
 
     private static Map<String, List<Integer>> services(JsonNode versions) {

@@ -25,6 +25,7 @@ import io.pbft.replica.core.state.DivergenceRecovery;
 import io.pbft.replica.core.state.ReplicaState;
 import io.pbft.replica.core.state.Slot;
 import java.util.ArrayList;
+import java.util.BitSet;
 import java.util.Collections;
 import java.util.List;
 import java.util.Map;
@@ -58,6 +59,11 @@ public final class Execution {
     private final Replies replies;
     private final ClientKeyChanges keyChanges;
     private @Nullable RunningBatch runningBatch;
+
+    /** The positions of the running batch's operations that the application executes. The registry executes the rest. */
+    private final BitSet runByStateMachine = new BitSet();
+
+    private int quotaCallCount;
     private long executedOperations;
 
     /**
@@ -141,21 +147,36 @@ public final class Execution {
         List<Request> requests = requestsWithCurrentKey(slot.seq, batch);
         List<ClientTable.PlannedOperation> planned = new ArrayList<>();
         List<Effect.OperationCall> calls = new ArrayList<>();
+        // A null request must not change the state. No request of a client can precede the call that sets its quota.
+        if (!requests.isEmpty()) {
+            state.registry
+                    .drainQuotaChanges()
+                    .forEach(change -> calls.add(new Effect.OperationCall(Administrators.FIRST_ID, change)));
+        }
+        quotaCallCount = calls.size();
+        runByStateMachine.clear();
         TreeSet<Integer> clients = new TreeSet<>();
         for (Request request : requests) {
             clients.add(request.client());
             for (ClientTable.PlannedOperation operation :
                     state.clientTable.planOperations(slot.seq, timeMillis, request)) {
-                planned.add(operation);
-                if (operation.rejection() == null && isRunByStateMachine(slot.seq, operation)) {
+                Bytes call = operation.rejection() == null ? stateMachineCall(slot.seq, operation) : null;
+                if (call != null) {
+                    runByStateMachine.set(planned.size());
                     calls.add(new Effect.OperationCall(
-                            request.client(), operation.operation(), state.registry.permissions(request.client())));
+                            request.client(), call, state.registry.permissions(request.client())));
                 }
+                planned.add(operation);
             }
         }
         runningBatch = new RunningBatch(slot.seq, committed.digest(), batch, requests, planned);
         out.add(new Effect.Execute(
-                slot.seq, timeMillis, committed.digest(), calls, state.clientTable.resultBudget(clients)));
+                slot.seq,
+                timeMillis,
+                committed.digest(),
+                calls,
+                state.clientTable.resultBudget(clients),
+                state.registry.revokedClients()));
     }
 
     /**
@@ -179,10 +200,13 @@ public final class Execution {
         return request.client() >= Administrators.FIRST_ID;
     }
 
-    /** Returns whether the application executes the operation. Otherwise the registry does. */
-    private boolean isRunByStateMachine(long seq, ClientTable.PlannedOperation planned) {
-        return !isAdminRequest(planned.request())
-                || state.registry.isRunByStateMachine(seq, planned.operation(), state.agreedTimeMillis());
+    /** Returns the operation that the application executes, or null if the registry executes it. */
+    private @Nullable Bytes stateMachineCall(long seq, ClientTable.PlannedOperation planned) {
+        return isAdminRequest(planned.request())
+                ? state.registry
+                        .admitToStateMachine(seq, planned.operation(), state.agreedTimeMillis())
+                        .orElse(null)
+                : planned.operation();
     }
 
     /**
@@ -214,21 +238,26 @@ public final class Execution {
         runningBatch = null;
         List<Effect.UnsignedReply> unsignedReplies =
                 new ArrayList<>(done.operations().size());
+        // The first results belong to quota changes, which no client is waiting for.
+        List<Input.Result> results =
+                executed.results().subList(quotaCallCount, executed.results().size());
         int next = 0;
+        int position = 0;
         int served = -1;
         List<ClientTable.PlannedOperation> administrators = new ArrayList<>();
         for (ClientTable.PlannedOperation planned : done.operations()) {
+            boolean hasResult = runByStateMachine.get(position++);
             Outcome refused = planned.rejection();
             if (refused != null) {
                 unsignedReplies.add(
                         replies.buildReply(planned, newCachedReply(done.seq(), planned, refused, Bytes.EMPTY)));
                 continue;
             }
-            if (!isRunByStateMachine(done.seq(), planned)) {
+            if (!hasResult) {
                 administrators.add(planned);
                 continue;
             }
-            Input.Result result = executed.results().get(next++);
+            Input.Result result = results.get(next++);
             ClientTable.CachedReply reply = newCachedReply(done.seq(), planned, result.outcome(), result.content());
             state.clientTable.cacheReply(planned, reply);
             state.eventLog.add(
@@ -240,8 +269,7 @@ public final class Execution {
             }
         }
         InvariantViolation.check(
-                next == executed.results().size(),
-                "the number of results differs from the number of executed operations");
+                next == results.size(), "the number of results differs from the number of executed operations");
         // Administrative operations run last, because the other results were charged against a budget without them.
         for (ClientTable.PlannedOperation planned : administrators) {
             unsignedReplies.add(replies.buildReply(planned, executeAdminOperation(done.seq(), planned)));
@@ -307,7 +335,7 @@ public final class Execution {
                 : budget.shareBytes() - REGISTRATION_PAGE_HEADER_BYTES;
         AdminOutcome executed = state.registry.executeAdminOperation(
                 seq, client, planned.operation(), state.agreedTimeMillis(), pageBytes);
-        executed.changedNode().ifPresent(keyChanges::onClientChanged);
+        executed.changedNodes().forEach(keyChanges::onClientChanged);
         keyChanges.onLearnersChanged(learners);
         Bytes result = executed.result();
         boolean fits = budget.newMeter().tryCharge(client, result.size());

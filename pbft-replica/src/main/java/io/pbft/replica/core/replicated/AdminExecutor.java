@@ -1,11 +1,10 @@
 package io.pbft.replica.core.replicated;
 
 import io.pbft.crypto.Bytes;
-import io.pbft.crypto.PublicKey;
 import io.pbft.protocol.MalformedMessage;
+import io.pbft.protocol.governance.Charter;
 import io.pbft.protocol.membership.AdminOperation;
 import io.pbft.protocol.membership.AdminResult;
-import io.pbft.protocol.membership.Change;
 import io.pbft.protocol.membership.KeyRenewal;
 import io.pbft.protocol.membership.LearnerIds;
 import io.pbft.protocol.membership.Plan;
@@ -15,14 +14,15 @@ import io.pbft.protocol.wire.WireWriter;
 import io.pbft.replica.core.GenesisRegistry;
 import io.pbft.replica.core.InvariantViolation;
 import java.util.ArrayList;
+import java.util.Collection;
 import java.util.List;
-import java.util.Objects;
-import java.util.OptionalInt;
+import java.util.Optional;
+import java.util.stream.Stream;
 
 /** Executes the administrative operations that change or list the {@link Registry}. Not thread-safe. */
 final class AdminExecutor {
-    /** The number of administrators that must sign a change. */
-    private final int requiredApprovals;
+    /** The number of administrators that must sign a change, until a charter replaces them. */
+    private final int initialApprovals;
 
     private final RegistryActivation activation;
     private final Registrations registrations;
@@ -30,6 +30,8 @@ final class AdminExecutor {
     private final ReconfigurationState reconfiguration;
     private final RenewalHistory renewals;
     private final AdminRules rules;
+    private final ClientActions clients;
+    private final ProposalExecutor proposals;
 
     AdminExecutor(
             int requiredApprovals,
@@ -37,8 +39,12 @@ final class AdminExecutor {
             Registrations registrations,
             ConfigurationHistory history,
             ReconfigurationState reconfiguration,
-            RenewalHistory renewals) {
-        this.requiredApprovals = requiredApprovals;
+            RenewalHistory renewals,
+            ClientActions clients,
+            ProposalExecutor proposals) {
+        this.initialApprovals = requiredApprovals;
+        this.clients = clients;
+        this.proposals = proposals;
         this.activation = activation;
         this.registrations = registrations;
         this.history = history;
@@ -53,68 +59,116 @@ final class AdminExecutor {
             adminOperation = AdminOperation.decode(operation);
         } catch (MalformedMessage e) {
             // The empty operation is the only malformed one that passes the verifier.
-            return new AdminOutcome(Bytes.EMPTY, OptionalInt.empty());
+            return new AdminOutcome(Bytes.EMPTY, List.of());
         }
-        if (LearnerIds.isLearner(client) || adminOperation instanceof AdminOperation.LearnerReady) {
-            boolean isReady = LearnerIds.isLearner(client) && adminOperation instanceof AdminOperation.LearnerReady;
-            AdminResult.Verdict verdict = isReady
-                    ? reconfiguration.markLearnerReady(seq, LearnerIds.replicaId(client))
-                    : AdminResult.Verdict.NOT_POSSIBLE;
-            return new AdminOutcome(new AdminResult.ChangeResult(verdict, history.currentNumber()));
+        proposals.advance(seq, timeMillis);
+        AdminResult result = dispatch(seq, client, adminOperation, timeMillis, pageBytes);
+        proposals.advance(seq, timeMillis);
+        return new AdminOutcome(result.encode(), clients.drainChangedKeys());
+    }
+
+    private AdminResult dispatch(long seq, int client, AdminOperation operation, long timeMillis, long pageBytes) {
+        if (LearnerIds.isLearner(client) || operation instanceof AdminOperation.LearnerReady) {
+            boolean isReady = LearnerIds.isLearner(client) && operation instanceof AdminOperation.LearnerReady;
+            return result(
+                    isReady
+                            ? reconfiguration.markLearnerReady(seq, LearnerIds.replicaId(client))
+                            : AdminResult.Verdict.NOT_POSSIBLE);
         }
-        if (adminOperation instanceof AdminOperation.ActivateRegistry) {
+        if (operation instanceof AdminOperation.ActivateRegistry) {
             activation.scheduleActivation(seq);
-            return new AdminOutcome(
-                    new AdminResult.ChangeResult(AdminResult.Verdict.DONE, activation.activeAfterSeq()));
+            return new AdminResult.ChangeResult(AdminResult.Verdict.DONE, activation.activeAfterSeq());
         }
         if (!activation.isActiveAt(seq)) {
-            return new AdminOutcome(
-                    new AdminResult.ChangeResult(AdminResult.Verdict.NOT_POSSIBLE, history.currentNumber()));
+            return result(AdminResult.Verdict.NOT_POSSIBLE);
         }
-        AdminResult.Verdict forService = rules.validateServiceOperation(adminOperation, timeMillis);
-        if (forService == AdminResult.Verdict.DONE && activatesPruning(adminOperation)) {
+        AdminResult.Verdict forService = rules.validateServiceOperation(operation, timeMillis);
+        if (forService == AdminResult.Verdict.DONE && activatesPruning(operation)) {
             renewals.activatePruning();
         }
         if (forService != null) {
             // Any other accepted operation was executed by the application.
-            return new AdminOutcome(new AdminResult.ChangeResult(forService, history.currentNumber()));
+            return result(forService);
         }
-        if (adminOperation instanceof AdminOperation.ChangeRegistration make) {
+        if (operation instanceof AdminOperation.SubmitProposal submit) {
+            return result(proposals.execute(seq, submit.approved(), timeMillis));
+        }
+        if (operation instanceof AdminOperation.ChangeRegistration make) {
             AdminResult.Verdict verdict = rules.validate(make.change(), timeMillis);
-            OptionalInt changed =
-                    verdict == AdminResult.Verdict.DONE ? applyChange(make.change()) : OptionalInt.empty();
-            return new AdminOutcome(new AdminResult.ChangeResult(verdict, history.currentNumber()).encode(), changed);
+            if (verdict == AdminResult.Verdict.DONE) {
+                clients.register(make.change());
+            }
+            return result(verdict);
         }
-        if (adminOperation instanceof AdminOperation.AdoptPlan adopt) {
+        if (operation instanceof AdminOperation.AdoptPlan adopt) {
             AdminResult.Verdict verdict = RecoveryAgentIds.isAgent(client)
                     ? rules.validateRenewal(RecoveryAgentIds.replicaId(client), adopt.plan(), timeMillis)
                     : rules.validate(adopt.plan(), timeMillis);
             if (verdict == AdminResult.Verdict.DONE) {
-                adoptPlan(seq, adopt.plan(), operation);
+                adoptPlan(seq, adopt.plan(), operation.encode());
             }
-            return new AdminOutcome(new AdminResult.ChangeResult(verdict, history.currentNumber()));
+            return result(verdict);
         }
-        if (adminOperation instanceof AdminOperation.StagePlanForLearners await) {
+        if (operation instanceof AdminOperation.StagePlanForLearners await) {
             AdminResult.Verdict verdict = rules.validate(await.plan(), timeMillis);
             if (verdict == AdminResult.Verdict.DONE) {
                 reconfiguration.setWaitingPlan(seq, await.plan());
-                history.append(operation);
+                history.append(operation.encode());
             }
-            return new AdminOutcome(new AdminResult.ChangeResult(verdict, history.currentNumber()));
+            return result(verdict);
         }
-        if (adminOperation instanceof AdminOperation.ListRegistrations registered) {
-            return new AdminOutcome(buildRegistrationPage(
-                    history.currentNumber(), registrations.startingAtId(registered.fromId()), pageBytes));
+        return read(operation, pageBytes);
+    }
+
+    private AdminResult result(AdminResult.Verdict verdict) {
+        return new AdminResult.ChangeResult(verdict, history.currentNumber());
+    }
+
+    private AdminResult read(AdminOperation operation, long pageBytes) {
+        if (operation instanceof AdminOperation.ListRegistrations list) {
+            return buildRegistrationPage(history.currentNumber(), currentRegistrations(list.fromId()), pageBytes);
         }
-        if (adminOperation instanceof AdminOperation.ListRegistrationsAt then) {
-            return new AdminOutcome(buildRegistrationPage(
-                    then.configuration(), registrationsAt(then.configuration(), then.fromId()), pageBytes));
+        if (operation instanceof AdminOperation.ListRegistrationsAt then) {
+            return buildRegistrationPage(
+                    then.configuration(), registrationsAt(then.configuration(), then.fromId()), pageBytes);
         }
-        if (adminOperation instanceof AdminOperation.ReadEraStatus) {
-            return new AdminOutcome(reconfiguration.eraStatus());
+        if (operation instanceof AdminOperation.ReadEraStatus) {
+            return reconfiguration.eraStatus();
         }
-        return new AdminOutcome(
-                history.proofOfChange(((AdminOperation.ReadChangeProof) adminOperation).configuration()));
+        return history.proofOfChange(((AdminOperation.ReadChangeProof) operation).configuration());
+    }
+
+    /** Returns the registrations from an ID on. The operators of a charter take the place of the administrators. */
+    Collection<Registration> currentRegistrations(int fromId) {
+        Charter charter = reconfiguration.charter();
+        if (!charter.exists()) {
+            return registrations.startingAtId(fromId);
+        }
+        return Stream.concat(
+                        registrations.startingAtId(fromId).stream().filter(each -> !each.isAdministrator()),
+                        charter.operatorRegistrations().stream().filter(each -> each.id() >= fromId))
+                .toList();
+    }
+
+    /** A replica that joins under a charter need not know the threshold with which the cluster started. */
+    int requiredApprovals() {
+        return reconfiguration.charter().exists() ? reconfiguration.charter().threshold() : initialApprovals;
+    }
+
+    /** See {@link Registry#admitToStateMachine}. */
+    Optional<Bytes> admitToStateMachine(long seq, Bytes operation, long timeMillis) {
+        if (isRunByStateMachine(seq, operation, timeMillis)) {
+            return Optional.of(operation);
+        }
+        try {
+            return AdminOperation.decode(operation) instanceof AdminOperation.SubmitProposal submit
+                    ? proposals
+                            .acceptServiceProposal(submit.approved(), timeMillis)
+                            .map(AdminOperation::encode)
+                    : Optional.empty();
+        } catch (MalformedMessage e) {
+            return Optional.empty();
+        }
     }
 
     boolean isRunByStateMachine(long seq, Bytes operation, long timeMillis) {
@@ -137,23 +191,16 @@ final class AdminExecutor {
 
     private void adoptPlan(long seq, Plan.Approved plan, Bytes operation) {
         reconfiguration.adoptPlan(seq, plan);
+        if (plan.plan().charter().exists() && !reconfiguration.charter().exists()) {
+            // Every release that can decode a charter can prune.
+            renewals.activatePruning();
+        }
         history.append(operation);
         renewals.addIfRenewal(history.currentNumber(), plan);
         renewals.removeExpired().forEach((configuration, era) -> {
             history.remove(configuration);
             reconfiguration.removePlan(era);
         });
-    }
-
-    /** Applies a change and returns the ID of the node if its effective key changed. */
-    private OptionalInt applyChange(Change.Approved approved) {
-        Registration next = approved.change().registration();
-        PublicKey before = registrations.activeKey(next.id());
-        history.append(approved);
-        registrations.update(withConfiguration(next, history.currentNumber()));
-        return Objects.equals(before, registrations.activeKey(next.id()))
-                ? OptionalInt.empty()
-                : OptionalInt.of(next.id());
     }
 
     private AdminResult.RegistrationPage buildRegistrationPage(long at, Iterable<Registration> registered, long bytes) {
@@ -163,11 +210,11 @@ final class AdminExecutor {
             next.put(size);
             if (!page.isEmpty()
                     && (page.size() == AdminResult.RegistrationPage.REGISTRATIONS_MAX || size.size() > bytes)) {
-                return new AdminResult.RegistrationPage(at, requiredApprovals, page, true);
+                return new AdminResult.RegistrationPage(at, requiredApprovals(), page, true);
             }
             page.add(next);
         }
-        return new AdminResult.RegistrationPage(at, requiredApprovals, page, false);
+        return new AdminResult.RegistrationPage(at, requiredApprovals(), page, false);
     }
 
     /** Returns enough registrations to fill a page, starting at ID {@code from}, as of configuration {@code then}. */
@@ -181,12 +228,11 @@ final class AdminExecutor {
             Long last = history.lastChangeNumber(id, then);
             Registration founder = history.hasNodeChanged(id) ? registrations.initialRegistration(id) : now;
             if (last != null) {
-                found.add(withConfiguration(
-                        InvariantViolation.checkNotNull(
-                                        history.changeAt(last),
-                                        "an administrative change is missing from the registry's history")
-                                .registration(),
-                        last));
+                found.add(InvariantViolation.checkNotNull(
+                                history.changeAt(last),
+                                "an administrative change is missing from the registry's history")
+                        .registration()
+                        .withConfiguration(last));
             } else if (founder != null) {
                 found.add(founder);
             }
@@ -195,9 +241,5 @@ final class AdminExecutor {
             }
         }
         return found;
-    }
-
-    private static Registration withConfiguration(Registration next, long number) {
-        return new Registration(next.id(), next.key(), next.name(), next.rights(), next.active(), number);
     }
 }

@@ -1,18 +1,12 @@
 package io.pbft.replica.core.replicated;
 
 import io.pbft.crypto.Bytes;
-import io.pbft.protocol.membership.AdminResult;
-import io.pbft.protocol.membership.LearnerIds;
-import java.util.OptionalInt;
+import java.util.List;
 
 /**
  * The result of an administrative operation.
  *
- * @param changedNode the node that was registered, revoked or given a new key, if any; changes to {@link LearnerIds} are
- *     not reported
+ * @param changedNodes the nodes that were registered, revoked or given a new key; changes to {@link
+ *     io.pbft.protocol.membership.LearnerIds} are not reported
  */
-public record AdminOutcome(Bytes result, OptionalInt changedNode) {
-    AdminOutcome(AdminResult result) {
-        this(result.encode(), OptionalInt.empty());
-    }
-}
+public record AdminOutcome(Bytes result, List<Integer> changedNodes) {}

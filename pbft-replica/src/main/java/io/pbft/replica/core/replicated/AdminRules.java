@@ -34,6 +34,9 @@ final class AdminRules {
     AdminResult.Verdict validate(Change.Approved approved, long timeMillis) {
         Registration next = approved.change().registration();
         Registration before = registrations.get(next.id());
+        if (hasCharter()) {
+            return AdminResult.Verdict.PROPOSAL_REQUIRED;
+        }
         if (!isApproved(approved.approvals())) {
             return AdminResult.Verdict.NOT_APPROVED;
         }
@@ -59,10 +62,13 @@ final class AdminRules {
         boolean possible = next.isAdministrator()
                 ? before != null && next.active()
                 : before != null || (next.active() && next.id() == free && free < Limits.CLIENTS_MAX);
-        return possible ? AdminResult.Verdict.DONE : AdminResult.Verdict.NOT_POSSIBLE;
+        return possible && next.owner().isEmpty() ? AdminResult.Verdict.DONE : AdminResult.Verdict.NOT_POSSIBLE;
     }
 
     AdminResult.Verdict validate(Plan.Approved approved, long timeMillis) {
+        if (hasCharter()) {
+            return AdminResult.Verdict.PROPOSAL_REQUIRED;
+        }
         if (!isApproved(approved.approvals())) {
             return AdminResult.Verdict.NOT_APPROVED;
         }
@@ -71,6 +77,11 @@ final class AdminRules {
         }
         if (history.wasExecuted(approved.plan())) {
             return AdminResult.Verdict.OUTDATED;
+        }
+        if (approved.plan().charter().exists()
+                && (approved.plan().proposal().isPresent()
+                        || !reconfiguration.newReplicas(approved).isEmpty())) {
+            return AdminResult.Verdict.NOT_POSSIBLE;
         }
         return hasRegisteredKey(approved.plan())
                 ? AdminResult.Verdict.KEY_IN_USE
@@ -95,6 +106,9 @@ final class AdminRules {
 
     /** Decides whether an operation may access the application's state. Returns null for other kinds of operation. */
     AdminResult.@Nullable Verdict validateServiceOperation(AdminOperation operation, long timeMillis) {
+        if (hasCharter() && needsNoApproval(operation)) {
+            return AdminResult.Verdict.DONE;
+        }
         if (operation instanceof AdminOperation.ActivateService serve) {
             return validate(serve.change().approvals(), serve.change().change().validUntilMillis(), timeMillis);
         }
@@ -116,10 +130,29 @@ final class AdminRules {
     }
 
     private AdminResult.Verdict validate(List<Change.Approval> approvals, long validUntilMillis, long timeMillis) {
+        if (hasCharter()) {
+            return AdminResult.Verdict.PROPOSAL_REQUIRED;
+        }
         if (!isApproved(approvals)) {
             return AdminResult.Verdict.NOT_APPROVED;
         }
         return timeMillis <= validUntilMillis ? AdminResult.Verdict.DONE : AdminResult.Verdict.TOO_LATE;
+    }
+
+    /** Administrators lose their power when the plan with the charter is adopted, and not only when its era starts. */
+    private boolean hasCharter() {
+        return reconfiguration.latestCharter().exists();
+    }
+
+    /** An operator may read a service's version, and delete the timers of a revoked client, which never fire anyway. */
+    private boolean needsNoApproval(AdminOperation operation) {
+        if (operation instanceof AdminOperation.CancelTimers cancel) {
+            return registrations
+                    .revokedIds()
+                    .contains(cancel.cancellation().cancellation().client());
+        }
+        return operation instanceof AdminOperation.ActivateService serve
+                && serve.change().change().toVersion() == 0;
     }
 
     private boolean isApproved(List<Change.Approval> approvals) {

@@ -4,6 +4,9 @@ import io.pbft.checkpoint.StateView;
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.PublicKey;
 import io.pbft.protocol.ClusterConfig.ReplicaInfo;
+import io.pbft.protocol.governance.Charter;
+import io.pbft.protocol.governance.EraConfig;
+import io.pbft.protocol.governance.Proposal;
 import io.pbft.protocol.membership.AdminResult;
 import io.pbft.protocol.membership.KeyRenewal;
 import io.pbft.protocol.membership.Plan;
@@ -42,6 +45,9 @@ import org.jspecify.annotations.Nullable;
  * <p><b>New replicas.</b> A replica cannot vote without the state, and it may never start. A plan that adds replicas
  * therefore waits until each of them has reported that it has the state. Until then they are learners, which can copy
  * the state but count toward no quorum.
+ *
+ * <p><b>Proposals.</b> The plan of an accepted proposal waits in the same way, even if it adds no replica. It survives
+ * renewals, so {@link ProposalExecutor} derives it again before it adopts it.
  *
  * <p>Not thread-safe.
  */
@@ -153,6 +159,36 @@ public final class ReconfigurationState {
                 : current.approvedPlan().plan().recovery();
     }
 
+    /** Returns the charter of this era. */
+    Charter charter() {
+        return config.era().charter();
+    }
+
+    /** Returns the charter of the adopted plan, or else of this era. */
+    Charter latestCharter() {
+        Plan.Approved next = nextPlan();
+        return next == null ? charter() : next.plan().charter();
+    }
+
+    /** Returns the agreed configuration of this era, which must have a charter. */
+    EraConfig eraConfig() {
+        AdoptedPlan current = plansByEra.get(era());
+        return current == null
+                ? config.founders().founding().orElseThrow()
+                : EraConfig.of(current.approvedPlan().plan());
+    }
+
+    /** Returns the accepted proposal that has not been adopted yet. */
+    Optional<Proposal.Approved> waitingProposal() {
+        return Optional.ofNullable(waitingPlan)
+                .flatMap(waiting -> waiting.approvedPlan().plan().proposal());
+    }
+
+    void dropWaitingPlan() {
+        waitingPlanChanged |= waitingPlan != null;
+        waitingPlan = null;
+    }
+
     /** Checks a plan from the recovery agent of {@code replica} at the agreed time (rule: recovery keys). */
     AdminResult.Verdict validateRenewal(int replica, Plan.Approved approved, long timeMillis) {
         Plan plan = approved.plan();
@@ -162,8 +198,10 @@ public final class ReconfigurationState {
         if (current == null || agent == null || agent.replica() != replica) {
             return AdminResult.Verdict.NOT_APPROVED;
         }
-        // Adopting a plan drops a waiting one, and only administrators may cancel a membership change.
-        AdminResult.Verdict verdict = waitingPlan == null ? validatePlan(plan) : AdminResult.Verdict.BOUNDARY_PENDING;
+        // A renewal drops a waiting plan unless it is a proposal, and only administrators may cancel a membership
+        // change.
+        boolean dropsNothing = waitingPlan == null || waitingProposal().isPresent();
+        AdminResult.Verdict verdict = dropsNothing ? validatePlan(plan) : AdminResult.Verdict.BOUNDARY_PENDING;
         if (verdict != AdminResult.Verdict.DONE) {
             return verdict;
         }
@@ -207,7 +245,7 @@ public final class ReconfigurationState {
     }
 
     /** Returns the replicas of a plan whose IDs are not members of the current era. */
-    private List<ReplicaInfo> newReplicas(Plan.Approved approved) {
+    List<ReplicaInfo> newReplicas(Plan.Approved approved) {
         return approved.plan().replicas().stream()
                 .filter(replica -> !config.era().members().has(replica.id()))
                 .toList();
@@ -222,7 +260,7 @@ public final class ReconfigurationState {
 
     /**
      * Stores a plan that passed {@link #validatePlan}, and adopts it once all of its new replicas are ready. A plan without
-     * new replicas only cancels the waiting plan.
+     * new replicas or a proposal only cancels the waiting plan.
      */
     public void setWaitingPlan(long seq, Plan.Approved approved) {
         WaitingPlan before = waitingPlan;
@@ -237,7 +275,10 @@ public final class ReconfigurationState {
         }
         learnersChangedSeq = seq;
         waitingPlanChanged = true;
-        waitingPlan = newReplicas(approved).isEmpty() ? null : new WaitingPlan(approved, ready);
+        waitingPlan =
+                newReplicas(approved).isEmpty() && approved.plan().proposal().isEmpty()
+                        ? null
+                        : new WaitingPlan(approved, ready);
         adoptWhenLearnersReady(seq);
     }
 
@@ -261,12 +302,18 @@ public final class ReconfigurationState {
     }
 
     private void adoptWhenLearnersReady(long seq) {
+        readyPlan().filter(ready -> ready.plan().proposal().isEmpty()).ifPresent(ready -> adoptPlan(seq, ready));
+    }
+
+    /** Returns the waiting plan if all of its learners are ready. */
+    Optional<Plan.Approved> readyPlan() {
         WaitingPlan waiting = waitingPlan;
         if (waiting != null
                 && waiting.readyLearners().size()
                         == newReplicas(waiting.approvedPlan()).size()) {
-            adoptPlan(seq, waiting.approvedPlan());
+            return Optional.of(waiting.approvedPlan());
         }
+        return Optional.empty();
     }
 
     /** Returns a concern for each learner that is not ready. */
@@ -291,8 +338,9 @@ public final class ReconfigurationState {
 
     /** Adopts a plan that passed {@link #validatePlan}. */
     void adoptPlan(long seq, Plan.Approved approved) {
-        waitingPlanChanged |= waitingPlan != null;
-        waitingPlan = null;
+        if (approved.plan().proposal().isPresent() || waitingProposal().isEmpty()) {
+            dropWaitingPlan();
+        }
         long boundary = config.checkpointFrom(seq + config.parameters().window());
         plansByEra.put(approved.plan().era(), new AdoptedPlan(seq, boundary, approved));
         changedEras.add(approved.plan().era());
@@ -304,16 +352,24 @@ public final class ReconfigurationState {
         changedEras.add(era);
     }
 
-    /** Returns whether a replica or recovery agent has this key in a stored or waiting plan, which reserves it. */
+    /** Returns whether this key appears in a stored or waiting plan, which reserves it. */
     boolean isKeyReserved(PublicKey key) {
-        return initialReplicaKeys.contains(key)
-                || plansByEra.values().stream()
-                        .anyMatch(
-                                adopted -> adopted.approvedPlan().plan().keys().contains(key))
+        return wasKeyAdopted(key)
+                || (waitingProposal().isPresent()
+                        && waitingPlan != null
+                        && waitingPlan.approvedPlan().plan().keys().contains(key))
                 || learners().stream().anyMatch(replica -> replica.publicKey().equals(key))
                 || Optional.ofNullable(waitingPlan).stream()
                         .flatMap(waiting -> waiting.approvedPlan().plan().recovery().agents().stream())
                         .anyMatch(agent -> agent.key().equals(key));
+    }
+
+    boolean wasKeyAdopted(PublicKey key) {
+        return initialReplicaKeys.contains(key)
+                || charter().keys().contains(key)
+                || plansByEra.values().stream()
+                        .anyMatch(
+                                adopted -> adopted.approvedPlan().plan().keys().contains(key));
     }
 
     /**

@@ -11,9 +11,11 @@ import io.pbft.replica.core.GenesisRegistry;
 import io.pbft.replica.core.InvariantViolation;
 import java.nio.ByteBuffer;
 import java.util.Collection;
+import java.util.Collections;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.Set;
 import java.util.TreeMap;
 import java.util.TreeSet;
 import org.jspecify.annotations.Nullable;
@@ -37,6 +39,9 @@ final class Registrations {
 
     private int activeClientCount;
 
+    /** The IDs of the revoked clients, or null if they must be collected again. */
+    private @Nullable Set<Integer> revokedIds;
+
     /** Loads the initial registrations. They are first stored with the next checkpoint. */
     void loadGenesis(GenesisRegistry founders) {
         founders.registrations().forEach(this::put);
@@ -56,6 +61,7 @@ final class Registrations {
     }
 
     private void put(Registration next) {
+        revokedIds = null;
         Registration before = byId.put(next.id(), next);
         if (before != null) {
             byKey.remove(before.key().encoded());
@@ -116,6 +122,23 @@ final class Registrations {
         return activeClientCount;
     }
 
+    /** Returns an immutable set, which other threads may read. */
+    Set<Integer> revokedIds() {
+        if (revokedIds == null) {
+            List<Integer> ids = all().stream()
+                    .filter(each -> !each.active())
+                    .map(Registration::id)
+                    .toList();
+            revokedIds = Collections.unmodifiableSet(new TreeSet<>(ids));
+        }
+        return revokedIds;
+    }
+
+    /** Returns whether a client or administrator has or ever had this key. */
+    boolean wasKeyRegistered(PublicKey key) {
+        return ownerIdOf(key) != null || isHistoricalKey(key);
+    }
+
     int nextClientId() {
         return byId.headMap(Administrators.FIRST_ID).size();
     }
@@ -156,6 +179,7 @@ final class Registrations {
      * Resets the registrations to a checkpoint. The caller must then pass the keys of its changes to {@link #addHistoricalKey}.
      */
     void load(List<StateView.Entry> entries) {
+        revokedIds = null;
         byId.clear();
         byKey.clear();
         initialRegistrations.clear();

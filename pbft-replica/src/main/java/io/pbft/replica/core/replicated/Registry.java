@@ -3,6 +3,7 @@ package io.pbft.replica.core.replicated;
 import io.pbft.checkpoint.StateView;
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.PublicKey;
+import io.pbft.protocol.Administrators;
 import io.pbft.protocol.Rights;
 import io.pbft.protocol.membership.AdminOperation;
 import io.pbft.protocol.membership.LearnerIds;
@@ -20,6 +21,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.Set;
 import java.util.TreeMap;
 import org.jspecify.annotations.Nullable;
 
@@ -49,6 +51,8 @@ import org.jspecify.annotations.Nullable;
  * 'K'                -&gt; see {@link RenewalHistory}
  * 'Q' | id (4)       -&gt; reserved for the client's quota, which the driver stores
  * 'P', 'W'           -&gt; see {@link ReconfigurationState}
+ * 'X' | digest (32)  -&gt; the expiry of an accepted proposal (8)
+ * 'Y' | id (8)       -&gt; a quota that a proposal has set and the next batch applies (8)
  * </pre>
  *
  * <p>{@link Registrations}, {@link ConfigurationHistory} and {@link RegistryActivation} store the first five kinds of
@@ -63,6 +67,8 @@ public final class Registry {
     private final ConfigurationHistory history = new ConfigurationHistory();
     private final ReconfigurationState reconfiguration;
     private final RenewalHistory renewals;
+    private final ClientActions clients;
+    private final ProposalExecutor proposals;
     private final AdminExecutor executor;
 
     public Registry(Config config) {
@@ -70,8 +76,17 @@ public final class Registry {
         this.activation = new RegistryActivation(genesis, config.parameters().window());
         this.reconfiguration = new ReconfigurationState(config);
         this.renewals = new RenewalHistory(genesis.prunesRenewals());
+        this.clients = new ClientActions(registrations, history, reconfiguration);
+        this.proposals = new ProposalExecutor(genesis.clusterId(), registrations, history, reconfiguration, clients);
         this.executor = new AdminExecutor(
-                genesis.requiredApprovals(), activation, registrations, history, reconfiguration, renewals);
+                genesis.requiredApprovals(),
+                activation,
+                registrations,
+                history,
+                reconfiguration,
+                renewals,
+                clients,
+                proposals);
         loadGenesis();
     }
 
@@ -142,6 +157,13 @@ public final class Registry {
                     .map(RecoveryPolicy.Agent::key)
                     .orElse(null);
         }
+        if (id >= Administrators.FIRST_ID && reconfiguration.charter().exists()) {
+            return executor.currentRegistrations(id).stream()
+                    .filter(operator -> operator.id() == id)
+                    .map(Registration::key)
+                    .findFirst()
+                    .orElse(null);
+        }
         return registrations.activeKey(id);
     }
 
@@ -158,7 +180,7 @@ public final class Registry {
     /** Returns the keys of all active nodes, learners and recovery agents, for the verifier and the transport. */
     public Map<Integer, PublicKey> activeKeys() {
         TreeMap<Integer, PublicKey> keys = new TreeMap<>();
-        registrations.all().stream()
+        executor.currentRegistrations(0).stream()
                 .filter(Registration::active)
                 .forEach(registration -> keys.put(registration.id(), registration.key()));
         keys.putAll(learnerKeys());
@@ -230,6 +252,24 @@ public final class Registry {
     }
 
     /**
+     * Returns the operation that the application must execute in place of this administrative operation, if any. Call it
+     * once per ordered operation, because it accepts a proposal only once.
+     */
+    public Optional<Bytes> admitToStateMachine(long seq, Bytes operation, long timeMillis) {
+        return executor.admitToStateMachine(seq, operation, timeMillis);
+    }
+
+    /** Returns the administrative operations that apply the quotas of earlier proposals, for the start of a batch. */
+    public List<Bytes> drainQuotaChanges() {
+        return clients.drainQuotaChanges();
+    }
+
+    /** Returns the clients whose timers must not fire. Without a charter, administrators cancel such timers instead. */
+    public Set<Integer> revokedClients() {
+        return reconfiguration.charter().exists() ? registrations.revokedIds() : Set.of();
+    }
+
+    /**
      * Adds the entries that changed since the last checkpoint to {@code changes}, for the checkpoint at {@code seq}.
      */
     public void drainChanges(long seq, Map<Bytes, Optional<Bytes>> changes) {
@@ -238,12 +278,14 @@ public final class Registry {
             return;
         }
         if (registrations.changedSinceCheckpoint() || history.changedSinceCheckpoint()) {
-            history.putCurrentNumber(genesis.requiredApprovals(), changes);
+            history.putCurrentNumber(executor.requiredApprovals(), changes);
         }
         registrations.drainChanges(changes);
         history.drainChanges(changes);
         reconfiguration.drainChanges(changes);
         renewals.drainChanges(changes);
+        clients.drainChanges(changes);
+        proposals.drainChanges(changes);
     }
 
     /** Replaces the registry with the contents of a checkpoint. Unrelated entries are skipped. */
@@ -251,6 +293,8 @@ public final class Registry {
         activation.load(entries);
         registrations.load(entries);
         renewals.load(entries);
+        clients.load(entries);
+        proposals.load(entries);
         boolean found = history.load(entries, (operation, number) -> {
             if (operation instanceof AdminOperation.AdoptPlan adopt) {
                 renewals.addIfRenewal(number, adopt.plan());

@@ -74,7 +74,9 @@ public final class StoredConfiguration {
         boolean first = DirectoryMarkers.hasNeverStarted(directory) || !Files.exists(directory.lastCluster());
         ClusterConfig before = first ? cluster : ClusterConfig.read(directory.lastCluster(), new Ed25519());
         requireSameCluster(before);
-        requireSameAdministrators(first, found);
+        if (!cluster.charter().exists()) {
+            requireSameAdministrators(first, found);
+        }
         requireMatchingGenesis(found);
         boolean newEra = before.era().number() != cluster.era().number();
         this.storedConfigPath =
@@ -232,7 +234,7 @@ public final class StoredConfiguration {
 
     /** Returns the field that was edited by hand, if any. Commands would have raised the configuration number. */
     private Optional<String> manuallyEditedField(ClusterConfig first) {
-        if (cluster.administrators().configuration() > 1) {
+        if (cluster.administrators().configuration() > 1 || cluster.charter().exists()) {
             return Optional.empty();
         }
         if (!first.clients().equals(cluster.clients())) {

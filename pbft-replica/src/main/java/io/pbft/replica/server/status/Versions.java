@@ -2,6 +2,7 @@ package io.pbft.replica.server.status;
 
 import com.fasterxml.jackson.annotation.JsonIgnoreProperties;
 import io.pbft.protocol.ClusterConfig;
+import io.pbft.protocol.governance.Charter;
 import io.pbft.protocol.membership.KeyRenewal;
 import io.pbft.protocol.membership.RecoveryAgentIds;
 import io.pbft.protocol.membership.ReplicaSummary;
@@ -77,6 +78,10 @@ public record Versions(
                 service.name(),
                 service.versions(),
                 service.services(),
-                List.of(ReplicaSummary.TIMER_ADMIN_FEATURE, RecoveryAgentIds.FEATURE, KeyRenewal.PRUNING_FEATURE));
+                List.of(
+                        ReplicaSummary.TIMER_ADMIN_FEATURE,
+                        RecoveryAgentIds.FEATURE,
+                        KeyRenewal.PRUNING_FEATURE,
+                        Charter.FEATURE));
     }
 }

@@ -1,0 +1,160 @@
+package io.pbft.replica.core.replicated;
+
+import io.pbft.checkpoint.StateView;
+import io.pbft.crypto.Bytes;
+import io.pbft.crypto.PublicKey;
+import io.pbft.protocol.Limits;
+import io.pbft.protocol.governance.Action;
+import io.pbft.protocol.governance.Charter;
+import io.pbft.protocol.governance.ClientRecord;
+import io.pbft.protocol.governance.Proposal;
+import io.pbft.protocol.membership.AdminResult.Verdict;
+import io.pbft.protocol.membership.Change;
+import io.pbft.protocol.membership.QuotaChange;
+import io.pbft.protocol.membership.Registration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Optional;
+import java.util.TreeMap;
+import org.jspecify.annotations.Nullable;
+
+/** Applies the actions of proposals to the registered clients. Not thread-safe. */
+final class ClientActions {
+    private final Registrations registrations;
+    private final ConfigurationHistory history;
+    private final ReconfigurationState reconfiguration;
+
+    /** The quotas that the driver has yet to apply, by client ID. */
+    private final StoredNumbers pendingQuotas = new StoredNumbers("Y");
+
+    private final List<Integer> changedKeys = new ArrayList<>();
+
+    ClientActions(Registrations registrations, ConfigurationHistory history, ReconfigurationState reconfiguration) {
+        this.registrations = registrations;
+        this.history = history;
+        this.reconfiguration = reconfiguration;
+    }
+
+    /** Applies all actions, or none of them if one is invalid. */
+    Verdict apply(Proposal proposal) {
+        TreeMap<Integer, Registration> changed = new TreeMap<>();
+        TreeMap<Integer, Long> quotas = new TreeMap<>();
+        int nextId = registrations.nextClientId();
+        for (Action action : proposal.actions()) {
+            Verdict verdict;
+            if (action instanceof Action.AddClient add) {
+                if (add.quotaBytes() > 0) {
+                    quotas.put(nextId, add.quotaBytes());
+                }
+                verdict = nextId < Limits.CLIENTS_MAX
+                        ? stage(nextId++, add.client(), null, changed)
+                        : Verdict.NOT_POSSIBLE;
+            } else if (action instanceof Action.UpdateClient update) {
+                Registration before = activeClient(update.id(), changed);
+                verdict = before != null && ClientRecord.of(before).equals(update.before())
+                        ? stage(update.id(), update.after(), before, changed)
+                        : Verdict.OUTDATED;
+            } else if (action instanceof Action.RevokeClient revoke) {
+                Registration before = activeClient(revoke.id(), changed);
+                if (before == null || !before.owner().equals(revoke.owner())) {
+                    return Verdict.OUTDATED;
+                }
+                changed.put(revoke.id(), revoked(before));
+                verdict = Verdict.DONE;
+            } else {
+                Action.SetQuota set = (Action.SetQuota) action;
+                quotas.put(set.id(), set.quotaBytes());
+                verdict = registrations.get(set.id()) == null ? Verdict.OUTDATED : Verdict.DONE;
+            }
+            if (verdict != Verdict.DONE) {
+                return verdict;
+            }
+        }
+        changed.values()
+                .forEach(next -> register(new Change.Approved(new Change(next, proposal.expiresMillis()), List.of())));
+        quotas.forEach((id, bytes) -> pendingQuotas.put(ClientTable.encodeLongs(id), bytes));
+        return Verdict.DONE;
+    }
+
+    /** Returns null for a client that an earlier action of the proposal changes, so that each changes only once. */
+    private @Nullable Registration activeClient(int id, Map<Integer, Registration> changed) {
+        return changed.containsKey(id) || registrations.activeKey(id) == null ? null : registrations.get(id);
+    }
+
+    private Verdict stage(
+            int id, ClientRecord next, @Nullable Registration before, Map<Integer, Registration> changed) {
+        PublicKey key = next.key();
+        if (reconfiguration.charter().organization(next.owner()).isEmpty()) {
+            return Verdict.NOT_POSSIBLE;
+        }
+        boolean isUsed = registrations.wasKeyRegistered(key)
+                || reconfiguration.isKeyReserved(key)
+                || changed.values().stream().anyMatch(other -> other.key().equals(key));
+        if (isUsed && (before == null || !before.key().equals(key))) {
+            return Verdict.KEY_IN_USE;
+        }
+        changed.put(id, next.toRegistration(id, before == null ? 0 : before.configuration()));
+        return Verdict.DONE;
+    }
+
+    private static Registration revoked(Registration client) {
+        return new Registration(
+                client.id(),
+                client.key(),
+                client.name(),
+                client.rights(),
+                false,
+                client.configuration(),
+                client.owner());
+    }
+
+    /** Revokes the clients whose owner is not a party to the charter. */
+    void revokeClientsOfExpelled(Charter charter, long timeMillis) {
+        for (Registration client : List.copyOf(registrations.all())) {
+            if (client.active()
+                    && !client.owner().isEmpty()
+                    && charter.organization(client.owner()).isEmpty()) {
+                register(new Change.Approved(new Change(revoked(client), timeMillis), List.of()));
+            }
+        }
+    }
+
+    /** Records a valid change under a new configuration number. It has no approvals of its own if a proposal made it. */
+    void register(Change.Approved approved) {
+        Registration next = approved.change().registration();
+        PublicKey before = registrations.activeKey(next.id());
+        history.append(approved);
+        registrations.update(next.withConfiguration(history.currentNumber()));
+        if (!Objects.equals(before, registrations.activeKey(next.id()))) {
+            changedKeys.add(next.id());
+        }
+    }
+
+    /** Returns the nodes whose effective key has changed since the last call. */
+    List<Integer> drainChangedKeys() {
+        List<Integer> changed = List.copyOf(changedKeys);
+        changedKeys.clear();
+        return changed;
+    }
+
+    /** Returns the operations with which the driver applies the quotas that proposals have set since the last call. */
+    List<Bytes> drainQuotaChanges() {
+        List<Bytes> operations = new ArrayList<>();
+        pendingQuotas
+                .entries()
+                .forEach((id, bytes) -> operations.add(QuotaChange.approvedByProposal((int) id.getLong(0), bytes)
+                        .encode()));
+        pendingQuotas.removeIf(bytes -> true);
+        return operations;
+    }
+
+    void drainChanges(Map<Bytes, Optional<Bytes>> changes) {
+        pendingQuotas.drainChanges(changes);
+    }
+
+    void load(List<StateView.Entry> entries) {
+        pendingQuotas.load(entries);
+    }
+}

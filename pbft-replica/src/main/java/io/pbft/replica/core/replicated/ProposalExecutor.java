@@ -1,0 +1,166 @@
+package io.pbft.replica.core.replicated;
+
+import io.pbft.checkpoint.StateView;
+import io.pbft.crypto.Bytes;
+import io.pbft.crypto.Digest;
+import io.pbft.crypto.PublicKey;
+import io.pbft.protocol.governance.Action;
+import io.pbft.protocol.governance.Proposal;
+import io.pbft.protocol.membership.AdminOperation;
+import io.pbft.protocol.membership.AdminResult.Verdict;
+import io.pbft.protocol.membership.Plan;
+import io.pbft.protocol.membership.ServiceChange;
+import io.pbft.protocol.membership.SettingsChange;
+import io.pbft.protocol.membership.TimerCancellation;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import org.jspecify.annotations.Nullable;
+
+/** Executes proposals in a cluster with a charter. See docs/explanation/governance.md for the rules. Not thread-safe. */
+final class ProposalExecutor {
+    private final Digest clusterId;
+    private final Registrations registrations;
+    private final ConfigurationHistory history;
+    private final ReconfigurationState reconfiguration;
+    private final ClientActions clients;
+
+    /** The expiry of each accepted proposal, by digest. After that time, the expiry alone prevents a replay. */
+    private final StoredNumbers accepted = new StoredNumbers("X");
+
+    ProposalExecutor(
+            Digest clusterId,
+            Registrations registrations,
+            ConfigurationHistory history,
+            ReconfigurationState reconfiguration,
+            ClientActions clients) {
+        this.clusterId = clusterId;
+        this.registrations = registrations;
+        this.history = history;
+        this.reconfiguration = reconfiguration;
+        this.clients = clients;
+    }
+
+    private Verdict judge(Proposal.Approved approved, long timeMillis) {
+        Proposal proposal = approved.proposal();
+        Verdict verdict = reconfiguration.charter().judge(clusterId, approved);
+        if (verdict == Verdict.FOREIGN_CLUSTER) {
+            return verdict;
+        }
+        if (accepted.entries().containsKey(proposal.digest().toBytes())) {
+            return Verdict.ALREADY_EXECUTED;
+        }
+        if (timeMillis > proposal.expiresMillis()) {
+            return Verdict.TOO_LATE;
+        }
+        // An expelled organization must not approve anything between the decision and the start of the next era.
+        boolean isReplaced = !reconfiguration.latestCharter().equals(reconfiguration.charter())
+                || reconfiguration.readyPlan().isPresent();
+        return isReplaced ? Verdict.STALE : verdict;
+    }
+
+    private void markAccepted(Proposal proposal, long timeMillis) {
+        accepted.removeIf(expiry -> expiry < timeMillis);
+        accepted.put(proposal.digest().toBytes(), proposal.expiresMillis());
+    }
+
+    /** Executes a proposal that {@link #acceptServiceProposal} has declined. The caller must then {@link #advance}. */
+    Verdict execute(long seq, Proposal.Approved approved, long timeMillis) {
+        Verdict verdict = judge(approved, timeMillis);
+        if (verdict == Verdict.DONE) {
+            verdict = switch (approved.proposal().kind()) {
+                case ERA -> stage(seq, approved, timeMillis);
+                case CLIENT -> clients.apply(approved.proposal());
+                case SERVICE -> Verdict.NOT_POSSIBLE;
+            };
+        }
+        if (verdict == Verdict.DONE) {
+            markAccepted(approved.proposal(), timeMillis);
+        }
+        return verdict;
+    }
+
+    /** Accepts a valid proposal that changes a service or setting, and returns the operation for the driver. */
+    Optional<AdminOperation> acceptServiceProposal(Proposal.Approved approved, long timeMillis) {
+        Proposal proposal = approved.proposal();
+        if (proposal.kind() != Action.Kind.SERVICE || judge(approved, timeMillis) != Verdict.DONE) {
+            return Optional.empty();
+        }
+        markAccepted(proposal, timeMillis);
+        return Optional.of(toOperation(proposal.actions().get(0), proposal.expiresMillis()));
+    }
+
+    private static AdminOperation toOperation(Action action, long expiry) {
+        if (action instanceof Action.ActivateService activate) {
+            ServiceChange change =
+                    new ServiceChange(activate.service(), activate.fromVersion(), activate.toVersion(), expiry);
+            return new AdminOperation.ActivateService(new ServiceChange.Approved(change, List.of()));
+        }
+        if (action instanceof Action.ChangeSettings set) {
+            SettingsChange change = new SettingsChange(set.revision(), set.limitBytes(), set.disabled(), expiry);
+            return new AdminOperation.ChangeSettings(new SettingsChange.Approved(change, List.of()));
+        }
+        Action.CancelTimers cancel = (Action.CancelTimers) action;
+        TimerCancellation order = new TimerCancellation(cancel.client(), cancel.name(), expiry);
+        return new AdminOperation.CancelTimers(new TimerCancellation.Approved(order, List.of()));
+    }
+
+    private Verdict stage(long seq, Proposal.Approved approved, long timeMillis) {
+        Plan.Approved plan = derivePlan(approved, timeMillis);
+        if (plan == null) {
+            return Verdict.NOT_POSSIBLE;
+        }
+        if (reusesKey(plan.plan())) {
+            return Verdict.KEY_IN_USE;
+        }
+        reconfiguration.setWaitingPlan(seq, plan);
+        return Verdict.DONE;
+    }
+
+    /**
+     * Drops the waiting proposal if it has expired, or adopts it if its learners are ready and no renewal has scheduled a
+     * boundary. This runs before every administrative operation, so no further renewal can precede the proposal.
+     */
+    void advance(long seq, long timeMillis) {
+        Proposal.Approved waiting = reconfiguration.waitingProposal().orElse(null);
+        if (waiting == null) {
+            return;
+        }
+        if (timeMillis > waiting.proposal().expiresMillis()) {
+            reconfiguration.dropWaitingPlan();
+        } else if (reconfiguration.readyPlan().isPresent() && reconfiguration.nextPlan() == null) {
+            reconfiguration.dropWaitingPlan();
+            Plan.Approved plan = derivePlan(waiting, timeMillis);
+            if (plan != null && !reusesKey(plan.plan())) {
+                reconfiguration.adoptPlan(seq, plan);
+                history.append(new AdminOperation.AdoptPlan(plan).encode());
+                clients.revokeClientsOfExpelled(plan.plan().charter(), timeMillis);
+            }
+        }
+    }
+
+    private Plan.@Nullable Approved derivePlan(Proposal.Approved approved, long timeMillis) {
+        try {
+            return new Plan.Approved(reconfiguration.eraConfig().apply(approved, timeMillis), List.of());
+        } catch (IllegalArgumentException e) {
+            // The submitter runs the same function to learn the reason.
+            return null;
+        }
+    }
+
+    /** Returns whether the plan introduces a key that belongs to a client, or that was retired and may have leaked. */
+    private boolean reusesKey(Plan plan) {
+        List<PublicKey> current = reconfiguration.eraConfig().keys();
+        return plan.keys().stream()
+                .filter(key -> !current.contains(key))
+                .anyMatch(key -> reconfiguration.wasKeyAdopted(key) || registrations.wasKeyRegistered(key));
+    }
+
+    void drainChanges(Map<Bytes, Optional<Bytes>> changes) {
+        accepted.drainChanges(changes);
+    }
+
+    void load(List<StateView.Entry> entries) {
+        accepted.load(entries);
+    }
+}

@@ -1,0 +1,56 @@
+package io.pbft.replica.core.replicated;
+
+import io.pbft.checkpoint.StateView;
+import io.pbft.crypto.Bytes;
+import java.util.Collections;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.TreeMap;
+import java.util.function.LongPredicate;
+
+/** A small map from keys to numbers, which checkpoints store as system entries with one prefix. Not thread-safe. */
+final class StoredNumbers {
+    private final Bytes prefix;
+    private final TreeMap<Bytes, Long> numbers = new TreeMap<>();
+
+    /** The entries of the last checkpoint. */
+    private Map<Bytes, Long> stored = Map.of();
+
+    StoredNumbers(String prefix) {
+        this.prefix = Bytes.utf8(prefix);
+    }
+
+    Map<Bytes, Long> entries() {
+        return Collections.unmodifiableMap(numbers);
+    }
+
+    void put(Bytes key, long number) {
+        numbers.put(key, number);
+    }
+
+    void removeIf(LongPredicate obsolete) {
+        numbers.values().removeIf(obsolete::test);
+    }
+
+    void drainChanges(Map<Bytes, Optional<Bytes>> changes) {
+        if (numbers.equals(stored)) {
+            return;
+        }
+        stored.keySet().forEach(key -> changes.put(prefix.concat(key), Optional.empty()));
+        numbers.forEach((key, number) -> changes.put(prefix.concat(key), Optional.of(ClientTable.encodeLongs(number))));
+        stored = new TreeMap<>(numbers);
+    }
+
+    void load(List<StateView.Entry> entries) {
+        numbers.clear();
+        for (StateView.Entry entry : entries) {
+            if (entry.key().startsWith(prefix)) {
+                numbers.put(
+                        entry.key().slice(prefix.size(), entry.key().size()),
+                        entry.value().asReadOnlyBuffer().getLong());
+            }
+        }
+        stored = new TreeMap<>(numbers);
+    }
+}

@@ -1,0 +1,315 @@
+package io.pbft.replica.core.replicated;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.pbft.checkpoint.StateView;
+import io.pbft.crypto.Bytes;
+import io.pbft.crypto.Digest;
+import io.pbft.crypto.Ed25519;
+import io.pbft.crypto.PublicKey;
+import io.pbft.crypto.Signer;
+import io.pbft.protocol.Administrators;
+import io.pbft.protocol.ClusterConfig;
+import io.pbft.protocol.Link;
+import io.pbft.protocol.NodeId;
+import io.pbft.protocol.ProtocolParameters;
+import io.pbft.protocol.Rights;
+import io.pbft.protocol.governance.Action;
+import io.pbft.protocol.governance.Charter;
+import io.pbft.protocol.governance.ClientRecord;
+import io.pbft.protocol.governance.Descriptor;
+import io.pbft.protocol.governance.Genesis;
+import io.pbft.protocol.governance.Proposal;
+import io.pbft.protocol.membership.AdminOperation;
+import io.pbft.protocol.membership.AdminResult;
+import io.pbft.protocol.membership.AdminResult.Verdict;
+import io.pbft.protocol.membership.Change;
+import io.pbft.protocol.membership.Change.Approval;
+import io.pbft.protocol.membership.KeyRenewal;
+import io.pbft.protocol.membership.LearnerIds;
+import io.pbft.protocol.membership.Plan;
+import io.pbft.protocol.membership.QuotaChange;
+import io.pbft.protocol.membership.RecoveryAgentIds;
+import io.pbft.protocol.membership.Registration;
+import io.pbft.protocol.membership.ServiceChange;
+import io.pbft.protocol.membership.TimerCancellation;
+import io.pbft.protocol.message.CheckpointCertificate;
+import io.pbft.replica.core.Config;
+import io.pbft.replica.core.ExecutionParameters;
+import io.pbft.replica.core.GenesisRegistry;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.TreeMap;
+import java.util.stream.Stream;
+import org.junit.jupiter.api.Test;
+
+/** Tests the replicated rules of a charter. The registry is reloaded from a checkpoint after every operation. */
+class ProposalExecutorTest {
+    private static final long EXPIRY = 1_000_000_000;
+    private static final int OPERATOR = Administrators.FIRST_ID;
+
+    private final Map<Bytes, Bytes> state = new TreeMap<>();
+    private ClusterConfig first = Genesis.build(
+            Stream.of("a", "b", "c", "d").map(ProposalExecutorTest::descriptor).toList(),
+            3,
+            ProtocolParameters.DEFAULT);
+    private ClusterConfig cluster = first;
+    private Registry registry = load();
+    private long seq;
+    private long now = 1;
+
+    private static Signer signer(String name) {
+        return new Ed25519().signer(Digest.of(Bytes.utf8(name)).toBytes());
+    }
+
+    private static PublicKey key(String name) {
+        return signer(name).publicKey();
+    }
+
+    private static Descriptor descriptor(String name) {
+        return new Descriptor(
+                name,
+                key(name),
+                key(name + " operator"),
+                List.of(new Descriptor.Replica(name + ".example", 7000, key(name + " replica"))));
+    }
+
+    private static Proposal propose(ClusterConfig cluster, Action... actions) {
+        return new Proposal(cluster.clusterId(), cluster.charter().id(), 1, EXPIRY, List.of(actions));
+    }
+
+    private Registry load() {
+        Registry loaded = new Registry(new Config(
+                0,
+                cluster.quorum(),
+                0,
+                cluster.parameters(),
+                List.of(ExecutionParameters.of(0, 0, cluster.parameters())),
+                GenesisRegistry.of(first),
+                cluster.era(),
+                List.of()));
+        loaded.load(state.entrySet().stream()
+                .map(entry -> new StateView.Entry(entry.getKey(), entry.getValue()))
+                .toList());
+        return loaded;
+    }
+
+    private void restart() {
+        Map<Bytes, Optional<Bytes>> changes = new TreeMap<>();
+        registry.drainChanges(seq, changes);
+        changes.forEach((key, value) -> state.compute(key, (same, before) -> value.orElse(null)));
+        registry = load();
+    }
+
+    /** Returns the verdict, which is DONE if the operation was passed to the application. */
+    private Verdict execute(int client, AdminOperation operation) {
+        Verdict verdict =
+                registry.admitToStateMachine(++seq, operation.encode(), now).isPresent()
+                        ? Verdict.DONE
+                        : ((AdminResult.ChangeResult) AdminResult.decode(
+                                        registry.executeAdminOperation(seq, client, operation.encode(), now, 0)
+                                                .result()))
+                                .verdict();
+        restart();
+        return verdict;
+    }
+
+    private Verdict submit(Proposal proposal, String approvers) {
+        List<Approval> approvals = approvers
+                .chars()
+                .mapToObj(name -> proposal.approve(signer(Character.toString(name))))
+                .toList();
+        return execute(OPERATOR, new AdminOperation.SubmitProposal(new Proposal.Approved(proposal, approvals)));
+    }
+
+    private Verdict submit(Action... actions) {
+        return submit(propose(cluster, actions), "abc");
+    }
+
+    private void crossBoundary() {
+        seq = registry.reconfiguration().boundarySeq();
+        cluster = cluster.next(new Link(
+                registry.reconfiguration().nextPlan(), new CheckpointCertificate(seq, Digest.ZERO, List.of())));
+        registry = load();
+    }
+
+    private void enact(Action... actions) {
+        assertThat(submit(actions)).isEqualTo(Verdict.DONE);
+        crossBoundary();
+    }
+
+    /** Renews the key of replica 3, which belongs to d. */
+    private Verdict renew(String newKey) {
+        now += 60_000;
+        Plan plan = KeyRenewal.buildPlan(Plan.of(cluster), 3, key(newKey), 0, now);
+        return execute(
+                RecoveryAgentIds.clientId(3),
+                new AdminOperation.AdoptPlan(
+                        KeyRenewal.approve(plan, cluster.clusterId(), signer("agent"), signer(newKey))));
+    }
+
+    private void enableRecovery() {
+        enact(new Action.SetRecovery(60, 0), new Action.SetRecoveryAgent(3, key("agent")));
+    }
+
+    private static Action addClient(String name, String owner, long quota) {
+        return new Action.AddClient(new ClientRecord(key(name), name, owner, Rights.ALL), quota);
+    }
+
+    private Proposal admission() {
+        return propose(cluster, descriptor("e").admission(cluster).toArray(Action[]::new));
+    }
+
+    private Verdict reportReady() {
+        return execute(LearnerIds.clientId(4), new AdminOperation.LearnerReady());
+    }
+
+    @Test
+    void proposalOfEachKindIsAcceptedOnceAndOnlyBeforeItExpires() {
+        for (Action action :
+                List.of(addClient("x", "a", 0), new Action.ActivateService("bank", 1, 2), new Action.SetThreshold(2))) {
+            Proposal proposal = propose(cluster, action);
+            assertThat(submit(proposal, "ab")).isEqualTo(Verdict.NOT_APPROVED);
+            assertThat(submit(
+                            new Proposal(proposal.clusterId(), proposal.charterId(), 1, 0, proposal.actions()), "abc"))
+                    .isEqualTo(Verdict.TOO_LATE);
+            assertThat(submit(proposal, "abc")).isEqualTo(Verdict.DONE);
+            assertThat(submit(proposal, "bcd")).isEqualTo(Verdict.ALREADY_EXECUTED);
+        }
+    }
+
+    @Test
+    void expiredProposalsLeaveTheState() {
+        assertThat(submit(addClient("x", "a", 0))).isEqualTo(Verdict.DONE);
+        now = EXPIRY + 1;
+        assertThat(submit(
+                        new Proposal(
+                                cluster.clusterId(), cluster.charter().id(), 1, now, List.of(addClient("y", "a", 0))),
+                        "abc"))
+                .isEqualTo(Verdict.DONE);
+
+        assertThat(state.keySet()).filteredOn(key -> key.get(0) == 'X').hasSize(1);
+    }
+
+    @Test
+    void competingProposalIsStaleBeforeAndAfterTheBoundary() {
+        Proposal other = propose(cluster, new Action.SetThreshold(4));
+        assertThat(submit(new Action.SetKeys("a", key("new"), key("new operator"))))
+                .isEqualTo(Verdict.DONE);
+
+        assertThat(submit(other, "abc")).isEqualTo(Verdict.STALE);
+        assertThat(submit(addClient("x", "a", 0))).isEqualTo(Verdict.STALE);
+        crossBoundary();
+        assertThat(submit(other, "bcd")).isEqualTo(Verdict.STALE);
+        assertThat(submit(new Action.SetThreshold(4))).isEqualTo(Verdict.FOREIGN_APPROVAL);
+        assertThat(registry.activeKey(OPERATOR)).isEqualTo(key("new operator"));
+    }
+
+    @Test
+    void admissionSurvivesRenewalsWhileItWaitsForItsLearner() {
+        enableRecovery();
+        Proposal admission = admission();
+        assertThat(renew("first")).isEqualTo(Verdict.DONE);
+        crossBoundary();
+        assertThat(submit(admission, "abc")).isEqualTo(Verdict.DONE);
+        assertThat(renew("e replica")).isEqualTo(Verdict.KEY_IN_USE);
+        assertThat(renew("second")).isEqualTo(Verdict.DONE);
+        crossBoundary();
+        assertThat(reportReady()).isEqualTo(Verdict.DONE);
+        crossBoundary();
+
+        assertThat(cluster.charter().id()).isEqualTo(admission.digest());
+        assertThat(cluster.key(NodeId.replica(3))).isEqualTo(key("second"));
+        assertThat(registry.activeKey(OPERATOR + 4)).isEqualTo(key("e operator"));
+    }
+
+    @Test
+    void waitingProposalIsDroppedWhenItExpires() {
+        assertThat(submit(admission(), "abc")).isEqualTo(Verdict.DONE);
+        now = EXPIRY + 1;
+
+        assertThat(reportReady()).isEqualTo(Verdict.NOT_POSSIBLE);
+        assertThat(registry.learnerKeys()).isEmpty();
+        assertThat(registry.reconfiguration().nextPlan()).isNull();
+    }
+
+    @Test
+    void expulsionPrecedesTheNextRenewalAndRemovesEveryKeyOfItsTarget() {
+        enableRecovery();
+        assertThat(submit(admission(), "abc")).isEqualTo(Verdict.DONE);
+        reportReady();
+        crossBoundary();
+        assertThat(submit(addClient("x", "d", 0), addClient("y", "a", 0))).isEqualTo(Verdict.DONE);
+        assertThat(renew("first")).isEqualTo(Verdict.DONE);
+
+        assertThat(submit(new Action.Expel("d"))).isEqualTo(Verdict.DONE);
+        assertThat(submit(new Action.SetThreshold(5))).isEqualTo(Verdict.STALE);
+        crossBoundary();
+        assertThat(renew("second")).isEqualTo(Verdict.BOUNDARY_PENDING);
+        crossBoundary();
+
+        assertThat(cluster.era().members().ids()).containsExactly(0, 1, 2, 4);
+        assertThat(registry.activeKeys()).containsOnlyKeys(1, OPERATOR, OPERATOR + 1, OPERATOR + 2, OPERATOR + 4);
+        assertThat(registry.activeKey(OPERATOR + 3)).isNull();
+        assertThat(registry.revokedClients()).containsExactly(0);
+        assertThat(submit(new Action.Admit("d", key("d"), key("d operator")))).isEqualTo(Verdict.KEY_IN_USE);
+    }
+
+    @Test
+    void clientActionsApplyTogetherOrNotAtAll() {
+        assertThat(submit(addClient("x", "a", 5), addClient("y", "nobody", 0))).isEqualTo(Verdict.NOT_POSSIBLE);
+        assertThat(submit(addClient("x", "a", 5), addClient("x", "b", 0))).isEqualTo(Verdict.KEY_IN_USE);
+        assertThat(submit(addClient("b", "a", 5))).isEqualTo(Verdict.KEY_IN_USE);
+        assertThat(registry.activeClientCount()).isZero();
+        assertThat(submit(addClient("x", "a", 0), addClient("y", "b", 7))).isEqualTo(Verdict.DONE);
+        assertThat(registry.drainQuotaChanges())
+                .containsExactly(QuotaChange.approvedByProposal(1, 7).encode());
+
+        ClientRecord before = new ClientRecord(key("x"), "x", "a", Rights.ALL);
+        assertThat(submit(new Action.UpdateClient(0, before, new ClientRecord(key("z"), "x", "a", Rights.ALL))))
+                .isEqualTo(Verdict.DONE);
+        assertThat(submit(new Action.UpdateClient(0, before, before))).isEqualTo(Verdict.OUTDATED);
+        assertThat(submit(propose(cluster, new Action.RevokeClient(1, "a")), "a"))
+                .isEqualTo(Verdict.OUTDATED);
+        assertThat(submit(propose(cluster, new Action.RevokeClient(0, "a")), "a"))
+                .isEqualTo(Verdict.DONE);
+        assertThat(registry.revokedClients()).containsExactly(0);
+        assertThat(registry.drainQuotaChanges()).isEmpty();
+    }
+
+    @Test
+    void administratorsLoseTheirPowerWhenTheyAdoptACharter() {
+        List<Signer> administrator = List.of(signer("administrator"));
+        Digest id = Digest.of(Bytes.utf8("an earlier cluster"));
+        Charter charter = Charter.adopted(id, 3, cluster.charter().organizations());
+        first = new ClusterConfig(
+                id,
+                first.replicas(),
+                List.of(),
+                first.parameters(),
+                new Administrators(1, List.of(key("administrator"))));
+        cluster = first;
+        registry = load();
+        Plan plan = new Plan(1, first.replicas(), first.parameters(), 0, EXPIRY);
+        List<AdminOperation> direct = List.of(
+                new AdminOperation.ChangeRegistration(
+                        new Change(new Registration(0, key("x"), "", Rights.ALL, true, 0), EXPIRY)
+                                .approve(id, administrator)),
+                new AdminOperation.AdoptPlan(
+                        new Plan(2, first.replicas(), first.parameters(), 0, EXPIRY).approve(id, administrator)),
+                new AdminOperation.ActivateService(new ServiceChange("bank", 1, 2, EXPIRY).approve(id, administrator)),
+                new AdminOperation.CancelTimers(new TimerCancellation(0, "", EXPIRY).approve(id, administrator)));
+
+        assertThat(submit(new Action.SetThreshold(1))).isEqualTo(Verdict.STALE);
+        assertThat(execute(
+                        OPERATOR,
+                        new AdminOperation.AdoptPlan(plan.withCharter(charter).approve(id, administrator))))
+                .isEqualTo(Verdict.DONE);
+        direct.forEach(operation -> assertThat(execute(OPERATOR, operation)).isEqualTo(Verdict.PROPOSAL_REQUIRED));
+        crossBoundary();
+        direct.forEach(operation -> assertThat(execute(OPERATOR, operation)).isEqualTo(Verdict.PROPOSAL_REQUIRED));
+        assertThat(registry.activeKeys()).doesNotContainValue(key("administrator"));
+        enact(new Action.SetThreshold(2));
+    }
+}
