@@ -3,6 +3,7 @@ package io.pbft.client;
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Ed25519;
 import io.pbft.crypto.KeyFiles;
+import io.pbft.crypto.PublicKey;
 import io.pbft.crypto.SignatureScheme;
 import io.pbft.crypto.Signer;
 import io.pbft.protocol.ClusterConfig;
@@ -93,11 +94,13 @@ public record ClientConfig(
                     + " names no administrators. Run \"pbft upgrade\" to upgrade the cluster");
         }
         NodeId self = NodeId.client(clientId);
-        if (clientId < 0 || !cluster.has(self)) {
+        boolean needsListing = needsListing(cluster, clientId);
+        if (clientId < 0 || (needsListing && !cluster.has(self))) {
             throw new NotAuthorisedException("client " + clientId + " is not in the cluster's configuration, which has "
                     + cluster.clients().size() + " clients (IDs start at 0)");
         }
-        if (!signer(privateKey).publicKey().equals(cluster.key(self))) {
+        PublicKey ownKey = signer(privateKey).publicKey();
+        if (needsListing && !ownKey.equals(cluster.key(self))) {
             throw new NotAuthorisedException("the private key given for client " + clientId
                     + " does not match that client's public key in the cluster's configuration");
         }
@@ -172,7 +175,7 @@ public record ClientConfig(
         } catch (io.pbft.protocol.ConfigException e) {
             throw new ConfigException(String.valueOf(e.getMessage()), e);
         }
-        if (!cluster.has(NodeId.client(clientId))) {
+        if (needsListing(cluster, clientId) && !cluster.has(NodeId.client(clientId))) {
             throw new NotAuthorisedException("client " + clientId + " is not in " + directory.resolve("cluster.json")
                     + ", which has " + cluster.clients().size() + " clients (IDs start at 0)");
         }
@@ -311,6 +314,15 @@ public record ClientConfig(
     @Override
     public String toString() {
         return "client " + clientId + " of cluster " + cluster.clusterId();
+    }
+
+    /** A genesis lists no clients, so under a charter only the replicas can check a client's key. */
+    private static boolean needsListing(ClusterConfig cluster, int clientId) {
+        return !cluster.charter().exists() || clientId >= Limits.CLIENTS_MAX;
+    }
+
+    PublicKey publicKey() {
+        return signer(privateKey).publicKey();
     }
 
     private static Signer signer(Bytes privateKey) {

@@ -57,7 +57,7 @@ final class NettyNetwork implements Network, FrameHandler {
     private TransportConfig transportConfig(ClusterConfig cluster) {
         NodeId self = NodeId.client(config.clientId());
         try {
-            return TransportConfig.client(cluster, self, config.cluster().key(self), config.privateKey());
+            return TransportConfig.client(cluster, self, config.publicKey(), config.privateKey());
         } catch (IllegalArgumentException e) {
             throw new ConfigException(String.valueOf(e.getMessage()), e);
         }

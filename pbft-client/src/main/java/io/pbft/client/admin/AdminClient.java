@@ -2,8 +2,10 @@ package io.pbft.client.admin;
 
 import io.pbft.client.ClientConfig;
 import io.pbft.client.admin.internal.AdminConnection;
+import io.pbft.client.admin.internal.CharterAdoption;
 import io.pbft.client.admin.internal.ClientChanges;
 import io.pbft.client.admin.internal.PendingPlan;
+import io.pbft.client.admin.internal.Proposals;
 import io.pbft.client.admin.internal.Reconfiguration;
 import io.pbft.client.admin.internal.ServiceActivation;
 import io.pbft.client.admin.internal.SettingsChanges;
@@ -18,6 +20,11 @@ import io.pbft.protocol.ClusterConfig.ReplicaInfo;
 import io.pbft.protocol.ClusterSettings;
 import io.pbft.protocol.ProtocolParameters;
 import io.pbft.protocol.Rights;
+import io.pbft.protocol.governance.Action;
+import io.pbft.protocol.governance.Charter;
+import io.pbft.protocol.governance.Organization;
+import io.pbft.protocol.governance.Proposal;
+import io.pbft.protocol.membership.Change.Approval;
 import io.pbft.protocol.membership.Plan;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -42,6 +49,9 @@ import java.util.OptionalInt;
  *
  * <p>A change of members or parameters signs any pending membership change again. If that change depends on the signature of
  * a retired administrator key, these methods fail with {@link AdminException.Reason#PENDING_CHANGE} until it is cancelled.
+ *
+ * <p>In a cluster with a {@link Charter}, the methods that change something directly fail with {@link
+ * AdminException.Reason#PROPOSAL_REQUIRED}. Use {@link #connectAsOperator}, {@link #propose} and {@link #submit} instead.
  */
 public final class AdminClient implements AutoCloseable {
     private final AdminConnection connection;
@@ -76,6 +86,16 @@ public final class AdminClient implements AutoCloseable {
         return new AdminClient(new AdminConnection(cluster, privateKeys, timeout));
     }
 
+    /**
+     * Connects to a cluster with a charter, with the operator key of one of its organizations.
+     *
+     * @param cluster the configuration of any era, including one from before the key was registered
+     * @param timeout the timeout of each request, and of the wait for an era that has this key
+     */
+    public static AdminClient connectAsOperator(ClusterConfig cluster, Bytes operatorKey, Duration timeout) {
+        return connect(Proposals.discoverAsOperator(cluster, operatorKey, timeout), List.of(operatorKey), timeout);
+    }
+
     /** Returns the active configuration. New clients and replicas need it as their {@code cluster.json}. */
     public ClusterConfig config() {
         return connection.readCurrentConfig();
@@ -85,7 +105,7 @@ public final class AdminClient implements AutoCloseable {
     public List<RegisteredClient> clients() {
         return connection.readRegistry().clients().stream()
                 .map(client -> new RegisteredClient(
-                        client.id(), client.key(), client.name(), client.rights(), !client.active()))
+                        client.id(), client.key(), client.name(), client.rights(), !client.active(), client.owner()))
                 .toList();
     }
 
@@ -234,6 +254,45 @@ public final class AdminClient implements AutoCloseable {
     public void setParameters(ProtocolParameters parameters) {
         Reconfiguration change = newReconfiguration();
         change.applyAndAwaitEra(change.currentConfig().replicas(), parameters);
+    }
+
+    /** Returns the active charter, or {@link Charter#NONE}. */
+    public Charter charter() {
+        return connection.activeConfig(connection.eraStatus()).charter();
+    }
+
+    /**
+     * Replaces the administrators with a charter, and returns once that is committed. This cannot be undone. Every replica
+     * must be reachable and run release 0.4.0 or later. Upgrade all clients and recovery agents first, because earlier
+     * releases cannot follow later eras. Afterwards, connect with {@link #connectAsOperator}.
+     *
+     * @param organizations the parties, with new keys, who together must own every replica
+     */
+    public void adoptCharter(int threshold, List<Organization> organizations) {
+        new CharterAdoption(connection).adopt(threshold, organizations, false);
+    }
+
+    /**
+     * Builds a proposal under the active charter, and changes nothing. Each organization signs it with {@link Proposal#approve}.
+     *
+     * @param validity how long the proposal can take effect, at most {@link Proposal#VALIDITY_MAX}
+     */
+    public Proposal propose(List<Action> actions, Duration validity) {
+        return new Proposals(connection).propose(actions, validity);
+    }
+
+    /** Returns the action that activates a version of a service. All but f replicas must have that version installed. */
+    public Action.ActivateService activation(String service, int version) {
+        return new Proposals(connection).activation(service, version);
+    }
+
+    /**
+     * Submits a proposal and waits until it has taken effect, unless it is {@linkplain ProposalResult#pending pending}.
+     *
+     * @see #awaitMembers
+     */
+    public ProposalResult submit(Proposal proposal, List<Approval> approvals) {
+        return new Proposals(connection).submit(proposal, approvals);
     }
 
     private Reconfiguration newReconfiguration() {

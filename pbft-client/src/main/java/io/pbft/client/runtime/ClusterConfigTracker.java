@@ -31,6 +31,10 @@ public final class ClusterConfigTracker {
 
     private final SignatureScheme scheme;
     private final boolean followsEraChanges;
+
+    /** An operator accepts expired keys, because it must be able to repair proactive recovery. */
+    private final boolean isOperator;
+
     private volatile ClusterConfig current;
     private long unprovenClaimCount;
 
@@ -63,9 +67,14 @@ public final class ClusterConfigTracker {
 
     private ClusterConfig discoveryBaseConfig;
 
-    /** @param client the client ID. Administrators do not follow era changes, because they choose the era themselves */
+    /**
+     * @param client the client ID. Administrators do not follow era changes, because they choose the era themselves. The
+     *     operators of a charter do, because a proposal can wait through many key renewals
+     */
     public ClusterConfigTracker(ClusterConfig cluster, SignatureScheme scheme, int client) {
-        this.followsEraChanges = cluster.administrators().exist() && client < Administrators.FIRST_ID;
+        this.isOperator =
+                cluster.charter().exists() && client >= Administrators.FIRST_ID && client <= Administrators.LAST_ID;
+        this.followsEraChanges = isOperator || (cluster.administrators().exist() && client < Administrators.FIRST_ID);
         this.current = cluster;
         this.discoveryBaseConfig = cluster;
         this.initialAdministrators = cluster.administrators();
@@ -102,6 +111,7 @@ public final class ClusterConfigTracker {
     public boolean usesExpiredKey(int sender, Message message, long nowMillis) {
         RecoveryPolicy policy = current.era().recovery();
         return followsEraChanges
+                && !isOperator
                 && (policy.isKeyExpired(sender, nowMillis)
                         || (message instanceof Reply reply
                                 && policy.isKeyExpired(

@@ -259,7 +259,8 @@ public class AdminConnection implements AutoCloseable {
                                 new CheckpointCertificate(status.baseSeq(), status.baseRoot(), List.of()),
                                 plan.members(),
                                 status.firstPrimary(),
-                                plan.recovery())))
+                                plan.recovery(),
+                                plan.charter())))
                 .orElse(cluster);
     }
 
@@ -357,6 +358,9 @@ public class AdminConnection implements AutoCloseable {
 
     /** Rejects a change locally if it has too few signatures, so that a dry run fails as the real change would. */
     public void requireSignatures(RegistrySnapshot registry) {
+        if (cluster.charter().exists()) {
+            throw rejectionException(Verdict.PROPOSAL_REQUIRED, registry);
+        }
         if (signers.size() < registry.requiredSignatures()) {
             throw rejectionException(Verdict.NOT_APPROVED, registry);
         }

@@ -12,7 +12,10 @@ import java.util.Map;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 
-/** Activates a version of a service after checking that every replica has it. A replica without it would halt. */
+/**
+ * Activates a version of a service after checking that every replica has it. A replica without it would halt.
+ * Under a charter, f replicas may fail the check, so that no organization gains a veto by staying silent.
+ */
 public final class ServiceActivation {
     private final AdminConnection connection;
     private final String service;
@@ -54,8 +57,8 @@ public final class ServiceActivation {
         return before;
     }
 
-    /** Fails unless every replica reports the service with all versions above {@code after}, up to {@code last}. */
-    private void requireInstalled(int after, int last, String failure) {
+    /** Fails unless enough replicas report the service with all versions above {@code after}, up to {@code last}. */
+    void requireInstalled(int after, int last, String failure) {
         List<String> problems = new ArrayList<>();
         for (ReplicaInfo replica : activeConfig.replicas()) {
             ReplicaSummary summary = replicaSummaries.get(replica.id());
@@ -75,7 +78,8 @@ public final class ServiceActivation {
                                 name + " has " + service + " " + installed + " but needs version " + version));
             }
         }
-        if (!problems.isEmpty()) {
+        if (problems.size()
+                > (activeConfig.charter().exists() ? activeConfig.quorum().faulty() : 0)) {
             throw new AdminException(
                     Reason.UNSAFE, failure + ": " + String.join("; ", problems) + ". Nothing was changed");
         }

@@ -36,7 +36,8 @@ public final class SettingsChanges {
 
     public SettingsChanges(AdminConnection connection) {
         this.connection = connection;
-        if (ClusterIds.generation(connection.cluster().clusterId()) >= FIRST_SETTINGS_GENERATION) {
+        if (connection.cluster().charter().exists()
+                || ClusterIds.generation(connection.cluster().clusterId()) >= FIRST_SETTINGS_GENERATION) {
             this.possiblyOutdatedReplicas = List.of();
         } else {
             ClusterConfig active = connection.activeConfig(connection.eraStatus());
