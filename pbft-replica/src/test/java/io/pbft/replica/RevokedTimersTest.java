@@ -12,6 +12,7 @@ import io.pbft.replica.core.ResultBudget;
 import io.pbft.replica.kv.KvStateMachine;
 import io.pbft.replica.service.Services;
 import io.pbft.replica.service.Timers;
+import io.pbft.replica.timer.TimerTable;
 import java.time.Duration;
 import java.util.List;
 import java.util.Set;
@@ -36,8 +37,9 @@ class RevokedTimersTest {
 
         run(5_000, 1, new KvOperation.Delete(Bytes.utf8("absent")).encode(), Set.of(0));
 
-        assertThat(store.state().scan(Bytes.EMPTY, Bytes.EMPTY, 10))
+        assertThat(store.state().scan(Bytes.utf8("of "), Bytes.EMPTY, 10))
                 .extracting(entry -> entry.key().toUtf8())
                 .containsExactly("of 1");
+        assertThat(new TimerTable(store.state()).dueTimers(Long.MAX_VALUE, 10)).isEmpty();
     }
 }

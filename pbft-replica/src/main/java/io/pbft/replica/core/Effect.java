@@ -17,6 +17,7 @@ import io.pbft.protocol.message.Message;
 import io.pbft.protocol.message.Proposal;
 import io.pbft.protocol.message.Signed;
 import io.pbft.protocol.message.client.Request;
+import java.util.Collections;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -60,7 +61,7 @@ public sealed interface Effect {
         }
 
         public Execute(long seq, long timeMillis, Digest seed, List<OperationCall> calls, ResultBudget budget) {
-            this(seq, timeMillis, seed, calls, budget, Set.of());
+            this(seq, timeMillis, seed, calls, budget, Collections.emptySortedSet());
         }
     }
 

@@ -18,6 +18,7 @@ import io.pbft.replica.core.Config;
 import io.pbft.replica.core.GenesisRegistry;
 import io.pbft.replica.core.InvariantViolation;
 import java.util.ArrayList;
+import java.util.Collections;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -266,7 +267,7 @@ public final class Registry {
 
     /** Returns the clients whose timers must not fire. Without a charter, administrators cancel such timers instead. */
     public Set<Integer> revokedClients() {
-        return reconfiguration.charter().exists() ? registrations.revokedIds() : Set.of();
+        return reconfiguration.charter().exists() ? registrations.revokedIds() : Collections.emptySortedSet();
     }
 
     /**

@@ -15,7 +15,7 @@ final class StoredNumbers {
     private final TreeMap<Bytes, Long> numbers = new TreeMap<>();
 
     /** The entries of the last checkpoint. */
-    private Map<Bytes, Long> stored = Map.of();
+    private Map<Bytes, Long> stored = new TreeMap<>();
 
     StoredNumbers(String prefix) {
         this.prefix = Bytes.utf8(prefix);
