@@ -117,7 +117,7 @@ class Reader:
 
     def raw(self, size):
         if self.at + size > len(self.content):
-            raise NotValid("the receipt ends early: it has only %d bytes" % len(self.content))
+            raise NotValid("the data ends early: it has only %d bytes" % len(self.content))
         self.at += size
         return self.content[self.at - size : self.at]
 

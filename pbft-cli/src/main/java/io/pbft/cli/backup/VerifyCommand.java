@@ -1,6 +1,7 @@
 package io.pbft.cli.backup;
 
 import com.fasterxml.jackson.databind.node.ObjectNode;
+import io.pbft.cli.cluster.HeadFile;
 import io.pbft.cli.cluster.KnownEras;
 import io.pbft.cli.cluster.ReceiptProofFile;
 import io.pbft.cli.support.CliException;
@@ -22,6 +23,7 @@ import io.pbft.protocol.kv.KvResult;
 import io.pbft.protocol.message.Vote;
 import io.pbft.protocol.proof.Equivocation;
 import io.pbft.protocol.proof.EraProofChain;
+import io.pbft.replica.ledger.proof.ProofFile;
 import java.io.BufferedInputStream;
 import java.io.IOException;
 import java.io.PrintWriter;
@@ -39,11 +41,11 @@ import picocli.CommandLine.ParameterException;
 import picocli.CommandLine.Parameters;
 import picocli.CommandLine.Spec;
 
-/** {@code pbft verify}: checks a receipt, evidence or a backup using only local files. */
+/** {@code pbft verify}: checks a receipt, a ledger proof, evidence or a backup using only local files. */
 @Command(
         name = "verify",
         description = {
-            "Verify a receipt, a backup, or evidence of a replica's misbehavior, offline.",
+            "Verify a receipt, a ledger proof, a backup, or evidence of misbehavior, offline.",
             "Only cluster.json is required. Commands such as put and get write receipts with"
                     + " --receipt. Replicas store evidence in replica-I/evidence/. Exits with 1 if the file is"
                     + " invalid."
@@ -52,6 +54,7 @@ import picocli.CommandLine.Spec;
             "Examples:",
             "  pbft verify --config my-cluster/cluster.json put.receipt",
             "  pbft verify --config my-cluster/cluster.json monday.backup",
+            "  pbft verify --config genesis.json --head mine.head greeting.proof",
             "  pbft verify monday.backup        check integrity, but not origin"
         })
 public final class VerifyCommand implements Callable<Integer> {
@@ -67,13 +70,20 @@ public final class VerifyCommand implements Callable<Integer> {
             description = "The trusted cluster configuration. Optional only for a backup.")
     private Optional<Path> trustedConfigFile = Optional.empty();
 
+    @Option(
+            names = "--head",
+            paramLabel = "FILE",
+            description = "A recent head of the ledger from a source that you trust. Reject a ledger proof that is"
+                    + " older, or from a different chain of eras.")
+    private Optional<Path> headFile = Optional.empty();
+
     @Option(names = "--json", description = "Print one JSON document.")
     private boolean json;
 
     @Parameters(
             index = "0",
             paramLabel = "FILE",
-            description = "A receipt, evidence or a backup; - for standard input.")
+            description = "A receipt, a proof, evidence or a backup; - for standard input.")
     private Path file;
 
     @Override
@@ -97,17 +107,24 @@ public final class VerifyCommand implements Callable<Integer> {
     private VerificationResult verify(InputFile input, Optional<KnownEras> known) {
         PrintWriter err = spec.commandLine().getErr();
         try (BufferedInputStream in = input.open()) {
+            boolean isProof = InputFile.peek(in, ProofFile.MAGIC.size()).equals(ProofFile.MAGIC);
+            if (headFile.isPresent() && !isProof) {
+                throw CliException.usage("--head applies only to a ledger proof, and " + input + " is not one");
+            }
             if (BackupCheck.isBackup(input, in)) {
                 return BackupCheck.verify(in, known, err);
             }
             KnownEras eras = known.orElseThrow(() ->
                     new ParameterException(spec.commandLine(), "Missing required option: '--config=cluster.json'"));
+            if (isProof) {
+                return ProofCheck.verify(eras.trustedConfig(), in, headFile.map(HeadFile::read));
+            }
             Bytes content = Bytes.wrap(in.readNBytes(FILE_BYTES_MAX + 1));
             if (content.size() > FILE_BYTES_MAX) {
                 throw CliException.usage(input + " is too large to be a receipt or evidence");
             }
             return Equivocation.hasMagic(content)
-                    ? verifyEvidence(eras, content)
+                    ? ReceiptProofFile.read(input, err, history -> verifyEvidence(eras, content, history))
                     : verifyReceipt(
                             ReceiptProofFile.read(input, err, history -> signingConfig(eras, content, history)),
                             content);
@@ -147,7 +164,7 @@ public final class VerifyCommand implements Callable<Integer> {
         List<Integer> signed = new ArrayList<>();
         receipt.trees().forEach(tree -> tree.signatories().forEach(by -> signed.add(by.replica())));
         String operation = KvText.operation(receipt.operation());
-        String result = describeResult(receipt);
+        String result = describeResult(receipt.leaf().outcome(), receipt.result());
         document.put("client", receipt.leaf().client());
         document.put("seq", receipt.leaf().seq());
         document.put("timeMillis", receipt.leaf().timeMillis());
@@ -169,14 +186,15 @@ public final class VerifyCommand implements Callable<Integer> {
                 document);
     }
 
-    private VerificationResult verifyEvidence(KnownEras known, Bytes content) {
+    private VerificationResult verifyEvidence(
+            KnownEras known, Bytes content, Iterable<EraProofChain.ProofResponse> history) {
         ObjectNode document = Json.object();
         document.put("kind", "evidence");
         String reason;
         try {
             Equivocation evidence = Equivocation.decode(content);
             document.put("accused", evidence.accused().toString());
-            ClusterConfig cluster = known.findConfig(Math.max(0, Era.of(evidence.first())), List.of())
+            ClusterConfig cluster = known.findConfig(Math.max(0, Era.of(evidence.first())), history)
                     .orElse(known.trustedConfig());
             if (evidence.verify(new Verifier(cluster, new Ed25519(), 0))) {
                 document.put("valid", true);
@@ -209,14 +227,14 @@ public final class VerifyCommand implements Callable<Integer> {
         return statement.toString();
     }
 
-    private static String describeResult(Receipt receipt) {
-        if (receipt.leaf().outcome() != Outcome.EXECUTED) {
-            return receipt.leaf().outcome() + " " + Json.quote(receipt.result());
+    static String describeResult(Outcome outcome, Bytes payload) {
+        if (outcome != Outcome.EXECUTED) {
+            return outcome + " " + Json.quote(payload);
         }
         try {
-            return KvText.result(KvResult.decode(receipt.result()));
+            return KvText.result(KvResult.decode(payload));
         } catch (MalformedMessage e) {
-            return "0x" + receipt.result().toHex();
+            return "0x" + payload.toHex();
         }
     }
 }

@@ -26,11 +26,12 @@ import java.util.function.Function;
 /**
  * The file {@code RECEIPT.eras}, which holds the era transition proofs that lead from an earlier {@code cluster.json}
  * to the replicas that signed a receipt. It is a separate file, so that existing verifiers can read the receipt.
+ * Evidence from a ledger is accompanied by the same kind of file.
  */
 public final class ReceiptProofFile {
     private ReceiptProofFile() {}
 
-    private static Path pathFor(Path receipt) {
+    public static Path pathFor(Path receipt) {
         return receipt.resolveSibling(receipt.getFileName() + ".eras");
     }
 

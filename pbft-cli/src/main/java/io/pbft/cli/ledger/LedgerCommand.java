@@ -7,5 +7,11 @@ import picocli.CommandLine.Command;
 @Command(
         name = "ledger",
         description = "Audit, read and prune the verifiable history of a cluster.",
-        subcommands = {LedgerVerifyCommand.class, ShowCommand.class, PruneCommand.class})
+        subcommands = {
+            LedgerVerifyCommand.class,
+            ShowCommand.class,
+            ProveCommand.class,
+            BlameCommand.class,
+            PruneCommand.class
+        })
 public final class LedgerCommand extends CommandGroup {}

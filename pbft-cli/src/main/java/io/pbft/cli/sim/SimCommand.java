@@ -90,7 +90,7 @@ import picocli.CommandLine.Spec;
             "  always       mute, crash, lie-reply, lie-read, lie-events, forge-signature,",
             "               bad-checkpoint, bad-state-chunk, conflicting-view-change,",
             "               view-change-spam, bad-new-view, replay, flood, selective=IDS,",
-            "               deny-state=MS, random, twin, collude (coordinated misbehavior)",
+            "               deny-state=MS, random, twin[=MS], collude (coordinated)",
             "  if spread    false-outlines",
             "  to clients   other-cluster, false-view, refuse, flood-clients",
             "Behaviours of a client:",

@@ -112,7 +112,7 @@ public final class LedgerProver {
         }
     }
 
-    /** Writes a {@link ProofFile} for a verifier that knows the configuration of {@code fromEra}. */
+    /** Writes a {@link ProofFile} for a verifier that has the configuration of {@code fromEra}. */
     public void write(LedgerProof proof, long fromEra, OutputStream out) throws IOException {
         ProofFile.writeContent(proof, out);
         ProofFile.writeHistory(history(fromEra, HeadFrames.era(proof.head())), out);

@@ -1,0 +1,316 @@
+#!/usr/bin/env python3
+"""Verifies pbft ledger proofs. An independent implementation of docs/reference/ledger.md that needs only Python 3
+and verify_receipt.py.
+
+    verify_ledger.py genesis.json [--head HEAD] PROOF...
+
+Prints one line per proof: its verified contents as JSON, or the reason why it is invalid. Exits with 0 if all proofs
+are valid, 1 if any is invalid, and 2 on a usage error. With --head, a proof must not be older than that head, and
+must belong to the same chain of eras.
+
+A transition between eras is accepted if a quorum of the earlier era signed it. Unlike `pbft verify`, this script does
+not check the approvals of administrators, organizations or recovery agents.
+"""
+
+import functools
+import json
+import struct
+import sys
+from collections import namedtuple
+
+from verify_receipt import BYTES_MAX, LEAVES_MAX, OUTCOMES, REPLICAS_MAX, NotValid, Reader, root_of, sha256
+from verify_receipt import signature_holds
+
+CHECKPOINT, STABLE_PROOF, LINK, HISTORY = 5, 28, 33, 67
+HAS_ERA, HAS_LEDGER = 0x80, 0x40
+U32_MAX = 2**31 - 1
+FRAME_BYTES_MAX = 32 << 20
+
+Era = namedtuple("Era", "number id base keys")
+Head = namedtuple("Head", "seq state era boundary plan size root")
+
+is_signed = functools.lru_cache(maxsize=4096)(signature_holds)
+
+
+def require(condition, reason):
+    if not condition:
+        raise NotValid(reason)
+
+
+class Fields(Reader):
+    """Reads the types of docs/reference/wire-format.md."""
+
+    def number(self):
+        number = self.i64()
+        require(number >= 0, "a number is negative")
+        return number
+
+    def flag(self):
+        return self.count("flag", 1) == 1
+
+    def bytes(self, high=U32_MAX):
+        return self.raw(self.u32("length", 0, high))
+
+    def list(self, read, high):
+        return [read() for _ in range(self.u32("count", 0, high))]
+
+    def hashes(self):
+        return self.list(lambda: self.raw(32), 64)
+
+    def since(self, start):
+        return self.content[start : self.at]
+
+    def end(self):
+        require(self.at == len(self.content), "bytes follow the last field")
+
+
+# Heads and eras.
+
+
+def read_checkpoint(fields):
+    """Returns the head that a CHECKPOINT names, its signer, its encoding and its signature."""
+    start = fields.at
+    seq, state, flags = fields.number(), fields.raw(32), fields.u8()
+    era = fields.number() if flags & HAS_ERA else 0
+    boundary, plan = (fields.number(), fields.raw(32)) if flags & HAS_ERA and fields.flag() else (None, None)
+    size, root = (fields.number(), fields.raw(32)) if flags & HAS_LEDGER else (None, None)
+    head = Head(seq, state, era, boundary, plan, size, root)
+    return head, flags & ~(HAS_ERA | HAS_LEDGER), fields.since(start), fields.raw(64)
+
+
+def read_certificate(fields):
+    """Returns the head of a checkpoint certificate, and its votes."""
+    seq, state = fields.number(), fields.raw(32)
+    votes = fields.list(lambda: read_checkpoint(fields), REPLICAS_MAX)
+    fields.end()
+    require(len({vote[0] for vote in votes}) == 1, "the CHECKPOINTs of a head differ")
+    head = votes[0][0]
+    require((head.seq, head.state) == (seq, state), "a head differs from its CHECKPOINTs")
+    return head, votes
+
+
+def read_head(frame):
+    fields = Fields(frame)
+    require(fields.u8() == STABLE_PROOF, "expected a head")
+    head, votes = read_certificate(fields)
+    require(head.root is not None, "the checkpoint names no ledger")
+    return head, votes
+
+
+def quorum(era):
+    return (len(era.keys) + (len(era.keys) - 1) // 3 + 2) // 2
+
+
+def check_quorum(era, head, votes):
+    signers = [vote[1] for vote in votes]
+    require(head.era == era.number and head.seq > era.base, "a head is outside its era")
+    require(signers == sorted(set(signers)) and len(signers) == quorum(era), "a head has no quorum")
+    for _, replica, statement, signature in votes:
+        payload = b"pbft.v1" + bytes([CHECKPOINT]) + era.id + sha256(statement)
+        valid = replica in era.keys and is_signed(era.keys[replica], payload, signature)
+        require(valid, "the signature of replica %d in era %d is not valid" % (replica, era.number))
+
+
+def split_link(era, link):
+    """Returns the plan, the head and the votes of a LINK, without parsing its charter, proposal or approvals."""
+    for vote_bytes in (154, 194):  # a signed CHECKPOINT with a boundary, without and with a ledger
+        start = len(link) - 44 - quorum(era) * vote_bytes
+        try:
+            head, votes = read_certificate(Fields(link[max(start, 0) :]))
+        except NotValid:
+            continue
+        # The plan is followed by a list of up to 64 approvals, unless it contains a proposal.
+        for end in [start] + [start - 4 - 96 * approvals for approvals in range(65)]:
+            if sha256(link[:end]) == head.plan and head.boundary == head.seq:
+                return link[:end], head, votes
+    raise NotValid("the transition to era %d has no quorum at the boundary for its plan" % (era.number + 1))
+
+
+def next_era(era, frame):
+    """Returns the era to which a LINK leads, or the same era if the LINK does not start there."""
+    if frame[:9] != struct.pack(">Bq", LINK, era.number + 1):
+        return era
+    plan, head, votes = split_link(era, frame[1:])
+    check_quorum(era, head, votes)
+    fields = Fields(plan[8:])
+    replicas = fields.list(lambda: (fields.u8(), fields.bytes(255), fields.raw(4), fields.raw(32)), REPLICAS_MAX)
+    era_id = sha256(b"pbft.era.v1", era.id, struct.pack(">q", head.seq), head.state, head.plan)
+    return Era(era.number + 1, era_id, head.seq, {replica[0]: replica[3] for replica in replicas})
+
+
+def read_bytes(file, high):
+    size = Fields(file.read(4)).u32("length", 0, high)
+    return Fields(file.read(size)).raw(size)
+
+
+def read_links(file):
+    """Yields the LINK frames of a paged history."""
+    for page in iter(lambda: read_bytes(file, FRAME_BYTES_MAX), b""):
+        fields = Fields(page)
+        require(file.read(32) == sha256(page) and fields.u8() == HISTORY, "a page of the history is corrupt")
+        yield from fields.list(fields.bytes, 4096)
+
+
+def check_heads(config, file, heads):
+    """Follows the history, and checks that every head belongs to it. The first head is the newest."""
+    keys = {replica["id"]: bytes.fromhex(replica["publicKey"]) for replica in config["replicas"]}
+    start = config.get("era", {"number": 0, "id": config["clusterId"], "base": 0})
+    era, newest = Era(start["number"], bytes.fromhex(start["id"]), start["base"], keys), heads[0][0]
+    eras = {era.number: era}
+    for frame in read_links(file):
+        if era.number < newest.era:
+            era = next_era(era, frame)
+            if any(era.number - head.era in (0, 1) for head, _ in heads):
+                eras[era.number] = era
+    for head, votes in heads:
+        require(head.era in eras and head.era <= newest.era, "the history does not lead to era %d" % head.era)
+        check_quorum(eras[head.era], head, votes)
+        end = eras[head.era + 1].base if head.era + 1 in eras else newest.seq
+        require(head.seq <= end and (head.boundary is None or end <= head.boundary), "an era passes its boundary")
+
+
+def may_precede(older, newer):
+    """Returns whether the fields of two heads allow them to be in one history, in this order."""
+    if older.seq == newer.seq:
+        return older == newer
+    return older.seq < newer.seq and (older.size < newer.size or (older.size, older.root) == (newer.size, newer.root))
+
+
+# The three proofs.
+
+
+def read_inclusion(fields, head):
+    leaf = fields.raw(101)
+    client, epoch, number, seq, millis, operation_digest, outcome, result_digest = struct.unpack(">I4q32sB32s", leaf)
+    operation, result = fields.bytes(BYTES_MAX), fields.bytes(BYTES_MAX)
+    require((sha256(operation), sha256(result)) == (operation_digest, result_digest), "the leaf has different digests")
+    leaf_index, leaf_path = fields.u32("leaf index", 0, LEAVES_MAX), fields.hashes()
+    entry, index, path = fields.raw(84), fields.number(), fields.hashes()
+    outcome_root, outcomes = struct.unpack(">48x32sI", entry)
+    included = leaf_index < outcomes and root_of(sha256(b"\0", leaf), leaf_index, outcomes, leaf_path) == outcome_root
+    require(included and outcome in OUTCOMES, "the outcome is not in the entry")
+    included = index < head.size and root_of(sha256(b"\0", entry), index, head.size, path) == head.root
+    require(included, "the entry is not in the ledger")
+    return dict(kind="inclusion", entry=index, client=client, epoch=epoch, number=number, seq=seq, timeMillis=millis,
+                outcome=OUTCOMES[outcome], operationHex=operation.hex(), resultHex=result.hex())
+
+
+def is_prefix(older, newer, path):
+    """Verifies a consistency proof (RFC 9162, section 2.1.4.2)."""
+    if older.size in (0, newer.size):
+        return not path
+    if older.size & (older.size - 1) == 0:
+        path = [older.root] + path
+    if not path:
+        return False
+    node, last, old, new = older.size - 1, newer.size - 1, path[0], path[0]
+    while node & 1:
+        node, last = node >> 1, last >> 1
+    for sibling in path[1:]:
+        if last == 0:
+            return False
+        if node & 1 or node == last:
+            old, new = sha256(b"\1", sibling, old), sha256(b"\1", sibling, new)
+            while node and not node & 1:
+                node, last = node >> 1, last >> 1
+        else:
+            new = sha256(b"\1", new, sibling)
+        node, last = node >> 1, last >> 1
+    return (old, new, last) == (older.root, newer.root, 0)
+
+
+def read_count(fields):
+    count = 0
+    for shift in range(0, 49, 7):
+        octet = fields.u8()
+        count |= (octet & 0x7F) << shift
+        if octet < 0x80:
+            require(octet, "an entry count is not in its shortest form")
+            return count
+    raise NotValid("an entry count is too large")
+
+
+def read_key(fields, head):
+    key, leaf, large_value = fields.bytes(4096), Fields(fields.bytes()), fields.bytes()
+    require(leaf.u8() == 0, "the path does not end at a leaf")
+    count, value, is_large = leaf.count("entries", 16), None, False
+    for _ in range(count):
+        entry_key, size = leaf.raw(int.from_bytes(leaf.raw(2), "big")), leaf.u32("value size", 0, U32_MAX)
+        stored = leaf.raw(32 if size > 256 else size)
+        if entry_key == b"\1" + key:
+            value, is_large = stored, size > 256
+    leaf.end()
+    require(sha256(b"\2", large_value) == value if is_large else not large_value, "the value does not match the leaf")
+    digest, steps = sha256(leaf.content), sha256(b"\1", key).hex()
+    below = (count, digest) if count else None
+    for depth in reversed(range(fields.count("depth", 64))):
+        step, bitmap = int(steps[depth], 16), int.from_bytes(fields.raw(2), "big")
+        require(not bitmap >> step & 1, "the path does not follow the hash of the key")
+        children = {i: (read_count(fields), fields.raw(32)) for i in range(16) if bitmap >> i & 1}
+        if below:
+            children[step], bitmap = below, bitmap | 1 << step
+        digest = sha256(struct.pack(">BH", 1, bitmap), *(struct.pack(">q32s", *children[i]) for i in sorted(children)))
+        below = (sum(child[0] for child in children.values()), digest)
+    require(digest == head.state, "the path of the key does not lead to the certified state")
+    if value is None:
+        return dict(kind="key", keyHex=key.hex(), present=False)
+    return dict(kind="key", keyHex=key.hex(), present=True, valueHex=(large_value if is_large else value).hex())
+
+
+def verify(config, file, own_head=None):
+    """Returns the verified contents of the proof in a binary file, or raises NotValid."""
+    require(file.read(9) == b"PBFTPROF\1", "not a proof of version 1")
+    fields = Fields(read_bytes(file, 1 << 20))
+    heads, kind = [read_head(fields.bytes())], fields.u8()
+    head = heads[0][0]
+    if kind == 2:
+        heads.append(read_head(fields.bytes()))
+        older = heads[1][0]
+        require(may_precede(older, head) and is_prefix(older, head, fields.hashes()), "the heads are not consistent")
+        contents = dict(kind="consistency", older=describe(older))
+    else:
+        require(kind in (1, 3), "only proofs of inclusion, consistency and keys are supported")
+        contents = read_inclusion(fields, head) if kind == 1 else read_key(fields, head)
+    fields.end()
+    if own_head is not None:
+        own = read_head(own_head)
+        require(may_precede(own[0], head), "its head is older than your head, or contradicts it")
+        is_own = any((other.size, other.root) == (own[0].size, own[0].root) for other, _ in heads)
+        require(kind != 2 or is_own, "neither of its heads is your head")
+        heads.append(own)
+    check_heads(config, file, heads)
+    require(not file.read(1), "bytes follow the end of the proof")
+    return dict(contents, head=describe(head))
+
+
+def describe(head):
+    return dict(era=head.era, seq=head.seq, entries=head.size, root=head.root.hex())
+
+
+def main(arguments):
+    has_head = arguments[2:3] == ["--head"]
+    names, own_head, exit_code = arguments[4 if has_head else 2 :], None, 0
+    if not names:
+        print(__doc__, file=sys.stderr)
+        return 2
+    with open(arguments[1], encoding="utf-8") as file:
+        config = json.load(file)
+    if has_head:
+        with open(arguments[3], "rb") as file:
+            own_head = file.read(16 << 10)
+    for name in names:
+        with open(name, "rb") as file:
+            try:
+                print(json.dumps(verify(config, file, own_head)))
+            except NotValid as why:
+                print("not valid: %s" % why)
+                exit_code = 1
+    return exit_code
+
+
+if __name__ == "__main__":
+    try:
+        sys.exit(main(sys.argv))
+    except (OSError, json.JSONDecodeError) as error:
+        print("cannot read a file: %s" % error, file=sys.stderr)
+        sys.exit(2)

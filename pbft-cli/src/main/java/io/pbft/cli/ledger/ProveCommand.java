@@ -1,0 +1,173 @@
+package io.pbft.cli.ledger;
+
+import io.pbft.cli.cluster.HeadFile;
+import io.pbft.cli.support.CliException;
+import io.pbft.cli.support.Exit;
+import io.pbft.cli.support.InputFile;
+import io.pbft.cli.text.Encoding;
+import io.pbft.cli.text.TerminalText;
+import io.pbft.client.Receipt;
+import io.pbft.crypto.Bytes;
+import io.pbft.protocol.Era;
+import io.pbft.protocol.Limits;
+import io.pbft.protocol.service.Service;
+import io.pbft.replica.ledger.LedgerException;
+import io.pbft.replica.ledger.LedgerReader;
+import io.pbft.replica.ledger.LedgerSource;
+import io.pbft.replica.ledger.proof.LedgerProof;
+import io.pbft.replica.ledger.proof.LedgerProver;
+import io.pbft.replica.ledger.proof.ProofException;
+import io.pbft.replica.ledger.proof.ProofFile;
+import java.io.ByteArrayInputStream;
+import java.io.IOException;
+import java.io.InputStream;
+import java.io.UncheckedIOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.Optional;
+import java.util.concurrent.Callable;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Model.CommandSpec;
+import picocli.CommandLine.Option;
+import picocli.CommandLine.Parameters;
+import picocli.CommandLine.Spec;
+
+/** {@code pbft ledger prove}: writes a proof that {@code pbft verify} checks offline. */
+@Command(
+        name = "prove",
+        description = {
+            "Create a proof about an operation, an earlier head or a key.",
+            "The proof refers to the newest head of the copy. Check it with pbft verify, because this command"
+                    + " verifies no signatures. A proof about a key needs an observer, and discloses up to 16"
+                    + " other entries of the state."
+        },
+        footer = {
+            "Examples:",
+            "  pbft ledger prove copy --receipt put.receipt --out put.proof",
+            "  pbft ledger prove copy --since mine.head --out since.proof",
+            "  pbft ledger prove http://127.0.0.1:8080 --key greeting --out greeting.proof"
+        })
+final class ProveCommand implements Callable<Integer> {
+    @Spec
+    private CommandSpec spec;
+
+    @Parameters(index = "0", paramLabel = "DIR|URL", description = "A copy of the ledger.")
+    private String location;
+
+    @Option(
+            names = "--receipt",
+            paramLabel = "FILE",
+            description = "Prove that the ledger includes the operation and result of this receipt.")
+    private Optional<Path> receiptFile = Optional.empty();
+
+    @Option(
+            names = "--since",
+            paramLabel = "FILE",
+            description = "Prove that the ledger extends this head, or the head of this proof.")
+    private Optional<Path> olderHeadFile = Optional.empty();
+
+    @Option(names = "--key", paramLabel = "KEY", description = "Prove the value or the absence of this key.")
+    private Optional<String> keyText = Optional.empty();
+
+    @Option(
+            names = "--service",
+            paramLabel = "NAME",
+            description = "The named service that stores the key (default: the unnamed service).")
+    private Optional<String> service = Optional.empty();
+
+    @Option(
+            names = "--encoding",
+            paramLabel = "text|hex|base64",
+            defaultValue = "text",
+            description = "Encoding of the key (${DEFAULT-VALUE}).")
+    private Encoding encoding;
+
+    @Option(
+            names = "--from-era",
+            paramLabel = "N",
+            defaultValue = "0",
+            description = "Omit the transitions up to this era, for a verifier that has its cluster.json"
+                    + " (${DEFAULT-VALUE}).")
+    private int fromEra;
+
+    @Option(names = "--out", paramLabel = "FILE", required = true, description = "The file to create.")
+    private Path out;
+
+    @Override
+    public Integer call() {
+        if (receiptFile.stream().count()
+                        + olderHeadFile.stream().count()
+                        + keyText.stream().count()
+                != 1) {
+            throw CliException.usage("specify exactly one of --receipt, --since and --key");
+        }
+        if (service.isPresent() && keyText.isEmpty()) {
+            throw CliException.usage("--service applies only to --key");
+        }
+        CliException.checkRange("--from-era", fromEra, 0, (int) Era.NUMBER_MAX);
+        LedgerSource source = LedgerOptions.open(location);
+        LedgerProver prover = new LedgerProver(source);
+        try {
+            LedgerProof proof = keyText.isPresent()
+                    ? fetchKeyProof(source, key(keyText.get()))
+                    : receiptFile.isPresent()
+                            ? proveInclusion(prover, new InputFile(receiptFile.get()))
+                            : prover.consistency(HeadFile.read(olderHeadFile.orElseThrow()));
+            NewFile.write(out, file -> prover.write(proof, fromEra, file));
+            spec.commandLine()
+                    .getOut()
+                    .println("Wrote " + out + " for the head at sequence number "
+                            + proof.head().seq() + ".");
+            return Exit.OK;
+        } catch (ProofException | LedgerException e) {
+            throw CliException.failed(
+                    "cannot create the proof from " + source + ": " + TerminalText.escapeLine("" + e.getMessage()));
+        } catch (UncheckedIOException e) {
+            throw CliException.unreachable(TerminalText.escapeLine("" + e.getMessage()), e);
+        }
+    }
+
+    private static LedgerProof proveInclusion(LedgerProver prover, InputFile file) {
+        try (InputStream in = file.open()) {
+            Receipt receipt = Receipt.decode(Bytes.wrap(in.readNBytes(ProofFile.CONTENT_BYTES_MAX)));
+            return prover.inclusion(receipt.leaf(), receipt.operation(), receipt.result());
+        } catch (Receipt.MalformedReceipt e) {
+            throw CliException.usage("cannot read " + file + ": " + e.getMessage(), e);
+        } catch (IOException e) {
+            throw file.readError(e);
+        }
+    }
+
+    private Bytes key(String text) {
+        try {
+            Bytes prefix = service.map(Service::prefix).orElse(Bytes.EMPTY);
+            Bytes key = encoding.decode(text);
+            CliException.checkRange("the size of --key", key.size(), 1, Limits.KEY_BYTES_MAX - prefix.size());
+            return prefix.concat(key);
+        } catch (IllegalArgumentException e) {
+            throw CliException.usage("invalid --key or --service: " + e.getMessage(), e);
+        }
+    }
+
+    /** Requests the proof without its history, so that the response is bounded. The history comes from the files. */
+    private LedgerProof fetchKeyProof(LedgerSource source, Bytes key) {
+        String route = "proof/key?hex=" + key.toHex() + "&fromEra=" + Era.NUMBER_MAX;
+        Bytes response = Files.isDirectory(Path.of(location))
+                ? Bytes.EMPTY
+                : LedgerReader.await(source.read(route, 0, LedgerSource.READ_BYTES_MAX));
+        if (response.isEmpty()) {
+            throw CliException.usage(
+                    "cannot prove a key, because " + source + " has no state. Pass the URL of an observer");
+        }
+        try {
+            if (ProofFile.readUnverified(new ByteArrayInputStream(response.toByteArray()))
+                            instanceof LedgerProof.Key proof
+                    && proof.path().key().equals(key)) {
+                return proof;
+            }
+        } catch (IOException e) {
+            throw new UncheckedIOException(e);
+        }
+        throw CliException.failed(source + " sent a proof that is not about this key. Try a different observer");
+    }
+}

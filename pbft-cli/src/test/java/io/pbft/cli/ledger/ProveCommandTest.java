@@ -1,0 +1,184 @@
+package io.pbft.cli.ledger;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import com.sun.net.httpserver.HttpServer;
+import io.pbft.cli.CommandRun;
+import io.pbft.cli.support.Exit;
+import io.pbft.client.Receipt;
+import io.pbft.crypto.Bytes;
+import io.pbft.protocol.ReplyLeaf;
+import io.pbft.protocol.message.CheckpointCertificate;
+import io.pbft.protocol.service.Service;
+import io.pbft.replica.ledger.DiskLedgerFiles;
+import io.pbft.replica.ledger.HeadFrames;
+import java.io.IOException;
+import java.net.InetAddress;
+import java.net.InetSocketAddress;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.function.UnaryOperator;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+class ProveCommandTest {
+    @TempDir
+    private Path temp;
+
+    private Path copy;
+    private Path genesis;
+    private Path proof;
+    private ExampleLedger ledger;
+
+    @BeforeEach
+    void createLedger() throws IOException {
+        copy = Files.createDirectory(temp.resolve("copy"));
+        genesis = temp.resolve("genesis.json");
+        proof = temp.resolve("out.proof");
+        ledger = new ExampleLedger(new DiskLedgerFiles(copy));
+        ledger.genesis.write(genesis);
+        ledger.store.state().put(Service.prefix("bank").concat(Bytes.utf8("alice")), Bytes.utf8("100"));
+        ledger.put("a", "1").put("b", "2", "greeting", "hello").put("c", "3").checkpoint(10);
+    }
+
+    @AfterEach
+    void closeLedger() {
+        ledger.directory.close();
+    }
+
+    private Path receipt(ExampleLedger of, int operation) throws IOException {
+        ReplyLeaf leaf = of.leaves.get(operation);
+        Receipt receipt =
+                new Receipt(of.genesis.clusterId(), leaf, of.operations.get(operation), ExampleLedger.DONE, List.of());
+        return Files.write(temp.resolve("receipt"), receipt.encode().toByteArray());
+    }
+
+    private CommandRun prove(Object source, Object... options) {
+        List<Object> words = new ArrayList<>(List.of("ledger", "prove", source, "--out", proof));
+        words.addAll(List.of(options));
+        return CommandRun.of(words.toArray());
+    }
+
+    private CommandRun verify(Path config) {
+        return CommandRun.of("verify", "--config", config, proof);
+    }
+
+    @Test
+    void provesAReceiptOfAnEarlierEraWithOnlyTheGenesis() throws IOException {
+        ledger.addReplica(20, "administrator").renewKey(30).checkpoint(40);
+
+        assertThat(prove(copy, "--receipt", receipt(ledger, 2)).exit()).isEqualTo(Exit.OK);
+
+        assertThat(verify(genesis).out())
+                .contains("The proof is valid.", "era 2", "Entry 1 records", "put \"greeting\" \"hello\"", "outdated");
+    }
+
+    @Test
+    void proofWithoutEarlierErasNeedsTheLaterConfiguration() throws IOException {
+        ledger.addReplica(20, "administrator").checkpoint(30).config.write(temp.resolve("later.json"));
+
+        prove(copy, "--receipt", receipt(ledger, 0), "--from-era", 1);
+
+        assertThat(verify(temp.resolve("later.json")).exit()).isEqualTo(Exit.OK);
+        assertThat(verify(genesis).out()).contains("do not lead from era 0 to era 1");
+    }
+
+    @Test
+    void provesConsistencyWithAHeadOrAnEarlierProof() throws IOException {
+        Path head = Files.copy(copy.resolve("head"), temp.resolve("mine.head"));
+        Path earlier =
+                Files.write(temp.resolve("earlier.proof"), ledger.proveKey("a").toByteArray());
+        ledger.put("d", "4").checkpoint(20);
+
+        for (Path own : List.of(head, earlier)) {
+            Files.deleteIfExists(proof);
+            prove(copy, "--since", own);
+            assertThat(CommandRun.of("verify", "--config", genesis, "--head", own, proof)
+                            .out())
+                    .contains("The proof is valid.", "Older head: era 0, sequence number 10, 3 entries")
+                    .doesNotContain("outdated");
+        }
+    }
+
+    /** Each proof checks its hashes when it is created, against roots that the frontier computed independently. */
+    @Test
+    void provesEveryPrefixAndEntryOfEverySize() {
+        ExampleLedger growing = new ExampleLedger().checkpoint(1);
+        List<CheckpointCertificate> heads = new ArrayList<>(List.of(growing.head));
+        for (int size = 1; size <= 20; size++) {
+            heads.add(growing.put("a", "1").checkpoint(2L * size + 1).head);
+            heads.forEach(older ->
+                    assertThat(growing.prover.consistency(older).hashes()).hasSizeLessThanOrEqualTo(6));
+            for (int entry = 0; entry < size; entry++) {
+                growing.proveInclusion(entry);
+            }
+        }
+    }
+
+    @Test
+    void reportsWhyAProofCannotBeCreated() throws IOException {
+        ExampleLedger other = new ExampleLedger().put("a", "forged").checkpoint(5);
+        Path forked = Files.write(
+                temp.resolve("forked"), HeadFrames.encode(other.head).toByteArray());
+        ledger.put("not", "certified");
+
+        assertFails(prove(copy, "--receipt", receipt(ledger, 4)), Exit.NEGATIVE_RESULT, "after the next checkpoint");
+        assertFails(prove(copy, "--receipt", receipt(other, 0)), Exit.NEGATIVE_RESULT, "does not contain");
+        assertFails(prove(copy, "--since", forked), Exit.NEGATIVE_RESULT, "does not extend");
+        assertFails(prove(copy, "--since", genesis), Exit.USAGE, "is not a head");
+        assertFails(prove(copy, "--receipt", genesis), Exit.USAGE, "not a receipt");
+        assertFails(prove(copy, "--key", "a"), Exit.USAGE, "URL of an observer");
+        assertFails(prove(copy, "--key", ""), Exit.USAGE, "size of --key");
+        assertFails(prove(copy), Exit.USAGE, "exactly one of");
+        assertFails(CommandRun.of("verify", "--config", genesis, "--head", forked, genesis), Exit.USAGE, "--head");
+    }
+
+    private void assertFails(CommandRun run, int exit, String reason) {
+        assertThat(run.err()).contains(reason);
+        assertThat(run.exit()).isEqualTo(exit);
+        assertThat(proof).doesNotExist();
+    }
+
+    @Test
+    void neverReplacesAFile() throws IOException {
+        Files.writeString(proof, "precious");
+
+        assertThat(prove(copy, "--receipt", receipt(ledger, 0)).err()).contains("already exists");
+        assertThat(proof).hasContent("precious");
+    }
+
+    @Test
+    void namesTheServiceOfAKeyFromAnObserver() throws IOException {
+        proveWithObserver(key -> key, "--key", "alice", "--service", "bank");
+
+        assertThat(verify(genesis).out()).contains("\"alice\" of the service bank is present", "Value: \"100\"");
+    }
+
+    @Test
+    void rejectsAnObserversProofForADifferentKey() throws IOException {
+        CommandRun run = proveWithObserver(key -> Bytes.utf8("missing"), "--key", "greeting");
+
+        assertFails(run, Exit.NEGATIVE_RESULT, "not about this key");
+    }
+
+    private CommandRun proveWithObserver(UnaryOperator<Bytes> provenKey, Object... options) throws IOException {
+        HttpServer observer = HttpServer.create(new InetSocketAddress(InetAddress.getByName("127.0.0.1"), 0), 0);
+        observer.createContext("/proof/key", exchange -> {
+            Bytes key = Bytes.fromHex(exchange.getRequestURI().getQuery().split("[=&]", -1)[1]);
+            byte[] response = ledger.proveKey(provenKey.apply(key)).toByteArray();
+            exchange.sendResponseHeaders(200, response.length);
+            exchange.getResponseBody().write(response);
+            exchange.close();
+        });
+        observer.start();
+        try {
+            return prove("http://127.0.0.1:" + observer.getAddress().getPort(), options);
+        } finally {
+            observer.stop(0);
+        }
+    }
+}
