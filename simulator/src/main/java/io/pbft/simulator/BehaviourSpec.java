@@ -104,6 +104,11 @@ public record BehaviourSpec(String name, String argument, long fromMicros, long 
     private void checkArgument(String option) {
         switch (name) {
             case "delay", "deny-state" -> OptionText.parseMicros(option, argument);
+            case "twin" -> {
+                if (!argument.isEmpty() && OptionText.parseMicros(option, argument) == 0) {
+                    throw new OptionError(option, "a period above 0", name + "=" + argument);
+                }
+            }
             case "censor" -> OptionText.parseInt(option, argument, 0, 65_535);
             case "selective" -> parseReplicaIds(option);
             default -> {
@@ -123,7 +128,7 @@ public record BehaviourSpec(String name, String argument, long fromMicros, long 
         return ids;
     }
 
-    /** The argument of {@code delay} or {@code deny-state}, in virtual microseconds. */
+    /** The argument of {@code delay}, {@code deny-state} or {@code twin}, in virtual microseconds. */
     public long delayMicros() {
         return OptionText.parseMicros(name, argument);
     }

@@ -10,6 +10,7 @@ import io.pbft.simulator.byzantine.ByzantineReplica;
 import io.pbft.simulator.byzantine.CollusionState;
 import io.pbft.simulator.check.Check;
 import io.pbft.simulator.check.RunCheckers;
+import io.pbft.simulator.check.ViolationCollector;
 import io.pbft.simulator.node.AdministratorNode;
 import io.pbft.simulator.node.ClientKeyThief;
 import io.pbft.simulator.node.ClientNode;
@@ -167,6 +168,8 @@ public final class Simulation {
 
     private SimResult run() {
         long startedNanos = System.nanoTime();
+        Optional<ForkAttack> attack =
+                ForkAttack.find(options).map(spec -> new ForkAttack(world, spec, replicas, twins));
         FaultSchedule schedule = new FaultSchedule(options, world, replicas, clients, administrators, processes);
         schedule.startReplicas();
         for (ReplicaNode twin : twins) {
@@ -176,10 +179,13 @@ public final class Simulation {
         administrators.ifPresent(AdministratorNode::start);
         keyThieves.forEach(ClientKeyThief::start);
         schedule.scheduleFaults();
-        runEventLoop();
-        checks.runFinalChecks(replicas, faultsEndMicros);
+        if (attack.isEmpty()) {
+            runEventLoop();
+            checks.runFinalChecks(replicas, faultsEndMicros);
+        }
+        ViolationCollector findings = attack.map(ForkAttack::run).orElse(checks.findings());
         long wallMillis = (System.nanoTime() - startedNanos) / 1_000_000;
-        return result(wallMillis);
+        return result(findings, wallMillis);
     }
 
     private void runEventLoop() {
@@ -328,14 +334,14 @@ public final class Simulation {
         return tasks == 0 ? 0 : (tasks * 8 + begins) * operationMicros + 16 * AdministratorNode.timeoutMicros(options);
     }
 
-    private SimResult result(long wallMillis) {
-        SimResult.Verdict verdict = checks.findings().hasSafetyViolation()
+    private SimResult result(ViolationCollector findings, long wallMillis) {
+        SimResult.Verdict verdict = findings.hasSafetyViolation()
                 ? SimResult.Verdict.SAFETY
-                : checks.findings().hasLivenessViolation() ? SimResult.Verdict.LIVENESS : SimResult.Verdict.OK;
+                : findings.hasLivenessViolation() ? SimResult.Verdict.LIVENESS : SimResult.Verdict.OK;
         return new SimResult(
                 options,
                 verdict,
-                checks.findings().violations(),
+                findings.violations(),
                 checks.orderCheck().operationCount(),
                 checks.history().replyCount(),
                 checks.highestView(),

@@ -40,6 +40,8 @@ public enum Check {
     FOLLOWERS(true),
     /** Correct replicas compute the same ledger, and every entry that one of them signs for is on a correct disk. */
     LEDGER(true),
+    /** If more than f replicas certify two histories, the fork can be proven, and no correct replica is named. */
+    BLAME(true),
     /** Windows, queues and journals stay within their limits. */
     MEMORY(true),
     /**

@@ -1,6 +1,8 @@
 package io.pbft.simulator.node;
 
+import io.pbft.crypto.Digest;
 import io.pbft.crypto.PublicKey;
+import io.pbft.protocol.Era;
 import io.pbft.protocol.Link;
 import io.pbft.protocol.Sealer;
 import io.pbft.protocol.membership.AdminResult;
@@ -44,8 +46,18 @@ final class StartupFiles {
         List<ExecutionParameters> parameterHistory = inState.afterSeq() == 0
                 ? List.of(inState)
                 : List.of(ExecutionParameters.of(0, options.clients(), options.parameters()), inState);
+        // A ledger's transition proofs are verified from the genesis, whose era has the cluster's ID. Other runs keep
+        // the placeholder, because their recorded seeds depend on it.
+        Era first = Era.first(options.parameters().hasLedger() ? world.clusterId() : Digest.ZERO, options.replicas());
         return new Config(
-                index, options.quorum(), options.clients(), options.parameters(), parameterHistory, world.genesis());
+                index,
+                options.quorum(),
+                options.clients(),
+                options.parameters(),
+                parameterHistory,
+                world.genesis(),
+                first,
+                List.of());
     }
 
     Config config() {

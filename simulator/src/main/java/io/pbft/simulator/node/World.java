@@ -207,7 +207,7 @@ public final class World {
     }
 
     /** Returns the replicas and administrators of era 0 as a {@code cluster.json} would list them. */
-    ClusterConfig firstConfig() {
+    public ClusterConfig firstConfig() {
         List<PublicKey> administrators = genesis.registrations().stream()
                 .filter(Registration::isAdministrator)
                 .map(Registration::key)

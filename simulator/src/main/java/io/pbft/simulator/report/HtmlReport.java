@@ -284,6 +284,7 @@ public final class HtmlReport {
             case RECEIPTS -> "A client accepted a receipt that a third party cannot verify.";
             case EVIDENCE -> "A replica stored evidence that is invalid or accuses a correct node.";
             case FOLLOWERS -> "A subscriber received events that do not match the log.";
+            case BLAME -> "A fork of the ledger was not proven, or the wrong replicas were named.";
             case LEDGER -> "Correct replicas have different ledgers, or a certified entry is on no correct disk.";
             case MEMORY -> "A window, queue or journal grew beyond its limit.";
             case ROBUSTNESS ->

@@ -47,7 +47,8 @@ public final class BugSearch implements LongFunction<String> {
     public String apply(long seed) {
         SimOptions options = exactly ? SimOptions.parse(withSeed(seed)) : SwarmGenerator.generateMoreThanF(seed, base);
         // A bug's options add Byzantine replicas to the generated faults. Skip runs that then exceed f.
-        boolean tooMany = !base.byzantineReplicas().isEmpty()
+        boolean tooMany = !exactly
+                && !base.byzantineReplicas().isEmpty()
                 && options.faultyReplicas().size() > options.quorum().faulty();
         if (tooMany || !aim.matcher(options.toCommandLine()).find()) {
             return "";

@@ -41,6 +41,7 @@ class PlantedBugsTest {
         "one-complaint-is-enough, calm",
         "no-write-throttle, calm",
         "last-stable-forgotten, checkpoints",
+        "blame-across-checkpoints, blame",
         "left-out-for-all, robustness",
         "recovery-key-changes-parameters, access",
     })
