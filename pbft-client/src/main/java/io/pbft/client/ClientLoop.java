@@ -231,6 +231,11 @@ final class ClientLoop implements Network.Listener, Following.SubscriptionContro
     }
 
     @Override
+    public void onRoundTrip(int replica, int millis) {
+        enqueue(new Event.LoopTask(() -> stepCore(new Input.RoundTripMeasured(replica, millis)), () -> {}));
+    }
+
+    @Override
     public void onKeyRejected(int replica) {
         enqueue(new Event.LoopTask(() -> stepCore(new Input.KeyRejected(replica)), () -> {}));
     }

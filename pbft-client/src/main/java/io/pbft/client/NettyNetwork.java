@@ -18,6 +18,7 @@ import io.pbft.transport.discovery.AnnouncedEra;
 import java.util.Optional;
 import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicIntegerArray;
 import java.util.concurrent.atomic.AtomicReferenceArray;
 import org.jspecify.annotations.Nullable;
 
@@ -34,6 +35,8 @@ final class NettyNetwork implements Network, FrameHandler {
     /** The connection that delivered each replica's most recent frame. */
     private final AtomicReferenceArray<@Nullable InboundConnection> latestConnections =
             new AtomicReferenceArray<>(Limits.REPLICAS_MAX);
+
+    private final AtomicIntegerArray roundTrips = new AtomicIntegerArray(Limits.REPLICAS_MAX);
 
     private volatile Listener listener = new NoOpListener();
 
@@ -77,6 +80,13 @@ final class NettyNetwork implements Network, FrameHandler {
     @Override
     public void onGreeting(NodeId peer, Bytes greeting) {
         listener.onEraAnnounced(peer.index(), AnnouncedEra.of(greeting));
+    }
+
+    @Override
+    public void onReplicaHeard(NodeId replica, int roundTripMillis) {
+        if (roundTrips.getAndSet(replica.index(), roundTripMillis) != roundTripMillis) {
+            listener.onRoundTrip(replica.index(), roundTripMillis);
+        }
     }
 
     @Override

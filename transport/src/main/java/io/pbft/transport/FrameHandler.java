@@ -36,6 +36,13 @@ public interface FrameHandler {
      */
     default void onKeyRejected(NodeId peer) {}
 
+    /**
+     * Reports, up to twenty times per second, that data arrives from a replica, even if it is only part of a frame.
+     *
+     * @param roundTripMillis the round trip that TCP measured when the connection was new, or 0 without Linux's epoll
+     */
+    default void onReplicaHeard(NodeId replica, int roundTripMillis) {}
+
     /** Reports that an unauthenticated peer held a handshake slot until the timeout while other peers were rejected. */
     default void onHandshakeSlotAbuse(InetAddress address) {}
 

@@ -44,6 +44,8 @@ final class PeerConnection extends ByteToMessageDecoder implements InboundConnec
     /** How long a connection with a retired key stays open to deliver replies. */
     private static final long RETIRED_KEY_GRACE_MILLIS = 1_000;
 
+    private static final long HEARD_INTERVAL_NANOS = TimeUnit.MILLISECONDS.toNanos(50);
+
     private final NodeId peer;
     private final boolean outgoing;
     private final int frameBytesMax;
@@ -69,6 +71,9 @@ final class PeerConnection extends ByteToMessageDecoder implements InboundConnec
     private volatile long lastReadNanos = System.nanoTime();
 
     private final RecentRequestIds requestIds = new RecentRequestIds();
+
+    private int roundTripMillis;
+    private long nextHeardNanos = System.nanoTime();
 
     private boolean established;
     private volatile boolean closed;
@@ -271,6 +276,7 @@ final class PeerConnection extends ByteToMessageDecoder implements InboundConnec
     @Override
     public void handlerAdded(ChannelHandlerContext added) {
         context = added;
+        roundTripMillis = peer.isReplica() ? Sockets.roundTripMillis(added.channel()) : 0;
         lastReadNanos = System.nanoTime();
         keepAliveTask = added.executor()
                 .scheduleAtFixedRate(
@@ -405,6 +411,10 @@ final class PeerConnection extends ByteToMessageDecoder implements InboundConnec
     public void channelRead(ChannelHandlerContext current, Object message) throws Exception {
         lastReadNanos = System.nanoTime();
         super.channelRead(current, message);
+        if (peer.isReplica() && established && !closed && !keyRetired && lastReadNanos - nextHeardNanos >= 0) {
+            nextHeardNanos = lastReadNanos + HEARD_INTERVAL_NANOS;
+            connections.handler().onReplicaHeard(peer, roundTripMillis);
+        }
     }
 
     /** Unlike the inherited method, does not request more data if nothing was decoded, since reading may be paused. */

@@ -8,6 +8,9 @@ import io.netty.channel.epoll.EpollServerSocketChannel;
 import io.netty.channel.epoll.EpollSocketChannel;
 import io.netty.channel.socket.nio.NioServerSocketChannel;
 import io.netty.channel.socket.nio.NioSocketChannel;
+import io.netty.channel.unix.RawUnixChannelOption;
+import java.nio.ByteBuffer;
+import java.nio.ByteOrder;
 import java.util.concurrent.ThreadFactory;
 
 /**
@@ -18,6 +21,15 @@ import java.util.concurrent.ThreadFactory;
  */
 final class Sockets {
     private static final boolean USE_EPOLL = epollMatchesNetty() && Epoll.isAvailable();
+
+    /** Early releases of Netty 4.1 cannot read arbitrary socket options. */
+    private static final boolean HAS_RAW_OPTIONS = USE_EPOLL && hasClass("io.netty.channel.unix.RawUnixChannelOption");
+
+    private static final int IPPROTO_TCP = 6;
+    private static final int TCP_INFO = 11;
+
+    /** The position of {@code tcpi_min_rtt}, in microseconds, in Linux's {@code struct tcp_info}. */
+    private static final int MIN_RTT_OFFSET = 148;
 
     private Sockets() {}
 
@@ -40,6 +52,20 @@ final class Sockets {
         return USE_EPOLL
                 ? new io.netty.channel.epoll.EpollEventLoopGroup(count, threads)
                 : new io.netty.channel.nio.NioEventLoopGroup(count, threads);
+    }
+
+    /**
+     * Returns the shortest round trip that TCP has measured, or 0 if it is unavailable. Unlike a ping, it excludes the
+     * peer's work. Netty's own TCP_INFO has only the average, which delayed acknowledgements inflate even on loopback.
+     */
+    static int roundTripMillis(Channel channel) {
+        if (!HAS_RAW_OPTIONS || !(channel instanceof EpollSocketChannel) || !channel.isOpen()) {
+            return 0;
+        }
+        ByteBuffer info = channel.config()
+                .getOption(new RawUnixChannelOption("TCP_INFO", IPPROTO_TCP, TCP_INFO, MIN_RTT_OFFSET + Integer.BYTES));
+        // Linux reports -1 until it has a sample.
+        return Math.max(0, info.order(ByteOrder.nativeOrder()).getInt(MIN_RTT_OFFSET) / 1_000);
     }
 
     static ServerChannel newServerChannel() {

@@ -16,6 +16,8 @@ class HalfFrameTest {
     private final TransportFixture net = new TransportFixture();
 
     /** Many clients could exhaust the heap, so their partial frames stay in Netty's buffers. */
+    private final RecordingHandler handler = new RecordingHandler();
+
     @Test
     void partialClientFrameStaysOffTheHeap() {
         assertThat(isTaken(TransportFixture.C0)).isFalse();
@@ -26,13 +28,20 @@ class HalfFrameTest {
         assertThat(isTaken(TransportFixture.R1)).isTrue();
     }
 
+    @Test
+    void partialFrameShowsThatAReplicaIsSending() {
+        isTaken(TransportFixture.C0);
+        isTaken(TransportFixture.R1);
+        assertThat(handler.heard).containsExactly(TransportFixture.R1);
+    }
+
     private boolean isTaken(NodeId peer) {
         TransportConfig config = net.config(TransportFixture.R0);
         PeerConnection connection = new PeerConnection(
                 peer,
                 false,
                 config,
-                new ConnectionRegistry(config.admission(), new RecordingHandler()),
+                new ConnectionRegistry(config.admission(), handler),
                 new TransportCounters(),
                 new SharedSendBudget(FRAME_BYTES),
                 Bytes.EMPTY,

@@ -25,6 +25,7 @@ class RecordingHandler implements FrameHandler {
     final BlockingQueue<PeerEvent> news = new LinkedBlockingQueue<>();
     final BlockingQueue<Frame> greetings = new LinkedBlockingQueue<>();
     final Set<InetAddress> strangers = ConcurrentHashMap.newKeySet();
+    final Set<NodeId> heard = ConcurrentHashMap.newKeySet();
     final Set<NodeId> deaf = ConcurrentHashMap.newKeySet();
     final AtomicReference<InboundConnection> lastInbound = new AtomicReference<>();
 
@@ -37,6 +38,11 @@ class RecordingHandler implements FrameHandler {
     @Override
     public void onPeerConnection(NodeId peer, boolean up) {
         news.add(new PeerEvent(peer, up));
+    }
+
+    @Override
+    public void onReplicaHeard(NodeId replica, int roundTripMillis) {
+        heard.add(replica);
     }
 
     @Override

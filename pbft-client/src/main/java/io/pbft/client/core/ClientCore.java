@@ -43,7 +43,7 @@ import java.util.List;
  * <li>{@link ClientCoreConfig#queueMax} queued operations
  * <li>{@link ClientCoreConfig#sessionWindow} outstanding operations, with n leaves and paths each (about 200 + 32
  *     log2(batch) bytes)
- * <li>{@link ClientCoreConfig#requestsInFlightMax} requests of at most {@link Limits#REQUEST_BYTES_MAX}
+ * <li>requests of {@link ClientCoreConfig#requestsInFlightMax} times {@link Limits#REQUEST_BYTES_MAX} in total
  * <li>{@link ClientCoreConfig#readsInFlightMax} reads with n replies each
  * <li>n times {@link ClientCoreConfig#bufferedBytesMax} of unproven results
  * <li>one proven result per outstanding operation, which is delivered immediately
@@ -175,6 +175,8 @@ public final class ClientCore {
             onMembershipChanged(next, out);
         } else if (input instanceof Input.KeyRejected rejected) {
             replicas.setRejectsKey(rejected.replica(), true);
+        } else if (input instanceof Input.RoundTripMeasured measured) {
+            replicas.recordRoundTrip(measured.replica(), measured.millis());
         } else if (input instanceof Input.SubscriptionInput follower) {
             subscriptions.apply(follower, out);
         }

@@ -15,7 +15,7 @@ import io.pbft.protocol.message.client.Request;
  * @param members the replicas whose replies count
  * @param era the era of that membership
  * @param sessionWindow the maximum number of outstanding operation numbers per session, as enforced by the replicas
- * @param requestsInFlightMax the maximum number of requests in flight; further operations are batched for the next request
+ * @param requestsInFlightMax the maximum number of requests in flight on a local network; further operations are batched for the next request
  * @param readsInFlightMax the maximum number of unordered reads in flight
  * @param queueMax the maximum number of operations and reads waiting to be sent
  * @param retransmitTicks the minimum time before an unanswered request is broadcast; it doubles with each attempt
@@ -25,6 +25,7 @@ import io.pbft.protocol.message.client.Request;
  * @param smallResultBytes while recent results are smaller than this, all replicas send full results
  * @param bufferedBytesMax the maximum total size of the results buffered per replica before a digest is agreed
  * @param broadcastBytesMin the total operation size at which a request is sent to all replicas, or 0 to disable this
+ * @param tickMillis the length of a tick
  */
 public record ClientCoreConfig(
         int client,
@@ -40,7 +41,8 @@ public record ClientCoreConfig(
         int readTimeoutTicks,
         int smallResultBytes,
         int bufferedBytesMax,
-        int broadcastBytesMin) {
+        int broadcastBytesMin,
+        int tickMillis) {
 
     /** The default limit on requests in flight. It covers the round trip, but forces larger requests under load. */
     public static final int DEFAULT_REQUESTS_MAX = 4;
@@ -97,6 +99,7 @@ public record ClientCoreConfig(
                 client < Administrators.FIRST_ID ? Math.max(2, retransmit / 2) : 8 * retransmit,
                 SMALL_RESULT_BYTES,
                 BUFFERED_BYTES_MAX,
-                spreadBytes);
+                spreadBytes,
+                parameters.tickMillis());
     }
 }

@@ -74,6 +74,9 @@ public sealed interface Input {
     /** A replica rejected this client's key. This holds until a connection to that replica comes up. */
     record KeyRejected(int replica) implements Input {}
 
+    /** Reports the network's round trip to a replica, which affects only the batching of operations. */
+    record RoundTripMeasured(int replica, int millis) implements Input {}
+
     /** A clock tick. */
     record Tick() implements Input {}
 

@@ -45,12 +45,12 @@ final class OperationQueue {
         return waiting;
     }
 
-    /** Removes as many operations as fit into one request, up to {@code operationsMax}. */
-    List<QueuedOperation> pollRequestBatch(int operationsMax) {
+    /** Removes as many operations as fit into one request, up to {@code operationsMax}, until they reach {@code bytesWanted}. */
+    List<QueuedOperation> pollRequestBatch(int operationsMax, long bytesWanted) {
         List<QueuedOperation> taken = new ArrayList<>();
         long takenBytes = 0;
         Iterator<QueuedOperation> waiting = queue.values().iterator();
-        while (waiting.hasNext() && taken.size() < operationsMax) {
+        while (waiting.hasNext() && taken.size() < operationsMax && takenBytes < bytesWanted) {
             QueuedOperation next = waiting.next();
             if (takenBytes + next.operation().size() > Limits.REQUEST_BYTES_MAX) {
                 break;

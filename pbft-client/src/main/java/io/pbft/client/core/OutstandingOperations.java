@@ -96,6 +96,15 @@ final class OutstandingOperations {
         return awaited;
     }
 
+    /** Returns the total size of the operations in the requests in flight. */
+    long requestBytes() {
+        long bytes = 0;
+        for (RequestInFlight inFlight : requests.values()) {
+            bytes += inFlight.operationBytes;
+        }
+        return bytes;
+    }
+
     void add(RequestInFlight inFlight) {
         requests.put(inFlight.request.firstNumber(), inFlight);
     }
@@ -108,7 +117,7 @@ final class OutstandingOperations {
     }
 
     /** Returns whether one more request may be sent. Drops abandoned operations if that frees capacity. */
-    boolean tryFreeCapacity(Effects out) {
+    boolean tryFreeCapacity(int requestsMax, Effects out) {
         while (freeWindowSlots() <= 0) {
             PendingOperation first = operations.firstEntry().getValue();
             if (!first.isAbandoned()) {
@@ -116,7 +125,7 @@ final class OutstandingOperations {
             }
             drop(first, out);
         }
-        if (requests.size() < config.get().requestsInFlightMax()) {
+        if (requests.size() < requestsMax) {
             return true;
         }
         for (RequestInFlight inFlight : requests.values()) {
@@ -265,7 +274,8 @@ final class OutstandingOperations {
                 mayExceedNewLimits || freeWindowSlots() >= 0,
                 "more operations are outstanding than the session window allows");
         Invariants.check(
-                mayExceedNewLimits || requests.size() <= config.get().requestsInFlightMax(),
+                mayExceedNewLimits
+                        || requests.size() <= config.get().requestsInFlightMax() + RequestBatcher.PACED_REQUESTS_MAX,
                 "too many requests in flight");
         Invariants.check(operations.size() == numberOfTicket.size(), "a ticket without an operation");
         Invariants.check(!operations.isEmpty() || requests.isEmpty(), "a request in flight without an operation");

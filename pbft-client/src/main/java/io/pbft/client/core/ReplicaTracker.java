@@ -2,6 +2,7 @@ package io.pbft.client.core;
 
 import io.pbft.protocol.Quorum;
 import io.pbft.protocol.membership.Members;
+import io.pbft.protocol.membership.RoundTrips;
 import java.util.ArrayList;
 import java.util.List;
 
@@ -19,6 +20,8 @@ public final class ReplicaTracker {
     private long era;
     private final int smallResultBytes;
     private int lastReplier;
+    private final RoundTrips roundTrips = new RoundTrips();
+    private int distanceMillis;
 
     /** The moving average of the result size in bytes, scaled by eight. */
     private long scaledMeanResultBytes;
@@ -38,6 +41,17 @@ public final class ReplicaTracker {
         era = nextEra;
         keyRejectionBits = 0;
         connected = new boolean[next.idLimit()];
+        distanceMillis = roundTrips.distanceMillis(members);
+    }
+
+    void recordRoundTrip(int replica, int millis) {
+        roundTrips.record(replica, millis);
+        distanceMillis = roundTrips.distanceMillis(members);
+    }
+
+    /** See {@link RoundTrips#distanceMillis}. */
+    int distanceMillis() {
+        return distanceMillis;
     }
 
     void setRejectsKey(int replica, boolean rejects) {

@@ -16,6 +16,10 @@ import java.util.function.Supplier;
  * #BATCH_OPERATIONS_MIN}, or after a whole tick without a request. At most {@link ClientCoreConfig#requestsInFlightMax}
  * requests are in flight. An idle client therefore adds no delay, and a busy client signs many operations at a time.
  * Concurrent operations may be executed in any order.
+ *
+ * <p>Across distant sites, so few requests would leave operations waiting for a large part of the round trip. The client
+ * then sends additional requests at even intervals (rule: paced requests). It relies on the network's round trip,
+ * because the latency of replies also rises on overloaded replicas, which more requests would slow down further.
  */
 final class RequestBatcher {
     /** While fewer operations are in flight, new ones are sent without batching delay. */
@@ -26,6 +30,22 @@ final class RequestBatcher {
      * while later operations would wait at the client and miss their batch.
      */
     static final int BATCH_OPERATIONS_MIN = 32;
+
+    /** The number of requests that a distant client may have in flight in addition. */
+    static final int PACED_REQUESTS_MAX = 12;
+
+    /**
+     * Agreement takes one and a half round trips. At this pace, six requests are being ordered at any time, which is
+     * within the primary's limit per client.
+     */
+    private static final int PACED_REQUESTS_PER_ROUND_TRIP = 4;
+
+    private static final int PACE_MILLIS_MIN = 20;
+
+    /** An operation takes two and a half round trips. The rest is a reserve for retransmitted packets. */
+    private static final int ROUND_TRIPS_COVERED = 3;
+
+    private static final int SHARE_BYTES_MIN = 8 << 10;
 
     private final Supplier<ClientCoreConfig> config;
     private final ReplicaTracker replicas;
@@ -63,12 +83,41 @@ final class RequestBatcher {
 
     /** Sends the requests that are due at the end of a step. */
     void sendDue(long tick, Effects out) {
-        while (!queue.isEmpty()
-                && session.isOpen()
-                && (flushDue || shouldSendNow())
-                && outstanding.tryFreeCapacity(out)) {
+        while (!queue.isEmpty() && session.isOpen() && tryAdmitRequest(tick, out)) {
             sendRequest(tick, out);
         }
+    }
+
+    private boolean tryAdmitRequest(long tick, Effects out) {
+        int requestsMax = config.get().requestsInFlightMax();
+        if (replicas.distanceMillis() > 0 && isPacedRequestDue(tick)) {
+            int paced = Math.min(PACED_REQUESTS_MAX, ROUND_TRIPS_COVERED * replicas.distanceMillis() / PACE_MILLIS_MIN);
+            return outstanding.tryFreeCapacity(requestsMax + paced, out);
+        }
+        return (flushDue || shouldSendNow()) && outstanding.tryFreeCapacity(requestsMax, out);
+    }
+
+    /** Paced requests add nothing to the bytes that may be in flight. */
+    private boolean isPacedRequestDue(long tick) {
+        int tickMillis = config.get().tickMillis();
+        return tick - lastSentTick >= Math.max(1, (paceMillis() + tickMillis / 2) / tickMillis)
+                && outstanding.requestBytes() <= (config.get().requestsInFlightMax() - 1L) * Limits.REQUEST_BYTES_MAX;
+    }
+
+    private int paceMillis() {
+        return Math.max(PACE_MILLIS_MIN, replicas.distanceMillis() / PACED_REQUESTS_PER_ROUND_TRIP);
+    }
+
+    /**
+     * Returns the size at which a request is closed. A distant client divides its operations among the requests of two
+     * round trips. In a single request, they would travel together forever. TCP needs up to a round trip for such a
+     * burst, once to the primary and once more to the backups.
+     */
+    private long requestBytesWanted() {
+        int shares = 2 * replicas.distanceMillis() / paceMillis();
+        return shares <= 1
+                ? Long.MAX_VALUE
+                : Math.max(SHARE_BYTES_MIN, (queue.bytes() + outstanding.requestBytes()) / shares);
     }
 
     void clearFlushDue() {
@@ -88,8 +137,8 @@ final class RequestBatcher {
     }
 
     private void sendRequest(long tick, Effects out) {
-        List<OperationQueue.QueuedOperation> taken =
-                queue.pollRequestBatch((int) Math.min(Limits.REQUEST_OPERATIONS_MAX, outstanding.freeWindowSlots()));
+        List<OperationQueue.QueuedOperation> taken = queue.pollRequestBatch(
+                (int) Math.min(Limits.REQUEST_OPERATIONS_MAX, outstanding.freeWindowSlots()), requestBytesWanted());
         List<Bytes> operations = new ArrayList<>(taken.size());
         for (OperationQueue.QueuedOperation waiting : taken) {
             operations.add(waiting.operation());

@@ -6,6 +6,7 @@ import io.pbft.protocol.message.client.Request;
 final class RequestInFlight {
     final Request request;
     final long sentAtTick;
+    final long operationBytes;
 
     /** The number of operations without an agreed leaf. Retransmission stops at 0. */
     int unagreedCount;
@@ -39,6 +40,7 @@ final class RequestInFlight {
     RequestInFlight(Request request, long nowTick, long retransmitTicks) {
         this.request = request;
         this.sentAtTick = nowTick;
+        this.operationBytes = request.operationBytes();
         this.unagreedCount = request.operations().size();
         this.unabandonedCount = unagreedCount;
         this.retransmitTicks = retransmitTicks;

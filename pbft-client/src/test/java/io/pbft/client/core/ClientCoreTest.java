@@ -26,6 +26,7 @@ import io.pbft.protocol.message.client.ReplyFetch;
 import io.pbft.protocol.message.client.Request;
 import java.util.ArrayList;
 import java.util.Arrays;
+import java.util.Collections;
 import java.util.List;
 import java.util.Optional;
 import java.util.function.UnaryOperator;
@@ -144,6 +145,61 @@ class ClientCoreTest {
                         .toList());
     }
 
+    /** Submits one operation per tick, gets no reply, and returns the ticks at which requests were first sent. */
+    private List<Integer> sendingTicks(Bytes operation, int perTick, int... roundTripMillis) {
+        core = new ClientCore(config, EPOCH);
+        for (int replica = 0; replica < roundTripMillis.length; replica++) {
+            step(new Input.RoundTripMeasured(replica, roundTripMillis[replica]));
+        }
+        List<Integer> ticks = new ArrayList<>();
+        for (int tick = 0; tick < config.retransmitTicks() - 1; tick++) {
+            long first = (long) tick * perTick;
+            core.step(
+                    LongStream.range(first, first + perTick)
+                            .mapToObj(i -> new Input.Submit(i, operation))
+                            .toList(),
+                    effects);
+            core.step(new Input.Tick(), effects);
+            ticks.addAll(Collections.nCopies(requests(effects.drain()).size(), tick));
+        }
+        return ticks;
+    }
+
+    @Test
+    void distantClientSendsMoreRequestsAtEvenIntervals() {
+        assertThat(sendingTicks(OP, 1, 80, 80, 0, 80))
+                .containsExactly(0, 1, 2, 3, 4, 6, 8, 10, 12, 14, 16, 18, 20, 22, 24, 26);
+        assertThat(sendingTicks(OP, 1, 160, 160, 0, 160)).startsWith(0, 1, 2, 3, 6, 10, 14);
+        assertThat(sendingTicks(OP, 1, 20, 20, 0, 20)).hasSize(7);
+    }
+
+    @Test
+    void oneSlowReplicaDoesNotMakeTheClientDistant() {
+        assertThat(sendingTicks(OP, 1, 500, 9, 9, 9)).hasSize(config.requestsInFlightMax());
+    }
+
+    @Test
+    void distantClientHasNoMoreBytesInFlight() {
+        Bytes big = large(Limits.OPERATION_BYTES_MAX, 1);
+        assertThat(sendingTicks(big, 32, 80, 80, 0, 80)).hasSize(config.requestsInFlightMax());
+    }
+
+    @Test
+    void distantClientDividesABurstAmongSeveralRequests() {
+        IntStream.range(0, 4).forEach(replica -> step(new Input.RoundTripMeasured(replica, 80)));
+        Bytes operation = large(100, 1);
+        core.step(
+                LongStream.range(0, 1_000)
+                        .mapToObj(i -> new Input.Submit(i, operation))
+                        .toList(),
+                effects);
+        List<Request> sent = new ArrayList<>(requests(effects.drain()));
+        sent.addAll(requests(ticks(20)));
+        assertThat(sent)
+                .hasSize(8)
+                .allSatisfy(request -> assertThat(request.operations()).hasSize(125));
+    }
+
     @Test
     void operationsInOneStepShareARequest() {
         List<Input> together = List.of(new Input.Submit(1, OP), new Input.Submit(2, OP), new Input.Submit(3, OP));
@@ -199,7 +255,8 @@ class ClientCoreTest {
     @Test
     void fullQueueFailsOperationsAsOverloaded() {
         core = new ClientCore(
-                new ClientCoreConfig(0, Members.initial(4), 0, 1, 1, 1, 2, 50, 400, 2, 25, 1_024, 1 << 20, 0), EPOCH);
+                new ClientCoreConfig(0, Members.initial(4), 0, 1, 1, 1, 2, 50, 400, 2, 25, 1_024, 1 << 20, 0, 10),
+                EPOCH);
         submit(1, OP);
         submit(2, OP);
         submit(3, OP);
@@ -589,7 +646,8 @@ class ClientCoreTest {
     @Test
     void unconfirmedResultsAreBufferedUpToALimit() {
         core = new ClientCore(
-                new ClientCoreConfig(0, Members.initial(4), 0, 64, 4, 1, 64, 50, 400, 2, 25, 1_024, 25_000, 0), EPOCH);
+                new ClientCoreConfig(0, Members.initial(4), 0, 64, 4, 1, 64, 50, 400, 2, 25, 1_024, 25_000, 0, 10),
+                EPOCH);
         List<Input> together = List.of(new Input.Submit(1, OP), new Input.Submit(2, OP), new Input.Submit(3, OP));
         core.step(together, effects);
         Request request = onlyRequest(effects.drain());
@@ -1127,6 +1185,6 @@ class ClientCoreTest {
 
     private ClientCoreConfig withWindow(int window) {
         return new ClientCoreConfig(
-                0, Members.initial(4), 0, window, Math.min(4, window), 64, 64, 50, 400, 2, 25, 1_024, 1 << 20, 0);
+                0, Members.initial(4), 0, window, Math.min(4, window), 64, 64, 50, 400, 2, 25, 1_024, 1 << 20, 0, 10);
     }
 }

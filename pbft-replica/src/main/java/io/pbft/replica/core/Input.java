@@ -31,6 +31,9 @@ public sealed interface Input {
     /** The connection to a peer opened or closed. This is only a hint, which may shorten a timer. */
     record ConnectionChanged(int replica, boolean up) implements Input {}
 
+    /** Data is arriving from a peer, possibly only part of a message. This is a hint, which affects only timers. */
+    record PeerHeard(int replica, int roundTripMillis) implements Input {}
+
     /**
      * The connection to a peer has not opened since this replica started, so messages to that peer are lost. This input
      * arrives before the first message or not at all. The first {@link ConnectionChanged} that is up cancels it permanently.

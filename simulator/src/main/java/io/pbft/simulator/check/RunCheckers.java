@@ -33,6 +33,7 @@ import io.pbft.simulator.node.World;
 import io.pbft.simulator.workload.Call;
 import io.pbft.simulator.workload.KeyModel;
 import io.pbft.simulator.workload.Specification;
+import io.pbft.simulator.world.Topology;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -185,7 +186,13 @@ public final class RunCheckers implements RunObserver {
                 && !options.hasFault(NodeFault.Kind.BREAK_IN)
                 && justifyNoViewChange(options.faults(), options.parameters())
                 && options.bitFlipRate() == 0
-                && options.net().topology() == io.pbft.simulator.world.Topology.LAN;
+                && (net.topology() == Topology.LAN || hasDefaultTimeouts(options.parameters()));
+    }
+
+    /** Shorter timeouts may expire between regions. */
+    private static boolean hasDefaultTimeouts(ProtocolParameters parameters) {
+        return parameters.requestTimeoutMillis() >= ProtocolParameters.DEFAULT.requestTimeoutMillis()
+                && parameters.fairnessTimeoutMillis() >= ProtocolParameters.DEFAULT.fairnessTimeoutMillis();
     }
 
     /** Administration is harmless, and so are stalls of backups that the write throttle must absorb (rule: write throttle). */

@@ -50,6 +50,7 @@ final class ClientProcess {
     private final Callbacks callbacks;
     private final Effects effects = new Effects();
     private final Map<Long, Signed<Request>> signedRequests = new TreeMap<>();
+    private final LinkMeter linkMeter;
     private NodeKey key;
     private ClientCore core;
     private long sessionCount;
@@ -62,6 +63,7 @@ final class ClientProcess {
         this.verifier = world.clientVerifier(node);
         this.observer = observer;
         this.callbacks = callbacks;
+        this.linkMeter = new LinkMeter(world, node);
         this.key = key;
         this.core = newCore();
     }
@@ -119,6 +121,9 @@ final class ClientProcess {
     }
 
     void deliver(InFlightMessage parcel) {
+        linkMeter.onMessage(
+                parcel.from(),
+                millis -> step(new Input.RoundTripMeasured(parcel.from().index(), millis)));
         if (verify(parcel).orElse(null) instanceof VerifierResult.Accepted accepted) {
             step(new Input.Received(accepted.message()));
         }

@@ -47,6 +47,7 @@ public final class ReplicaNode implements SimNetwork.Endpoint, ProcessHost {
     private static final int REPORT_CHECK_INTERVAL_TICKS = 32;
 
     private final World world;
+    private final LinkMeter linkMeter;
     private final int index;
     private final NodeId node;
     private final String name;
@@ -109,6 +110,7 @@ public final class ReplicaNode implements SimNetwork.Endpoint, ProcessHost {
     public ReplicaNode(
             World world, int index, boolean second, Sealer sealer, boolean correct, RunObserver runObserver) {
         this.world = world;
+        this.linkMeter = new LinkMeter(world, NodeId.replica(index));
         this.index = index;
         this.node = NodeId.replica(index);
         this.name = "r" + index + (second ? "'" : "");
@@ -502,6 +504,9 @@ public final class ReplicaNode implements SimNetwork.Endpoint, ProcessHost {
     }
 
     private void receive(InFlightMessage parcel) {
+        linkMeter.onMessage(
+                parcel.from(),
+                millis -> handle(new Input.PeerHeard(parcel.from().index(), millis)));
         if (!inboundFilter.shouldDeliver(parcel.from(), parcel.message())) {
             return;
         }

@@ -301,8 +301,8 @@ public final class SimNetwork {
         if (options.topology() == Topology.LAN) {
             return jitter;
         }
-        int fromRegion = endpoints.get(from).node().index() % Topology.REGIONS;
-        int toRegion = endpoints.get(to).node().index() % Topology.REGIONS;
-        return Topology.oneWayMicros(fromRegion, toRegion) + jitter;
+        return Topology.oneWayMicros(
+                        endpoints.get(from).node(), endpoints.get(to).node())
+                + jitter;
     }
 }

@@ -1,5 +1,7 @@
 package io.pbft.simulator.world;
 
+import io.pbft.protocol.NodeId;
+
 /**
  * The placement of nodes. In {@link #LAN}, every link has the latency from the options. In {@link #WAN5}, replica i and
  * client i are in region i mod 5, and a link adds half the round-trip time between its regions.
@@ -26,6 +28,11 @@ public enum Topology {
     /** Returns the one-way latency in microseconds, excluding jitter. */
     public static long oneWayMicros(int fromRegion, int toRegion) {
         return ROUND_TRIP_MILLIS[fromRegion][toRegion] * 500L;
+    }
+
+    /** Returns the one-way latency between the regions of two nodes in {@link #WAN5}. */
+    public static long oneWayMicros(NodeId from, NodeId to) {
+        return oneWayMicros(from.index() % REGIONS, to.index() % REGIONS);
     }
 
     /** Returns the largest one-way latency between two regions, in microseconds. */

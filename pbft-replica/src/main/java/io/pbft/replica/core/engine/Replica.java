@@ -205,6 +205,8 @@ public final class Replica implements Core {
             checkpoints.onStateInstalled(installed, out);
         } else if (input instanceof Input.ConnectionChanged connection) {
             catchUp.onConnectionChanged(connection.replica(), connection.up(), out);
+        } else if (input instanceof Input.PeerHeard heard) {
+            state.connections.markHeard(heard.replica(), heard.roundTripMillis());
         } else if (input instanceof Input.PeerNotConnected absent) {
             state.connections.markNeverOpened(absent.replica());
             state.arrivals.markAbsent(absent.replica());

@@ -27,6 +27,9 @@ import org.jspecify.annotations.Nullable;
  *
  * <p>In the last three cases, the timer restarts whenever the peers make progress. Without these bounds, two replicas
  * could excuse a silent primary forever, and the third could not change the view by itself.
+ *
+ * <p>Across distant sites, the timeouts also grow with the round trip, but a backup does not wait for a primary from which
+ * no data arrives at all (rule: distant sites).
  */
 public final class PrimaryMonitor {
     /**
@@ -37,6 +40,14 @@ public final class PrimaryMonitor {
 
     /** The number of request timeouts that a lagging replica or the primary waits. */
     public static final int LAGGING_TIMEOUT_FACTOR = 4;
+
+    /** The round trips that are added to the request timeout, for TCP to deliver a large batch despite packet loss. */
+    static final int TRANSFER_ROUND_TRIPS = 24;
+
+    /** The round trips for which repeated loss of the same packet may stall a working connection. */
+    static final int SILENT_ROUND_TRIPS = 12;
+
+    private static final int SILENT_STATUS_INTERVALS = 4;
 
     private final ReplicaState state;
     private final PeerProgress peers;
@@ -111,13 +122,26 @@ public final class PrimaryMonitor {
                 return "the primary skipped a request until the fairness timeout expired";
             }
             // If the peers make progress without this replica, the fault lies with its own connection.
-            if (!late
-                    && state.connections.isClosedPastTimeout(state.primary())
-                    && waitedTicks >= state.toTicks(state.parameters.disconnectedTimeoutMillis())) {
-                return "the primary is disconnected";
+            if (!late && waitedTicks >= state.toTicks(state.parameters.disconnectedTimeoutMillis())) {
+                if (state.connections.isClosedPastTimeout(state.primary())) {
+                    return "the primary is disconnected";
+                }
+                if (isDistantPrimarySilent()) {
+                    return "no data arrived from the primary within the request timeout";
+                }
             }
         }
         return waitedTicks >= timeoutTicks() ? "no request was executed within the request timeout" : null;
+    }
+
+    /** The silence usually began long before the request timer, which starts only when a client resends its request. */
+    private boolean isDistantPrimarySilent() {
+        long distanceTicks = state.connections.distanceTicks();
+        long silentTicks = state.connections.silentTicks(state.primary());
+        return distanceTicks > 0
+                && silentTicks >= state.progress.backoffTimeoutTicks(state.parameters.requestTimeoutMillis())
+                && silentTicks >= SILENT_ROUND_TRIPS * distanceTicks
+                && silentTicks >= state.toTicks(SILENT_STATUS_INTERVALS * state.parameters.statusIntervalMillis());
     }
 
     /** Returns the tick at which the request timer started. */
@@ -130,6 +154,11 @@ public final class PrimaryMonitor {
     }
 
     private long timeoutTicks() {
+        long limit = (LAGGING_TIMEOUT_FACTOR - 1L) * state.toTicks(state.parameters.requestTimeoutMillis());
+        return localTimeoutTicks() + Math.min(limit, (long) TRANSFER_ROUND_TRIPS * state.connections.distanceTicks());
+    }
+
+    private long localTimeoutTicks() {
         long ticks = state.progress.backoffTimeoutTicks(state.parameters.requestTimeoutMillis());
         if (state.isTransferringState()) {
             return Math.max(

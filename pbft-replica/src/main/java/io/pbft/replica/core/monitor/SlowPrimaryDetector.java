@@ -7,6 +7,7 @@ import io.pbft.protocol.message.client.Request;
 import io.pbft.replica.core.state.PeerProgress;
 import io.pbft.replica.core.state.ReplicaState;
 import io.pbft.replica.core.state.Slot;
+import java.util.ArrayList;
 import java.util.List;
 
 /**
@@ -44,12 +45,18 @@ public final class SlowPrimaryDetector {
     /** The number of fairness timeouts after which a period with too few requests is discarded. */
     static final int PERIODS_MAX = 8;
 
+    /** The round trips for which a large proposal may have been in transit across distant sites. */
+    static final int TRANSIT_ROUND_TRIPS = 8;
+
     private final ReplicaState state;
     private final PeerProgress peers;
     private final TurnaroundMonitor turnaround;
 
     /** The number of ticks in which no batch was in flight locally. Delays are measured on this clock. */
     private long idlePipelineTicks;
+
+    /** The value of {@link #idlePipelineTicks} at the last proposal. */
+    private long idleTicksAtProposal;
 
     private long periodStartTick;
     private int sampleCount;
@@ -95,11 +102,32 @@ public final class SlowPrimaryDetector {
 
     /** Records that this replica accepted a proposal. */
     public void onProposed(long seq, Batch batch) {
+        List<Request> requests = new ArrayList<>(batch.requests().size());
         for (int i = 0; i < batch.requests().size(); i++) {
             // A request under a key other than its client's is never executed, and the primary may have forged it.
             if (state.registry.isSignedWithCurrentKey(seq, batch, i)) {
-                onProposed(batch.requests().get(i).statement());
+                requests.add(batch.requests().get(i).statement());
             }
+        }
+        if (state.connections.distanceTicks() > 0) {
+            discountTransit(requests);
+        }
+        idleTicksAtProposal = idlePipelineTicks;
+        requests.forEach(this::onProposed);
+    }
+
+    /** The pipeline only looked empty while a large proposal was in transit (rule: distant sites). */
+    private void discountTransit(List<Request> requests) {
+        long bytes = requests.stream()
+                .filter(request -> !state.clientTable.isSettled(request))
+                .mapToLong(Request::operationBytes)
+                .sum();
+        if (state.isLargeMessage(bytes)) {
+            int ticks = (int) Math.min(
+                    idlePipelineTicks - idleTicksAtProposal,
+                    (long) TRANSIT_ROUND_TRIPS * state.connections.distanceTicks());
+            idlePipelineTicks -= ticks;
+            turnaround.discount(ticks);
         }
     }
 

@@ -88,6 +88,13 @@ public final class TurnaroundMonitor {
                 + request.operationBytes() / BYTES_PER_MICRO;
     }
 
+    /** Takes back ticks in which a batch turns out to have been in flight. */
+    void discount(int ticks) {
+        if (!sawProposal) {
+            turnaroundTicks -= ticks;
+        }
+    }
+
     /**
      * Advances one tick.
      *

@@ -39,6 +39,9 @@ public final class Pipeline {
     /** One batch runs alone after this many overlapping batches. */
     static final int LONE_BATCH_INTERVAL = 256;
 
+    /** The interval if the network explains the latency. Draining the pipeline then delays clients, and reveals little. */
+    static final int DISTANT_LONE_BATCH_INTERVAL = 32 * LONE_BATCH_INTERVAL;
+
     /**
      * The latency estimate is the minimum of the last n to 2n samples, because unrelated delays can inflate a sample.
      */
@@ -67,6 +70,7 @@ public final class Pipeline {
     private long loneBatchSeq = NO_SEQ;
 
     private int batchesSinceLone;
+    private int distanceTicks;
 
     /**
      * The shortest duration of a lone batch, in ticks, in the last complete group of {@value #SAMPLES_PER_GROUP} samples and
@@ -87,6 +91,11 @@ public final class Pipeline {
         this.depth = depth;
         this.batchOperationsMax = batchOperationsMax;
         this.batchBytesMax = batchBytesMax;
+    }
+
+    /** Sets the network's round trip to a quorum, which is 0 on a local network. */
+    void setDistanceTicks(int ticks) {
+        distanceTicks = ticks;
     }
 
     void onProposed(long seq, Batch batch, long tick) {
@@ -140,7 +149,7 @@ public final class Pipeline {
             // Do not wait for null requests, because a continuous run of them would starve the clients.
             return true;
         }
-        return batchesSinceLone < LONE_BATCH_INTERVAL
+        return batchesSinceLone < loneBatchInterval()
                 && inFlightBytes < Math.max(fullBatchBytes(), recentlyExecutedBytes)
                 && (waitingOperations
                                 >= Math.min(batchOperationsMax, Math.max(OVERLAP_OPERATIONS_MIN, inFlightOperations))
@@ -154,6 +163,12 @@ public final class Pipeline {
      */
     private int fullBatchBytes() {
         return batchBytesMax + batchBytesMax / 8;
+    }
+
+    /** Agreement takes one and a half round trips, so a lone batch that took at most two was not slowed by overload. */
+    private int loneBatchInterval() {
+        boolean isExplained = distanceTicks > 0 && loneBatchLatencyTicks() <= 2L * distanceTicks;
+        return isExplained ? DISTANT_LONE_BATCH_INTERVAL : LONE_BATCH_INTERVAL;
     }
 
     private boolean isPacedBatchDue(long tick) {

@@ -51,6 +51,7 @@ public final class Proposer {
      */
     public void propose(Effects out) {
         pipeline.onExecuted(state.lastExecuted(), state.currentTick());
+        pipeline.setDistanceTicks(state.connections.distanceTicks());
         proposeBatches(out);
         proposeNullRequests(out);
     }

@@ -1,5 +1,6 @@
 package io.pbft.replica.core.state;
 
+import io.pbft.protocol.membership.RoundTrips;
 import java.util.TreeMap;
 import java.util.TreeSet;
 
@@ -12,6 +13,12 @@ public final class Connections {
 
     /** The tick at which each closed connection closed, by peer. */
     private final TreeMap<Integer, Long> closedTicks = new TreeMap<>();
+
+    /** The tick at which data last arrived, by peer. */
+    private final TreeMap<Integer, Long> heardTicks = new TreeMap<>();
+
+    private final RoundTrips roundTrips = new RoundTrips();
+    private int distanceTicks;
 
     Connections(ReplicaState state) {
         this.state = state;
@@ -29,6 +36,23 @@ public final class Connections {
     /** Records that the connection is closed, and returns false if that was already known. */
     public boolean markClosed(int replica) {
         return closedTicks.putIfAbsent(replica, state.currentTick()) == null;
+    }
+
+    public void markHeard(int replica, int roundTripMillis) {
+        heardTicks.put(replica, state.currentTick());
+        roundTrips.record(replica, roundTripMillis);
+        int millis = roundTrips.distanceMillis(state.members);
+        distanceTicks = millis == 0 ? 0 : state.toTicks(millis);
+    }
+
+    /** Returns for how long no data has arrived from a peer, or 0 if none ever has. */
+    public long silentTicks(int replica) {
+        return state.currentTick() - heardTicks.getOrDefault(replica, state.currentTick());
+    }
+
+    /** Returns {@link RoundTrips#distanceMillis} in ticks. */
+    public int distanceTicks() {
+        return distanceTicks;
     }
 
     public boolean isOpen(int replica) {

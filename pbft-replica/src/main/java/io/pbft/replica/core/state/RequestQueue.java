@@ -30,7 +30,7 @@ import org.jspecify.annotations.Nullable;
 public final class RequestQueue {
     /**
      * The maximum number of proposed but unexecuted requests per client while other clients are active. Every request
-     * costs the same signatures regardless of its size, so a correct client keeps half as many in flight and batches
+     * costs the same signatures regardless of its size, so a correct client keeps fewer in flight and batches
      * its operations.
      */
     static final int CLIENT_IN_FLIGHT_MAX = 8;

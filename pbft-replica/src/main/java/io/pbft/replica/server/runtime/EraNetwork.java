@@ -216,6 +216,11 @@ final class EraNetwork {
         }
 
         @Override
+        public void onReplicaHeard(NodeId replica, int roundTripMillis) {
+            peers.onHeard(replica, roundTripMillis);
+        }
+
+        @Override
         public void onPeerConnection(NodeId peer, boolean up) {
             peers.onPeer(peer, up);
         }

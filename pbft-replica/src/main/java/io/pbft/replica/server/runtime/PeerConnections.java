@@ -73,6 +73,12 @@ final class PeerConnections {
         context.submit(new Input.ConnectionChanged(peer.index(), up));
     }
 
+    void onHeard(NodeId peer, int roundTripMillis) {
+        if (isMember(peer)) {
+            context.submit(new Input.PeerHeard(peer.index(), roundTripMillis));
+        }
+    }
+
     /** A connection to a removed replica may briefly outlive its era. */
     private boolean isMember(NodeId peer) {
         return peer.isReplica() && context.cluster.era().members().has(peer.index());

@@ -11,6 +11,8 @@ import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 
 class PipelineTest {
     private static final int DEPTH = 8;
@@ -146,6 +148,20 @@ class PipelineTest {
         oneByOne(1, 1);
         propose(1);
         assertThat(underWayAfter(100)).isZero();
+    }
+
+    @ParameterizedTest
+    @CsvSource({"8, 12, true", "0, 12, false", "8, 17, false"})
+    void pipelineIsRarelyDrainedIfDistanceExplainsTheLatency(int distanceTicks, int latencyTicks, boolean rarely) {
+        pipeline.setDistanceTicks(distanceTicks);
+        oneByOne(1, latencyTicks);
+        int batches = 0;
+        while (worth(OPERATIONS_MAX)) {
+            propose(1);
+            batches++;
+            pipeline.onExecuted(seq - 1, tick);
+        }
+        assertThat(batches).isEqualTo(rarely ? Pipeline.DISTANT_LONE_BATCH_INTERVAL : Pipeline.LONE_BATCH_INTERVAL);
     }
 
     /** Proposes full batches until the pipeline declines, and returns their number. */
