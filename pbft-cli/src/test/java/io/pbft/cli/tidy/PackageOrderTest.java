@@ -6,13 +6,17 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.regex.Pattern;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 
 /** Checks that sibling packages depend on each other in one direction, and that every package documents its purpose. */
 class PackageOrderTest {
-    /** For each parent package, its sub-packages. A sub-package may use only earlier packages in its list. */
+    /**
+     * For each parent package, its sub-packages. A sub-package may use only earlier packages in its list. Packages that
+     * a plus sign joins may use each other.
+     */
     private static final Map<String, String> ORDER = Map.of(
-            "io.pbft.protocol", "wire kv service membership message codec validation proof",
+            "io.pbft.protocol", "wire kv service membership+governance message codec validation proof",
             "io.pbft.client", "core discovery runtime kv service admin",
             "io.pbft.zookeeper", "tree jute mirror core snapshot",
             "io.pbft.checkpoint", "io journal tree store lmdb nodelog format1 durable testing",
@@ -83,6 +87,9 @@ class PackageOrderTest {
     }
 
     private static int position(String children, String child) {
-        return List.of(children.split(" ", -1)).indexOf(child);
+        return Stream.of(children.split(" ", -1))
+                .map(group -> List.of(group.split("\\+", -1)).contains(child))
+                .toList()
+                .indexOf(true);
     }
 }

@@ -54,7 +54,9 @@ final class PublicApi {
                             "Rights")),
             Map.entry("io.pbft.protocol.service", WHOLE),
             Map.entry("io.pbft.protocol.kv", WHOLE),
-Map.entry("io.pbft.protocol.governance", Set.of("Action", "Charter", "ClientRecord", "Descriptor", "Genesis", "Organization", "Proposal")),
+            Map.entry(
+                    "io.pbft.protocol.governance",
+                    Set.of("Action", "Charter", "ClientRecord", "Descriptor", "Genesis", "Organization", "Proposal")),
             Map.entry(
                     "io.pbft.crypto",
                     Set.of(
