@@ -47,7 +47,8 @@ final class CharterJson {
             throw new ConfigException(
                     file,
                     PATH + ".checksum",
-                    "the organizations, replicas or parameters were edited. Restore the original file. Only a proposal can change them");
+                    "the organizations, replicas or parameters were edited. Restore the original file."
+                            + " Only a proposal can change them");
         }
         return charter;
     }

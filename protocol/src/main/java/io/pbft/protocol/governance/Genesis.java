@@ -80,7 +80,8 @@ public final class Genesis {
         if (!charter.id().equals(fingerprint(charter, replicas, parameters))
                 || !ClusterIds.isOfGenesis(clusterId, charter.id())) {
             throw new IllegalArgumentException(
-                    "the organizations, replicas or parameters differ from the genesis that the cluster ID names. Restore the original file. Only a proposal can change them");
+                    "the organizations, replicas or parameters differ from the genesis that the cluster"
+                            + " ID names. Restore the original file. Only a proposal can change them");
         }
     }
 

@@ -68,7 +68,8 @@ public record Proposal(Digest clusterId, Digest charterId, long nonce, long expi
         if (actions.stream().anyMatch(action -> action.kind() != kind)
                 || (kind == Action.Kind.SERVICE && actions.size() > 1)) {
             throw new IllegalArgumentException(
-                    "a proposal changes either the charter and members, or clients, or one service or setting. Make separate proposals");
+                    "a proposal changes either the charter and members, or clients, or one service or"
+                            + " setting. Make separate proposals");
         }
         WireWriter size = new WireWriter();
         actions.forEach(action -> ActionCodec.put(size, action));

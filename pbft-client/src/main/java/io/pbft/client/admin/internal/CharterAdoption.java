@@ -64,7 +64,8 @@ public final class CharterAdoption {
             throw new AdminException(
                     Reason.UNSAFE,
                     "cannot adopt a charter: replicas " + unready
-                            + " are offline or run a release before 0.4.0. Upgrade and start them, then retry. Nothing was changed");
+                            + " are offline or run a release before 0.4.0. Upgrade and start them, then"
+                            + " retry. Nothing was changed");
         }
     }
 }

@@ -29,7 +29,8 @@ final class ProposalErrors {
                 throw new AdminException(
                         Reason.FOREIGN_APPROVAL,
                         "foreign approval: the signature of " + signer(charter, approval)
-                                + " is for a different proposal or cluster, or is damaged. Leave it out, or obtain it again");
+                                + " is for a different proposal or cluster, or is damaged. Leave it out,"
+                                + " or obtain it again");
             }
         }
     }
@@ -94,19 +95,23 @@ final class ProposalErrors {
             case STALE ->
                 new AdminException(
                         Reason.STALE,
-                        "stale proposal: a different proposal has changed the charter, members or parameters since it was made. Propose the change again");
+                        "stale proposal: a different proposal has changed the charter, members or"
+                                + " parameters since it was made. Propose the change again");
             case OUTDATED ->
                 new AdminException(
                         Reason.STALE,
-                        "stale proposal: a client or setting that it names does not exist or has changed since it was made. Propose the change again");
+                        "stale proposal: a client or setting that it names does not exist or has changed"
+                                + " since it was made. Propose the change again");
             case KEY_IN_USE ->
                 new AdminException(
                         Reason.KEY_IN_USE,
-                        "the proposal contains a key that the cluster uses or has used. Propose the change with a new key");
+                        "the proposal contains a key that the cluster uses or has used. Propose the"
+                                + " change with a new key");
             case NOT_POSSIBLE, BOUNDARY_PENDING, TOO_FEW_STAY, PROPOSAL_REQUIRED ->
                 new AdminException(
                         Reason.REJECTED,
-                        "the proposal cannot be applied, because it names an organization that does not exist or exceeds the client limit");
+                        "the proposal cannot be applied, because it names an organization that does not"
+                                + " exist or exceeds the client limit");
             case DONE -> throw new IllegalArgumentException("the proposal succeeded");
         };
     }

@@ -53,7 +53,8 @@ public final class Proposals {
                         Reason.INVALID_REQUEST,
                         "the key " + key + " is not the operator key of an organization as of era "
                                 + newest.era().number()
-                                + ", and no replica proved a later era. Check the key, and that the replicas are running");
+                                + ", and no replica proved a later era. Check the key, and that the"
+                                + " replicas are running");
             }
         }
         return newest;
@@ -211,7 +212,8 @@ public final class Proposals {
             if (status.boundary() == 0 && status.waitingPlan().isEmpty()) {
                 throw new AdminException(
                         Reason.EXPIRED,
-                        "the proposal expired while it was waiting for a key renewal to finish. Propose the change again");
+                        "the proposal expired while it was waiting for a key renewal to finish. Propose"
+                                + " the change again");
             }
         } while (poll.awaitNextAttempt(ERA_TIMEOUT));
         throw new AdminException(
