@@ -258,8 +258,8 @@ final class Comparison {
     private static int leaderAwayFromClient(Service service, WorkloadCell cell) throws IOException {
         int leader = service.leader();
         if (cell.distance() != null && cell.distance().clientSite() == leader) {
-            throw new IOException(
-                    "Cannot cut off the primary, because it has moved to the client's site. Run the same command again to resume.");
+            throw new IOException("Cannot cut off the primary, because it has moved to the client's site."
+                    + " Run the same command again to resume.");
         }
         return leader;
     }
