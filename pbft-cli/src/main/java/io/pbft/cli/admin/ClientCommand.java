@@ -74,8 +74,8 @@ public final class ClientCommand extends CommandGroup {
 
         @Option(
                 names = "--observer",
-                description =
-                        "Allow the client to copy the ledger, which reveals every operation of every client. It gets no other rights.")
+                description = "Allow the client to copy the ledger, which reveals every operation of every client. "
+                        + "It gets no other rights.")
         private boolean observer;
 
         @Option(
@@ -95,7 +95,8 @@ public final class ClientCommand extends CommandGroup {
         public Integer call() {
             if (observer && (readOnly || !prefixes.isEmpty())) {
                 throw CliException.usage(
-                        "--observer cannot be combined with --read-only or --prefix, because an observer reads the whole ledger and writes nothing");
+                        "--observer cannot be combined with --read-only or --prefix, because an observer "
+                                + "reads the whole ledger and writes nothing");
             }
             Rights rights;
             try {

@@ -76,7 +76,9 @@ public final class ParamsCommand extends CommandGroup {
             ClusterConfig next = withAssignments(directory.configFile(), before);
             if (next.parameters().ledger() != before.parameters().ledger()) {
                 throw CliException.usage(
-                        "cannot change the parameter ledger in a cluster without administrators, because a ledger starts with a reconfiguration. Run 'pbft upgrade activate' first. Nothing was changed");
+                        "cannot change the parameter ledger in a cluster without administrators, because a "
+                                + "ledger starts with a reconfiguration. Run 'pbft upgrade activate' first. Nothing was"
+                                + " changed");
             }
             if (next.parameters().checkpointInterval() != before.parameters().checkpointInterval()
                     || next.parameters().window() < before.parameters().window()) {

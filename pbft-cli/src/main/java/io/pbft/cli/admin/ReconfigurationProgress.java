@@ -18,8 +18,9 @@ record ReconfigurationProgress(ClusterDirectory clusterDirectory, PrintWriter er
 
     @Override
     public void ledgerWillStart() {
-        err.println(
-                "Warning: the ledger cannot be disabled again. Clients, front ends and recovery agents of releases before 0.4.0 cannot read the new configuration or follow any later change. Upgrade any such programs.");
+        err.println("Warning: the ledger cannot be disabled again. Clients, front ends and recovery agents of "
+                + "releases before 0.4.0 cannot read the new configuration or follow any later change. Upgrade "
+                + "any such programs.");
     }
 
     @Override

@@ -101,10 +101,9 @@ public final class BackupCommand implements Callable<Integer> {
                         + " A replica that has been a member for longer may have all proofs");
             }
             if (cluster.parameters().hasLedger()) {
-                err.println(
-                        "pbft: a backup contains the state, but not the ledger. To keep the history, run an observer or copy "
-                                + ReplicaFolder.of(clusterDir.path(), source.replica())
-                                        .ledger());
+                err.println("pbft: a backup contains the state, but not the ledger. To keep the history, run an "
+                        + "observer or copy "
+                        + ReplicaFolder.of(clusterDir.path(), source.replica()).ledger());
             }
             ProgressReporter progress =
                     new ProgressReporter(err, "written", source.header().entryCount());

@@ -113,12 +113,14 @@ public final class RestoreCommand implements Callable<Integer> {
                 if (source.parameters().hasLedger()) {
                     spec.commandLine()
                             .getErr()
-                            .println(
-                                    "pbft: the old cluster's ledger is not continued, because the new cluster has its own ID and keys. Keep a copy of that ledger and its genesis. "
-                                            + (cluster.parameters().hasLedger()
-                                                    ? "The new ledger starts empty. Replaying it needs a backup of the new cluster."
-                                                    : "The new cluster has no ledger. To start one, run: pbft params set --dir "
-                                                            + clusterDir.path() + " ledger=1"));
+                            .println("pbft: the old cluster's ledger is not continued, because the new cluster"
+                                    + " has its own ID and keys. Keep a copy of that ledger and its genesis. "
+                                    + (cluster.parameters().hasLedger()
+                                            ? "The new ledger starts empty. Replaying it needs a "
+                                                    + "backup of the new cluster."
+                                            : "The new cluster has no ledger. To start one, run: pbft"
+                                                    + " params set --dir "
+                                                    + clusterDir.path() + " ledger=1"));
                 }
             }
         } catch (IOException e) {

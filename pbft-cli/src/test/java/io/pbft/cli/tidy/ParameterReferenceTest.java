@@ -28,7 +28,7 @@ class ParameterReferenceTest {
     private static final Pattern CONSTANT = Pattern.compile("Limits\\.(\\w+)(?: / (\\d+))?");
 
     /** These must be agreed although they do not affect execution, because votes and checkpoints depend on them. */
-    private static final Set<String> LOG_PARAMETERS = Set.of("checkpointInterval", "window");
+    private static final Set<String> LOG_PARAMETERS = Set.of("checkpointInterval", "window", "ledger");
 
     @Test
     void pageMatchesTheCode() throws IOException, ReflectiveOperationException {

@@ -82,8 +82,9 @@ public sealed interface Effect {
     record SubmitRequest(Request request) implements Effect {}
 
     /**
-     * Stores the ledger's entry that follows {@code before}, with the batch and the reply leaves that it commits to. The entry must
-     * be durable before the next {@link TakeSnapshot} is. After a restart or a rollback, an entry may be emitted again.
+     * Stores the ledger's entry that follows {@code before}, with the batch and the reply leaves that it commits to.
+     * The entry must be durable before the next {@link TakeSnapshot} is. After a restart or a rollback, an entry may be
+     * emitted again.
      */
     record AppendLedger(LedgerFrontier before, LedgerEntry entry, Batch batch, List<ReplyLeaf> outcomes)
             implements Effect {

@@ -110,6 +110,15 @@ class EraTransitionTest extends ReconfigurableCluster {
     }
 
     @Test
+    void ledgerCannotBeDisabled() {
+        ProtocolParameters without = world.parameters;
+        assertThat(adopt(plan(1, without.toBuilder().ledger(1).build(), 0, 0, 1, 2, 3)))
+                .isEqualTo(Verdict.DONE);
+        tickUntil(20, () -> inEra(1, 0, 1, 2, 3));
+        assertThat(adopt(plan(2, without, 0, 0, 1, 2, 3))).isEqualTo(Verdict.NOT_POSSIBLE);
+    }
+
+    @Test
     void invalidPlansAreRejected() {
         assertThat(adopt(plan(2, world.parameters, 0, 0, 1, 2, 3))).isEqualTo(Verdict.OUTDATED);
         // Two retained replicas out of four are not a quorum, so the cluster could stall until the new replicas start.

@@ -44,6 +44,7 @@ class PlantedBugsTest {
         "blame-across-checkpoints, blame",
         "left-out-for-all, robustness",
         "recovery-key-changes-parameters, access",
+        "ledger-after-checkpoint, ledger",
     })
     @Tag("slow")
     void bugsOfOtherKindsAreCaught(String name, String check) {

@@ -335,7 +335,8 @@ public final class Reconfiguration {
         if (!next.hasLedger()) {
             throw new AdminException(
                     Reason.INVALID_REQUEST,
-                    "cannot disable the ledger, because its history would no longer be complete. Prune it if it is too large");
+                    "cannot disable the ledger, because its history would no longer be complete. Prune it if "
+                            + "it is too large");
         }
         Map<Integer, ReplicaSummary> summaries = connection.replicaSummaries(currentConfig);
         for (ReplicaInfo replica : currentConfig.replicas()) {

@@ -140,6 +140,7 @@ public final class ReconfigurationState {
         if (plan.era() != era() + 1) {
             return AdminResult.Verdict.OUTDATED;
         }
+        // The history would no longer be complete (rule: ledger stays enabled).
         if (config.parameters().hasLedger() && !plan.parameters().hasLedger()) {
             return AdminResult.Verdict.NOT_POSSIBLE;
         }

@@ -29,12 +29,12 @@ final class LedgerChecks {
                     "Enlarge the disk, or free space with pbft ledger prune. A replica halts if its disk is full."));
         }
         if (ledger.hasGaps()) {
-            findings.add(
-                    new Finding(
-                            false,
-                            Finding.Kind.LEDGER_GAPS.summary(seen.id()),
-                            "It has yet to fetch or verify " + ledger.describeGaps() + ".",
-                            "Wait while it copies them from its peers. Do not remove a replica or erase a disk in the meantime."));
+            findings.add(new Finding(
+                    false,
+                    Finding.Kind.LEDGER_GAPS.summary(seen.id()),
+                    "It has yet to fetch or verify " + ledger.describeGaps() + ".",
+                    "Wait while it copies them from its peers. Do not remove a replica or erase a "
+                            + "disk in the meantime."));
         }
         if (ledger.corruptions() > 0) {
             findings.add(new Finding(

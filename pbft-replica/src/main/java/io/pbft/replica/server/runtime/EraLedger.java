@@ -8,6 +8,7 @@ import io.pbft.protocol.ClusterConfig;
 import io.pbft.protocol.Link;
 import io.pbft.protocol.NodeId;
 import io.pbft.replica.core.Config;
+import io.pbft.replica.core.Recovered;
 import io.pbft.replica.ledger.DiskLedgerFiles;
 import io.pbft.replica.ledger.LedgerFiles;
 import io.pbft.replica.ledger.VoterLedger;
@@ -79,7 +80,8 @@ final class EraLedger implements AutoCloseable {
         return ledger;
     }
 
-    void start() {
+    void start(Config config, Recovered recovered) {
+        ledger.start(config, recovered);
         var unused = thread.scheduleWithFixedDelay(ledger::tick, 0, VoterLedger.TICK_MILLIS, TimeUnit.MILLISECONDS);
     }
 

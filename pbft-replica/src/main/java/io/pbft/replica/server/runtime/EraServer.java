@@ -91,8 +91,6 @@ public final class EraServer implements AutoCloseable {
             AtomicReference<Map<Integer, PublicKey>> served = new AtomicReference<>(Map.of());
             Verifier verifier = configuration.createVerifier(scheme, served::get);
             Config config = configuration.coreConfig(eras);
-
-            // The ledger is opened first and thus closed last, because the state store's thread writes to it.
             Optional<EraLedger> ledger = openLedger(config, scheme);
             this.eraStorage = new EraStorage(id, folder, before, context.inbox, context::halt);
             Recovered recovered = recover(config, verifier, storage, options);
@@ -127,9 +125,8 @@ public final class EraServer implements AutoCloseable {
             this.monitoring = new EraMonitoring(context, core.loop(), eraStorage, transport, neighbours);
 
             jars.checkActiveVersions();
-            context.ledger.ifPresent(open -> open.start(config, recovered));
             network.start(before);
-            ledger.ifPresent(EraLedger::start);
+            ledger.ifPresent(open -> open.start(config, recovered));
             core.start();
             monitoring.start(network.admission(), transport.listenAddress());
             missedEras.start(transport, neighbours.greeting());
@@ -141,6 +138,7 @@ public final class EraServer implements AutoCloseable {
         }
     }
 
+    /** Must precede the storage, so that it is closed after the state store, whose thread writes to it. */
     private Optional<EraLedger> openLedger(Config config, Ed25519 scheme) {
         if (!config.parameters().hasLedger()) {
             return Optional.empty();

@@ -17,6 +17,7 @@ import java.io.IOException;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
 import java.util.function.IntConsumer;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.BeforeEach;
@@ -68,6 +69,17 @@ class FindingTest {
         HealthReport news = seen.get(id).news();
         assertThat(news).isNotNull();
         seen.set(id, ProbeResult.of(id, "host" + id, news, aheadMillis, 2));
+    }
+
+    private void hasLedgerProblem(Kind kind) {
+        Map<Kind, String> fields = Map.of(
+                Kind.LEDGER_FILLS_DISK,
+                "'bytesPerDay':200000000000",
+                Kind.LEDGER_GAPS,
+                "'entries':9,'missingEntries':1",
+                Kind.LEDGER_CORRUPT,
+                "'corruptions':1");
+        says(3, "'state':'NORMAL','ledger':{" + fields.get(kind) + "}");
     }
 
     private void away(int id) {
@@ -175,11 +187,7 @@ class FindingTest {
                 switch (kind) {
                     case NO_QUORUM -> after(() -> each(2, this::away));
                     case STATE_NEAR_LIMIT -> after(() -> each(2, id -> usesOfLimit(id, 90)));
-                    case LEDGER_FILLS_DISK ->
-                        after(() -> says(3, "'state':'NORMAL','ledger':{'bytesPerDay':200000000000}"), 3);
-                    case LEDGER_GAPS ->
-                        after(() -> says(3, "'state':'NORMAL','ledger':{'entries':9,'missingEntries':1}"), 3);
-                    case LEDGER_CORRUPT -> after(() -> says(3, "'state':'NORMAL','ledger':{'corruptions':1}"), 3);
+                    case LEDGER_FILLS_DISK, LEDGER_GAPS, LEDGER_CORRUPT -> after(() -> hasLedgerProblem(kind), 3);
                     case NO_FAULT_MARGIN -> after(() -> away(3));
                     case PROBES_TIMED_OUT ->
                         after(() ->

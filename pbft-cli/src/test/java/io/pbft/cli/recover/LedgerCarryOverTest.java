@@ -1,0 +1,42 @@
+package io.pbft.cli.recover;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.pbft.replica.server.ReplicaFolder;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.attribute.PosixFileAttributes;
+import java.util.List;
+import java.util.stream.Stream;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+class LedgerCarryOverTest {
+    @TempDir
+    private Path dir;
+
+    @Test
+    void onlyPlainDataFilesMove() throws IOException {
+        ReplicaFolder from = new ReplicaFolder(dir.resolve("quarantined"));
+        ReplicaFolder to = new ReplicaFolder(Files.createDirectory(dir.resolve("rebuilt")));
+        Path bodies = Files.createDirectories(from.ledger().resolve("bodies/0"));
+        Path outside = Files.createDirectories(dir.resolve("outside/0"));
+        Path other = Files.writeString(outside.resolve("0"), "not part of the ledger");
+        for (String name : List.of("bodies/0/0", "bodies/0/script", "ranges", "head", "pruned", "genesis.json")) {
+            Files.writeString(from.ledger().resolve(name), name);
+        }
+        Files.createSymbolicLink(bodies.resolve("1"), to.key());
+        Files.createLink(bodies.resolve("2"), other);
+        Files.writeString(outside.resolve("1"), "reachable through a linked directory");
+        Files.createSymbolicLink(from.ledger().resolve("index"), dir.resolve("outside"));
+
+        LedgerCarryOver.move(from, to, Files.readAttributes(dir, PosixFileAttributes.class));
+
+        try (Stream<Path> moved = Files.walk(to.ledger())) {
+            assertThat(moved.filter(file -> !Files.isDirectory(file))
+                            .map(file -> to.ledger().relativize(file).toString()))
+                    .containsExactlyInAnyOrder("bodies/0/0", "ranges.untrusted");
+        }
+    }
+}

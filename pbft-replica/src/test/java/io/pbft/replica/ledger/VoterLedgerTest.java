@@ -1,0 +1,153 @@
+package io.pbft.replica.ledger;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.pbft.checkpoint.store.MemoryStateStore;
+import io.pbft.crypto.Bytes;
+import io.pbft.protocol.NodeId;
+import io.pbft.protocol.Quorum;
+import io.pbft.replica.core.Config;
+import io.pbft.replica.core.Effect;
+import java.nio.ByteBuffer;
+import java.util.ArrayDeque;
+import java.util.Deque;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Optional;
+import java.util.Random;
+import java.util.TreeMap;
+import java.util.concurrent.TimeUnit;
+import org.junit.jupiter.api.Test;
+
+/** Runs the ledgers of four voters on one manual executor. A voter without an instance is unreachable. */
+class VoterLedgerTest {
+    private final SignedHistory history = new SignedHistory().execute(5, "put").checkpoint();
+    private final Deque<Runnable> tasks = new ArrayDeque<>();
+    private final Map<Integer, VoterLedger> voters = new TreeMap<>();
+    private final MemoryLedgerFiles files = new MemoryLedgerFiles();
+    private long nanos;
+
+    private VoterLedger start(int id, LedgerFiles disk) {
+        NodeId self = NodeId.replica(id);
+        VoterLedger voter = new VoterLedger(
+                new Config(id, new Quorum(4), 1, history.genesis.parameters()),
+                new VoterLedger.Environment(
+                        disk,
+                        SignedHistory.SCHEME,
+                        tasks::add,
+                        () -> nanos,
+                        (to, frame) -> deliver(self, to, frame),
+                        era -> Optional.empty(),
+                        Optional.of(Bytes.utf8(history.genesis.toJson())),
+                        cause -> {
+                            throw new AssertionError(cause);
+                        }));
+        voters.put(id, voter);
+        return voter;
+    }
+
+    private boolean deliver(NodeId from, NodeId to, Bytes frame) {
+        VoterLedger receiver = voters.get(to.index());
+        return receiver != null && receiver.tryHandleFrame(from, frame, response -> deliver(to, from, response));
+    }
+
+    private void startWithWholeHistory(int id, LedgerFiles disk) {
+        history.write(disk);
+        start(id, disk);
+    }
+
+    private static void executeAndCheckpoint(VoterLedger voter, SignedHistory executed) {
+        for (int i = 0; i < executed.entries.size(); i++) {
+            LedgerBody body = executed.bodies.get(i);
+            voter.append(new Effect.AppendLedger(
+                    executed.frontier(i), executed.entries.get(i), body.batch(), body.leaves()));
+        }
+        voter.flushBeforeNextCheckpoint(new MemoryStateStore(new MemoryStateStore.Disk(), Runnable::run));
+    }
+
+    private void runSeconds(int seconds) {
+        for (int tick = 0; tick < seconds * 1_000 / VoterLedger.TICK_MILLIS; tick++) {
+            nanos += TimeUnit.MILLISECONDS.toNanos(VoterLedger.TICK_MILLIS);
+            voters.values().forEach(VoterLedger::tick);
+            while (!tasks.isEmpty()) {
+                tasks.remove().run();
+            }
+        }
+    }
+
+    private void corruptFirstBody() {
+        files.write(LedgerLayout.bodiesFile(0), 20, Bytes.utf8("corrupt"));
+    }
+
+    private void assertComplete(VoterLedger voter) {
+        assertThat(voter.status().hasGaps()).isFalse();
+        assertThat(history.read(LedgerSource.of(files))).isEqualTo(history.bodies);
+    }
+
+    @Test
+    void entriesThatARollbackReplacedCanStillBeCertified() {
+        VoterLedger before = start(0, files);
+        executeAndCheckpoint(before, history);
+        executeAndCheckpoint(before, new SignedHistory().execute(5, "diverged"));
+        files.crash(new Random(1));
+
+        VoterLedger restarted = start(0, files);
+        restarted.certify(history.head());
+        runSeconds(2);
+
+        assertComplete(restarted);
+        assertThat(files.size("superseded")).isZero();
+    }
+
+    @Test
+    void corruptEntryIsReportedAndFetchedAgain() {
+        startWithWholeHistory(0, files);
+        corruptFirstBody();
+        runSeconds(1);
+        VoterLedger voter = Objects.requireNonNull(voters.get(0));
+        assertThat(voter.status().corruptions()).isOne();
+        assertThat(voter.status().missingEntries()).isPositive();
+
+        startWithWholeHistory(1, new MemoryLedgerFiles());
+        runSeconds(1);
+        assertComplete(voter);
+    }
+
+    @Test
+    void recoveredReplicaTrustsNoRecordOfWhatItVerifiedOrPruned() {
+        MemoryLedgerFiles intruded = new MemoryLedgerFiles();
+        history.write(intruded)
+                .certify(new SignedHistory().execute(9, "forged").checkpoint().head());
+        prune(intruded, 5);
+        for (String file : intruded.names()) {
+            VoterLedger.nameAfterRecovery(file).ifPresent(name -> files.replace(name, intruded.read(file, 0, 1 << 20)));
+        }
+
+        VoterLedger voter = start(0, files);
+        assertThat(voter.status().entries()).isZero();
+        voter.certify(history.head());
+        runSeconds(1);
+
+        assertComplete(voter);
+        assertThat(files.size(LedgerLayout.PRUNED)).isZero();
+    }
+
+    @Test
+    void gapIsGivenUpOnlyIfMoreThanFPeersHavePrunedIt() {
+        VoterLedger voter = start(0, files);
+        voter.certify(history.head());
+        for (int peer = 1; peer <= 2; peer++) {
+            MemoryLedgerFiles pruned = new MemoryLedgerFiles();
+            startWithWholeHistory(peer, pruned);
+            prune(pruned, 5);
+            runSeconds(2);
+            assertThat(voter.status().missingEntries()).isEqualTo(peer == 1 ? 5 : 0);
+        }
+    }
+
+    private static void prune(LedgerFiles disk, long entries) {
+        disk.replace(
+                LedgerLayout.PRUNED,
+                Bytes.wrap(ByteBuffer.allocate(Long.BYTES).putLong(entries).array()));
+    }
+}
