@@ -15,7 +15,8 @@ import io.pbft.protocol.message.client.Request;
  * @param members the replicas whose replies count
  * @param era the era of that membership
  * @param sessionWindow the maximum number of outstanding operation numbers per session, as enforced by the replicas
- * @param requestsInFlightMax the maximum number of requests in flight on a local network; further operations are batched for the next request
+ * @param requestsInFlightMax the maximum number of requests in flight on a local network; further operations
+ *     are batched for the next request
  * @param readsInFlightMax the maximum number of unordered reads in flight
  * @param queueMax the maximum number of operations and reads waiting to be sent
  * @param retransmitTicks the minimum time before an unanswered request is broadcast; it doubles with each attempt
