@@ -1,5 +1,6 @@
 package io.pbft.cli.ledger;
 
+import io.pbft.cli.support.Failures;
 import io.pbft.cli.support.Json;
 import io.pbft.cli.support.KvText;
 import io.pbft.crypto.Bytes;
@@ -9,6 +10,7 @@ import io.pbft.protocol.Administrators;
 import io.pbft.protocol.ClusterConfig;
 import io.pbft.protocol.MalformedMessage;
 import io.pbft.protocol.Outcome;
+import io.pbft.protocol.governance.Action;
 import io.pbft.protocol.governance.ClientRecord;
 import io.pbft.protocol.kv.KvOperation;
 import io.pbft.protocol.kv.KvResult;
@@ -82,6 +84,18 @@ final class OperationDescriber {
         AdminOperation change = administrative(operation).orElse(null);
         if (change instanceof AdminOperation.ChangeRegistration registered && isAccepted(operation)) {
             learn(ClientRecord.of(registered.change().change().registration()));
+        } else if (change instanceof AdminOperation.SubmitProposal submitted && isAccepted(operation)) {
+            for (Action action : submitted.approved().proposal().actions()) {
+                if (action instanceof Action.AddClient added) {
+                    learn(added.client());
+                } else if (action instanceof Action.UpdateClient updated) {
+                    learn(updated.after());
+                } else if (action instanceof Action.Admit admitted) {
+                    identities.put(admitted.operatorKey(), new Identity("", admitted.name()));
+                } else if (action instanceof Action.SetKeys keys) {
+                    identities.put(keys.operatorKey(), new Identity("", keys.name()));
+                }
+            }
         }
     }
 
@@ -201,6 +215,11 @@ final class OperationDescriber {
             return Optional.of("adopt " + planText(adopted.plan().plan()));
         } else if (operation instanceof AdminOperation.StagePlanForLearners staged) {
             return Optional.of("stage " + planText(staged.plan().plan()));
+        } else if (operation instanceof AdminOperation.SubmitProposal submitted) {
+            return Optional.of("proposal "
+                    + submitted.approved().proposal().digest().toHex() + " with "
+                    + Failures.pluralize(submitted.approved().approvals().size(), "approval") + ": "
+                    + submitted.approved().proposal().actions());
         } else if (operation instanceof AdminOperation.ActivateService activated) {
             return Optional.of(activated.change().change().toString());
         } else if (operation instanceof AdminOperation.ChangeSettings changed) {

@@ -115,9 +115,10 @@ public final class DiskLedgerFiles implements LedgerFiles {
         if (durableNames.size() > 64) {
             durableNames.clear();
         }
-        for (Path name = path; name.startsWith(root); name = Objects.requireNonNull(name.getParent())) {
-            if (!durableNames.contains(name)) {
-                Directories.fsync(Objects.requireNonNull(name.getParent()));
+        for (Path name = path; name != null && name.startsWith(root); name = name.getParent()) {
+            Path parent = name.getParent();
+            if (parent != null && !durableNames.contains(name)) {
+                Directories.fsync(parent);
                 durableNames.add(name);
             }
         }
