@@ -34,6 +34,8 @@ module io.pbft.replica {
     exports io.pbft.replica.ledger.proof to
             io.pbft.cli,
             io.pbft.simulator;
+    exports io.pbft.replica.ledger.replay to
+            io.pbft.cli;
     exports io.pbft.replica.server.admin to
             io.pbft.benchmarks,
             io.pbft.cli;

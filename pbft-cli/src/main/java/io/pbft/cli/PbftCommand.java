@@ -31,6 +31,7 @@ import io.pbft.cli.kv.PutCommand;
 import io.pbft.cli.kv.ScanCommand;
 import io.pbft.cli.kv.WatchCommand;
 import io.pbft.cli.ledger.LedgerCommand;
+import io.pbft.cli.observer.ObserverCommand;
 import io.pbft.cli.recover.RecoverCommand;
 import io.pbft.cli.run.EtcdCommand;
 import io.pbft.cli.run.ReplicaCommand;
@@ -97,6 +98,7 @@ import picocli.CommandLine.Spec;
             ImportCommand.class,
             VerifyCommand.class,
             LedgerCommand.class,
+            ObserverCommand.class,
             BenchCommand.class,
             FailoverCommand.class,
             SimCommand.class,
@@ -148,6 +150,7 @@ public final class PbftCommand implements Runnable, CommandRunner {
             LogSetup.setUp(
                     command instanceof EtcdCommand
                                     || command instanceof ZookeeperCommand
+                                    || command instanceof ObserverCommand
                                     || command instanceof RecoverCommand.Run
                             ? Level.INFO
                             : Level.WARN,

@@ -9,6 +9,7 @@ import picocli.CommandLine.Command;
         description = "Audit, read and prune the verifiable history of a cluster.",
         subcommands = {
             LedgerVerifyCommand.class,
+            ReplayCommand.class,
             ShowCommand.class,
             ProveCommand.class,
             BlameCommand.class,

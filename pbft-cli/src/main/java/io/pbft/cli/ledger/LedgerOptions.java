@@ -18,7 +18,7 @@ import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
 /** The copy that a command reads, and the files that the user trusts. */
-final class LedgerOptions {
+public final class LedgerOptions {
     @Parameters(
             index = "0",
             paramLabel = "DIR|URL",
@@ -39,7 +39,7 @@ final class LedgerOptions {
             description = "A head that you obtained independently. The copy must extend it.")
     private Optional<Path> headFile = Optional.empty();
 
-    static LedgerSource open(String location) {
+    public static LedgerSource open(String location) {
         try {
             return LedgerSource.open(location);
         } catch (IllegalArgumentException e) {

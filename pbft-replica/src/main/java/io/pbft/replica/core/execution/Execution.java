@@ -136,15 +136,25 @@ public final class Execution {
         if (!batch.requests().isEmpty() && !throttle.tryAdmitBatch()) {
             return;
         }
+        startBatch(slot.seq, committed.digest(), batch, out);
+    }
+
+    /** Starts the next batch of a certified ledger, which needs neither a slot nor the throttle. */
+    public void replayNextBatch(Digest digest, Batch batch, Effects out) {
+        keyChanges.publishIfChanged(out);
+        startBatch(state.lastExecuted() + 1, digest, batch, out);
+    }
+
+    private void startBatch(long seq, Digest digest, Batch batch, Effects out) {
         state.advanceAgreedTime(batch.timeMillis());
         long timeMillis = state.agreedTimeMillis();
-        ExecutionParameters activeParameters = ExecutionParameters.activeAt(state.config.terms(), slot.seq);
+        ExecutionParameters activeParameters = ExecutionParameters.activeAt(state.config.terms(), seq);
         state.clientTable.setParameters(
-                state.registry.isActiveAt(slot.seq)
+                state.registry.isActiveAt(seq)
                         ? activeParameters.withClientCount(state.registry.activeClientCount())
                         : activeParameters);
-        state.eventLog.setRetention(activeParameters.eventBytesMax(), slot.seq);
-        List<Request> requests = requestsWithCurrentKey(slot.seq, batch);
+        state.eventLog.setRetention(activeParameters.eventBytesMax(), seq);
+        List<Request> requests = requestsWithCurrentKey(seq, batch);
         List<ClientTable.PlannedOperation> planned = new ArrayList<>();
         List<Effect.OperationCall> calls = new ArrayList<>();
         // A null request must not change the state. No request of a client can precede the call that sets its quota.
@@ -158,9 +168,8 @@ public final class Execution {
         TreeSet<Integer> clients = new TreeSet<>();
         for (Request request : requests) {
             clients.add(request.client());
-            for (ClientTable.PlannedOperation operation :
-                    state.clientTable.planOperations(slot.seq, timeMillis, request)) {
-                Bytes call = operation.rejection() == null ? stateMachineCall(slot.seq, operation) : null;
+            for (ClientTable.PlannedOperation operation : state.clientTable.planOperations(seq, timeMillis, request)) {
+                Bytes call = operation.rejection() == null ? stateMachineCall(seq, operation) : null;
                 if (call != null) {
                     runByStateMachine.set(planned.size());
                     calls.add(new Effect.OperationCall(
@@ -169,11 +178,11 @@ public final class Execution {
                 planned.add(operation);
             }
         }
-        runningBatch = new RunningBatch(slot.seq, committed.digest(), batch, requests, planned);
+        runningBatch = new RunningBatch(seq, digest, batch, requests, planned);
         out.add(new Effect.Execute(
-                slot.seq,
+                seq,
                 timeMillis,
-                committed.digest(),
+                digest,
                 calls,
                 state.clientTable.resultBudget(clients),
                 state.registry.revokedClients()));

@@ -212,8 +212,9 @@ public final class AdminEndpoint implements AutoCloseable {
     private static void handleRequest(HttpExchange exchange, boolean loopback, String path, ResponseBuilder body)
             throws IOException {
         try (exchange) {
-            String host = String.valueOf(exchange.getRequestHeaders().getFirst("Host"));
-            if (loopback && !LOOPBACK_HOSTS.contains(host.replaceFirst(":\\d+$", ""))) {
+            if (loopback
+                    && !isLoopbackHost(
+                            String.valueOf(exchange.getRequestHeaders().getFirst("Host")))) {
                 exchange.sendResponseHeaders(403, -1);
             } else if (!exchange.getRequestURI().getPath().equals(path)) {
                 exchange.sendResponseHeaders(404, -1);
@@ -224,6 +225,11 @@ public final class AdminEndpoint implements AutoCloseable {
                 send(exchange, render(path, body));
             }
         }
+    }
+
+    /** Returns whether a Host header names a loopback host, which it does not after DNS rebinding. */
+    public static boolean isLoopbackHost(String host) {
+        return LOOPBACK_HOSTS.contains(host.replaceFirst(":[0-9]+$", ""));
     }
 
     private static Response render(String path, ResponseBuilder body) {

@@ -18,7 +18,7 @@ import java.util.concurrent.TimeUnit;
  * closes the connection. It aborts a request that exceeds the timeout, and the oldest request if a new one arrives
  * while the concurrency limit is reached. Thread-safe.
  */
-final class RequestThreads implements Executor, AutoCloseable {
+public final class RequestThreads implements Executor, AutoCloseable {
     /** Aborted threads normally end immediately. This bounds those that cannot, for example on a hung disk. */
     private static final int ABORTED_THREADS_MAX = 128;
 
@@ -35,7 +35,7 @@ final class RequestThreads implements Executor, AutoCloseable {
     private int threadCount;
 
     /** Creates an executor for {@code concurrencyMax} concurrent requests that may each take {@code timeout}. */
-    RequestThreads(int concurrencyMax, Duration timeout) {
+    public RequestThreads(int concurrencyMax, Duration timeout) {
         this.concurrencyMax = concurrencyMax;
         this.timeout = timeout;
         timer.setRemoveOnCancelPolicy(true);

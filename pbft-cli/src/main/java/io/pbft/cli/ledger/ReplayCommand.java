@@ -1,0 +1,120 @@
+package io.pbft.cli.ledger;
+
+import io.pbft.checkpoint.io.Directories;
+import io.pbft.cli.support.CliException;
+import io.pbft.cli.support.Exit;
+import io.pbft.cli.support.ProgressReporter;
+import io.pbft.crypto.Ed25519;
+import io.pbft.crypto.NativeProvider;
+import io.pbft.crypto.SignatureScheme;
+import io.pbft.protocol.ClusterConfig;
+import io.pbft.protocol.message.CheckpointCertificate;
+import io.pbft.replica.ledger.HeadFrames;
+import io.pbft.replica.ledger.LedgerReader;
+import io.pbft.replica.ledger.LedgerSource;
+import io.pbft.replica.ledger.replay.LedgerReplay;
+import io.pbft.replica.server.disk.BackupFile;
+import java.io.IOException;
+import java.io.PrintWriter;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.concurrent.Callable;
+import java.util.function.Consumer;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
+import picocli.CommandLine.Model.CommandSpec;
+import picocli.CommandLine.Option;
+import picocli.CommandLine.Spec;
+
+/** {@code pbft ledger replay}: executes the history again and compares the results. */
+@Command(
+        name = "replay",
+        description = {
+            "Execute the ledger again, and compare every outcome and the certified state root.",
+            "Exits with 1, and names the position, if a result differs. Only pbft ledger verify checks the client"
+                    + " signatures."
+        },
+        footer = {
+            "Examples:",
+            "  pbft ledger replay copy --genesis genesis.json --service bank.jar",
+            "  pbft ledger replay copy --genesis genesis.json --backup monday.backup"
+        })
+final class ReplayCommand implements Callable<Integer> {
+    @Spec
+    private CommandSpec spec;
+
+    @Mixin
+    private LedgerOptions ledger;
+
+    @Mixin
+    private ReplayOptions replayOptions;
+
+    @Option(
+            names = "--work-dir",
+            paramLabel = "DIR",
+            description = "Build the temporary state in this directory (default: the current one).")
+    private Path workDirectory = Path.of(".");
+
+    private long bodyBytes;
+
+    @Override
+    public Integer call() throws Exception {
+        NativeProvider.register();
+        SignatureScheme scheme = Ed25519.accelerated();
+        ClusterConfig genesis = ledger.genesis(scheme);
+        LedgerSource source = ledger.source();
+        Path temporary;
+        try {
+            temporary = Files.createTempDirectory(workDirectory, "pbft-replay-");
+        } catch (IOException e) {
+            throw CliException.usage(
+                    "--work-dir: cannot write to " + workDirectory + ". Specify an existing, writable directory", e);
+        }
+        try {
+            return LedgerOptions.reportFailures(() -> replay(source, genesis, scheme, temporary.resolve("replay")));
+        } catch (LedgerReplay.ReplayException e) {
+            throw CliException.failed("cannot reproduce the history: " + e.getMessage());
+        } finally {
+            Directories.delete(temporary);
+        }
+    }
+
+    private int replay(LedgerSource source, ClusterConfig genesis, SignatureScheme scheme, Path directory) {
+        LedgerReader reader = new LedgerReader(source);
+        CheckpointCertificate head =
+                ledger.verifiedHead(reader, genesis, scheme).certificate();
+        long size = HeadFrames.tree(head).size();
+        Consumer<BackupFile.Header> checkBackup = backup -> {
+            if (backup.checkpoint().seq() > head.seq()) {
+                throw new BackupFile.InvalidBackupException("it is newer than this copy of the ledger");
+            }
+            long era = backup.cluster().era().number();
+            BackupFile.requireCertified(backup, LedgerReader.await(reader.newestEra(genesis, scheme, era)));
+        };
+        try (LedgerReplay replay = replayOptions.open(source, genesis, directory, checkBackup)) {
+            long first = replay.nextEntry();
+            long firstSeq = replay.executedSeq();
+            long pruned = LedgerReader.await(reader.pruned());
+            if (first < Math.min(pruned, size)) {
+                throw CliException.failed("cannot replay this copy, because the bodies before entry " + pruned
+                        + " were pruned. Use a complete copy, or pass a later backup as --backup");
+            }
+            ProgressReporter progress = new ProgressReporter(spec.commandLine().getErr(), "replayed", 0);
+            replay.advanceTo(head, record -> {
+                bodyBytes += record.length();
+                progress.report(record.index() + 1 - first, size - first, bodyBytes);
+            });
+            PrintWriter out = spec.commandLine().getOut();
+            out.println("Replayed " + (size - first) + (size - first == 1 ? " entry" : " entries")
+                    + " after sequence number " + firstSeq + ". All outcomes match.");
+            out.println(
+                    replay.reproducedHead().isPresent()
+                            ? "Reproduced the certified state root "
+                                    + head.state().toHex() + " at sequence number " + head.seq() + "."
+                            : "The state root was not compared, because the head is from a divergence recovery."
+                                    + " Replay again after the next checkpoint.");
+            out.flush();
+            return replay.reproducedHead().isPresent() ? Exit.OK : Exit.NEGATIVE_RESULT;
+        }
+    }
+}

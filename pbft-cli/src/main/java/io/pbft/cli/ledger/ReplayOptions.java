@@ -1,0 +1,58 @@
+package io.pbft.cli.ledger;
+
+import io.pbft.cli.run.BuiltInServices;
+import io.pbft.cli.service.ServiceJar;
+import io.pbft.cli.support.CliException;
+import io.pbft.cli.support.InputFile;
+import io.pbft.crypto.Ed25519;
+import io.pbft.protocol.ClusterConfig;
+import io.pbft.replica.ledger.LedgerSource;
+import io.pbft.replica.ledger.replay.LedgerReplay;
+import io.pbft.replica.ledger.replay.ReplayBackup;
+import io.pbft.replica.server.disk.BackupFile;
+import io.pbft.replica.service.Services;
+import java.io.IOException;
+import java.io.InputStream;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.Optional;
+import java.util.function.Consumer;
+import picocli.CommandLine.Option;
+
+/** The code and the initial state of a replay. */
+public final class ReplayOptions {
+    @Option(
+            names = "--service",
+            paramLabel = "FILE.jar",
+            description = "A jar of services that the replicas run. Repeat it for several jars.")
+    private List<Path> jarFiles = List.of();
+
+    @Option(
+            names = "--backup",
+            paramLabel = "FILE",
+            description = "Start from the state in this backup. Needed if the ledger began later than the cluster,"
+                    + " or if its first bodies were pruned.")
+    private Optional<Path> backupFile = Optional.empty();
+
+    /** Opens a replay whose state is in {@code directory}. {@code checkBackup} verifies the header of the backup. */
+    public LedgerReplay open(
+            LedgerSource source, ClusterConfig genesis, Path directory, Consumer<BackupFile.Header> checkBackup) {
+        Services services = BuiltInServices.of(genesis);
+        for (Path file : jarFiles) {
+            services = ServiceJar.load(file).addTo(services);
+        }
+        backupFile.map(InputFile::new).ifPresent(file -> {
+            try (InputStream in = file.open()) {
+                ReplayBackup.load(in, directory, header -> {
+                    BackupFile.requireSameCluster(header, genesis);
+                    checkBackup.accept(header);
+                });
+            } catch (BackupFile.InvalidBackupException e) {
+                throw CliException.failed("cannot use the backup " + file + ": " + e.getMessage());
+            } catch (IOException e) {
+                throw file.readError(e);
+            }
+        });
+        return new LedgerReplay(source, genesis, Ed25519.accelerated(), services, directory);
+    }
+}

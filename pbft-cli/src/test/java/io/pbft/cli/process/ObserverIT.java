@@ -1,0 +1,272 @@
+package io.pbft.cli.process;
+
+import static io.pbft.cli.ClusterFixture.run;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.pbft.cli.CommandRun;
+import io.pbft.cli.Eventually;
+import io.pbft.cli.PbftProcess;
+import io.pbft.cli.cluster.ClusterDirectory;
+import io.pbft.cli.run.BuiltInServices;
+import io.pbft.cli.support.Json;
+import io.pbft.client.ClientConfig;
+import io.pbft.client.PbftClient;
+import io.pbft.crypto.Bytes;
+import io.pbft.crypto.Ed25519;
+import io.pbft.protocol.ClusterConfig;
+import io.pbft.protocol.kv.KvOperation;
+import io.pbft.protocol.service.Service;
+import io.pbft.replica.kv.KvStateMachine;
+import io.pbft.replica.ledger.HeadFrames;
+import io.pbft.replica.ledger.proof.LedgerProof;
+import io.pbft.replica.ledger.proof.ProofFile;
+import io.pbft.replica.server.ReplicaServer;
+import io.pbft.replica.server.net.FreePorts;
+import java.io.ByteArrayInputStream;
+import java.io.IOException;
+import java.net.InetAddress;
+import java.net.Socket;
+import java.net.URI;
+import java.net.http.HttpClient;
+import java.net.http.HttpRequest;
+import java.net.http.HttpResponse;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.stream.Stream;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+/** The replicas run in this process, with one service that the observers lack. Each observer has its own process. */
+@Tag("slow")
+class ObserverIT {
+    private static final String MARKUP = "<b id=injected>bold</b>";
+
+    private final HttpClient http =
+            HttpClient.newBuilder().version(HttpClient.Version.HTTP_1_1).build();
+    private final List<ReplicaServer> servers = new ArrayList<>();
+
+    @TempDir
+    private Path temp;
+
+    private Path dir;
+    private Path genesisFile;
+    private ClusterConfig genesis;
+    private int client;
+
+    /** A process of {@code pbft observer}. */
+    private final class RunningObserver implements AutoCloseable {
+        final int port = FreePorts.reserveOn("127.0.0.1", 1).get(0);
+        final String url = "http://127.0.0.1:" + port;
+        final PbftProcess process;
+
+        RunningObserver(String name, Object... options) throws Exception {
+            Stream<Object> common = Stream.of(
+                    "observer", "--data", temp.resolve(name), "--genesis", genesisFile, "--http", "127.0.0.1:" + port);
+            process =
+                    PbftProcess.start(Stream.concat(common, Stream.of(options)).toArray());
+            process.awaitErr(line -> line.contains("serves on"));
+        }
+
+        HttpRequest.Builder request(String path) {
+            return HttpRequest.newBuilder(URI.create(url + path));
+        }
+
+        String get(String path) {
+            return new String(send(request(path)).body(), StandardCharsets.UTF_8);
+        }
+
+        void awaitValue(String value) {
+            Eventually.holds(
+                    "the observer has " + value, () -> get("/key?hex=6b").contains(value));
+        }
+
+        LedgerProof verified(HttpRequest.Builder request) throws IOException {
+            return ProofFile.verify(
+                    genesis,
+                    new Ed25519(),
+                    new ByteArrayInputStream(send(request).body()),
+                    Optional.empty());
+        }
+
+        @Override
+        public void close() {
+            process.close();
+        }
+    }
+
+    private HttpResponse<byte[]> send(HttpRequest.Builder request) {
+        return http.sendAsync(request.build(), HttpResponse.BodyHandlers.ofByteArray())
+                .join();
+    }
+
+    private void startCluster(boolean ledger) throws IOException {
+        dir = temp.resolve("cluster");
+        genesis = new ClusterDirectory(dir)
+                .create(new ClusterDirectory.Layout("127.0.0.1", FreePorts.reserveOn("127.0.0.1", 4), 1)
+                        .withLedger(ledger));
+        genesisFile = Files.copy(dir.resolve("cluster.json"), temp.resolve("genesis.json"));
+        for (int id = 0; id < 4; id++) {
+            servers.add(ReplicaServer.fromDirectory(
+                    dir, id, BuiltInServices.of(genesis).with("extra", new KvStateMachine())));
+        }
+        client = Integer.parseInt(run("client", "add", "--dir", dir, "--observer"));
+    }
+
+    @AfterEach
+    void stopReplicas() {
+        servers.forEach(ReplicaServer::close);
+    }
+
+    private RunningObserver observeVoters(String name, int id, Object... options) throws Exception {
+        Stream<Object> identity = Stream.of("--client", id, "--key", dir.resolve("client-" + id + "/key.pem"));
+        return new RunningObserver(
+                name, Stream.concat(identity, Stream.of(options)).toArray());
+    }
+
+    private CommandRun replay(String location, Object... options) {
+        Stream<Object> common = Stream.of("ledger", "replay", location, "--genesis", genesisFile, "--work-dir", temp);
+        return CommandRun.of(Stream.concat(common, Stream.of(options)).toArray());
+    }
+
+    @Test
+    void observerFollowsErasCatchesUpAndStopsReadsAfterAMismatch() throws Exception {
+        startCluster(true);
+        try (RunningObserver first = observeVoters("first", client);
+                RunningObserver refused = observeVoters("refused", 0)) {
+            run("put", "--dir", dir, "k", "one");
+            run("params", "set", "--dir", dir, "checkpointInterval=4", "window=16");
+            writeAndCheckpoint("two");
+            first.awaitValue("two");
+            Eventually.holds("the replicas refuse", () -> refused.get("/status").contains("only to observers"));
+            assertThat(send(refused.request("/head")).statusCode()).isEqualTo(404);
+        }
+        for (int id = 0; id < 4; id++) {
+            run("key", "rotate", "--dir", dir, "replica-" + id);
+        }
+        writeAndCheckpoint("three");
+        try (RunningObserver second = observeVoters("second", client);
+                RunningObserver first = new RunningObserver("first", "--from", second.url)) {
+            first.awaitValue("three");
+            assertThat(first.process.awaitErr(line -> line.contains("Replayed from")))
+                    .doesNotContain("entry 0 ");
+            LedgerProof.Key proof = (LedgerProof.Key) first.verified(first.request("/proof/key?hex=6b"));
+            assertThat(proof.path().value()).contains(Bytes.utf8("three"));
+            assertThat(HeadFrames.era(proof.head())).isEqualTo(5);
+            CommandRun replay = replay(first.url);
+            assertThat(replay.out()).as(replay.err()).contains("Reproduced the certified state root");
+            run("ledger", "prove", first.url, "--key", "missing", "--out", temp.resolve("absent.proof"));
+            run("verify", "--config", genesisFile, temp.resolve("absent.proof"));
+            checkBadRequests(first);
+
+            try (PbftClient writer = PbftClient.connect(ClientConfig.fromDirectory(dir, 0))) {
+                writer.call(Service.prefix("extra").concat(new KvOperation.Put(Bytes.utf8("k"), Bytes.EMPTY).encode()));
+            }
+            writeAndCheckpoint("four");
+            first.awaitValue("differ from the certified ones");
+            assertThat(send(first.request("/proof/key?hex=6b")).statusCode()).isEqualTo(503);
+            long entries = Json.parse(first.get("/status")).at("/head/entries").asLong();
+            writeAndCheckpoint("five");
+            Eventually.holds(
+                    "the observer keeps archiving",
+                    () -> Json.parse(first.get("/status")).at("/head/entries").asLong() > entries);
+            CommandRun mismatch = replay(first.url);
+            assertThat(mismatch.exit()).isEqualTo(1);
+            assertThat(mismatch.err()).contains("the outcomes of entry");
+        }
+    }
+
+    /** Writes often enough to reach a checkpoint without the idle timer. */
+    private void writeAndCheckpoint(String value) {
+        try (PbftClient writer = PbftClient.connect(ClientConfig.fromDirectory(dir, 0))) {
+            for (int i = 0; i < 4; i++) {
+                writer.call(new KvOperation.Put(Bytes.utf8("k"), Bytes.utf8(value)).encode());
+            }
+        }
+    }
+
+    private void checkBadRequests(RunningObserver observer) throws IOException {
+        Map.of(
+                        "/key?hex=zz",
+                        400,
+                        "/key",
+                        400,
+                        "/proof/key?hex=6b&fromEra=x",
+                        400,
+                        "/newest-era.json",
+                        404,
+                        "/receipt",
+                        405)
+                .forEach((path, status) -> assertThat(
+                                send(observer.request(path)).statusCode())
+                        .as(path)
+                        .isEqualTo(status));
+        assertThat(send(observer.request("/head").header("Range", "bytes=1-4")).body())
+                .hasSize(4);
+        assertThat(send(observer.request("/head").header("Range", "bytes=99999-"))
+                        .statusCode())
+                .isEqualTo(416);
+        try (Socket socket = new Socket(InetAddress.getByName("127.0.0.1"), observer.port)) {
+            socket.getOutputStream()
+                    .write(Bytes.utf8("GET /head HTTP/1.1\r\nHost: other.invalid\r\n\r\n")
+                            .toByteArray());
+            assertThat(socket.getInputStream().readNBytes(12))
+                    .asString(StandardCharsets.UTF_8)
+                    .endsWith("403");
+        }
+    }
+
+    @Test
+    void ledgerThatBeganLaterReplaysFromABackupAndThePageShowsIt() throws Exception {
+        startCluster(false);
+        run("put", "--dir", dir, "early", MARKUP);
+        run("params", "set", "--dir", dir, "ledger=1", "checkpointInterval=4", "window=16");
+        writeAndCheckpoint("one");
+        Path backup = temp.resolve("backup");
+        run("backup", "--dir", dir, backup);
+        Path receipt = temp.resolve("receipt");
+        run("put", "--dir", dir, "--receipt", receipt, "other", "value");
+        writeAndCheckpoint("two");
+        try (RunningObserver observer = observeVoters("observer", client, "--backup", backup)) {
+            observer.awaitValue("two");
+            assertThat(replay(observer.url).err()).contains("era 0 has no ledger", "--backup");
+            CommandRun replay = replay(observer.url, "--backup", backup);
+            assertThat(replay.out()).as(replay.err()).contains("Reproduced the certified state root");
+            assertThat(observer.verified(
+                            observer.request("/proof/inclusion").POST(HttpRequest.BodyPublishers.ofFile(receipt))))
+                    .isInstanceOf(LedgerProof.Inclusion.class);
+            checkPage(observer, receipt);
+        }
+    }
+
+    private void checkPage(RunningObserver observer, Path receipt) throws IOException {
+        try (Browser browser = new Browser(temp)) {
+            browser.open(observer.url);
+            browser.awaitText("head", "Ledger root");
+            browser.type("key", "missing");
+            browser.click("find-key");
+            browser.awaitText("key-result", "absent");
+            browser.type("key", "early");
+            browser.click("find-key");
+            browser.awaitText("key-result", MARKUP);
+            assertThat(browser.evaluate("document.getElementById('injected') === null"))
+                    .isEqualTo("true");
+            browser.type("receipt", genesisFile.toString());
+            browser.click("find-receipt");
+            browser.awaitText("receipt-result", "not a receipt");
+            browser.type("receipt", receipt.toString());
+            browser.click("find-receipt");
+            browser.awaitText("receipt-result", "The ledger includes this operation");
+            String screenshot = System.getProperty("observer.screenshot");
+            if (screenshot != null) {
+                browser.saveScreenshot(Path.of(screenshot));
+            }
+        }
+    }
+}

@@ -1,0 +1,96 @@
+package io.pbft.replica;
+
+import io.pbft.checkpoint.store.StateStore;
+import io.pbft.crypto.Bytes;
+import io.pbft.crypto.Digest;
+import io.pbft.protocol.ClusterConfig;
+import io.pbft.protocol.ledger.LedgerEntry;
+import io.pbft.protocol.message.Batch;
+import io.pbft.protocol.message.CheckpointCertificate;
+import io.pbft.replica.core.Config;
+import io.pbft.replica.core.Effect;
+import io.pbft.replica.core.Effects;
+import io.pbft.replica.core.ExecutionParameters;
+import io.pbft.replica.core.GenesisRegistry;
+import io.pbft.replica.core.Input;
+import io.pbft.replica.core.Recovered;
+import io.pbft.replica.core.execution.Execution;
+import io.pbft.replica.core.execution.Replies;
+import io.pbft.replica.core.state.ReplicaState;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+
+/**
+ * Executes the batches of one era with the same code as a replica, but without ordering, a journal or replies. Not
+ * thread-safe. The callbacks of the store must run on the caller's thread.
+ */
+public final class ReplayDriver {
+    private final StateStore store;
+    private final ReplicaState state;
+    private final Execution execution;
+    private final ActiveSettings settings;
+    private final OperationRunner operationRunner;
+    private final Effects effects = new Effects();
+    private int checkpointsInFlight;
+
+    /** Continues from the store's durable checkpoint, which must be the base of {@code era} or belong to that era. */
+    public ReplayDriver(ClusterConfig genesis, ClusterConfig era, StateStore store, StateMachine stateMachine) {
+        int clients = era.administrators().exist() ? 0 : era.clients().size();
+        // Execution is the same on every member, so the driver takes the ID of any of them.
+        Config config = new Config(
+                era.replicas().get(0).id(),
+                era.quorum(),
+                era.clients().size(),
+                era.parameters(),
+                List.of(ExecutionParameters.of(0, clients, era.parameters())),
+                GenesisRegistry.of(genesis),
+                era.era(),
+                List.of());
+        Recovered recovered = JournalRecovery.atEraBoundary(config, store, false);
+        this.store = store;
+        this.state = new ReplicaState(config, recovered);
+        this.execution = new Execution(state, new Replies(state));
+        this.settings = new ActiveSettings(store, genesis.clusterId());
+        this.operationRunner = new OperationRunner(stateMachine, store, settings, failure -> {});
+        execution.resetToCheckpoint(recovered.stateSeq(), recovered.stateRoot(), recovered.system());
+    }
+
+    /** Executes the next sequence number, and returns the entry that a replica would add to its ledger. */
+    public Optional<LedgerEntry> execute(Digest digest, Batch batch) {
+        execution.replayNextBatch(digest, batch, effects);
+        for (Effect effect : effects.drain()) {
+            if (effect instanceof Effect.Execute call) {
+                execution.onExecuted(new Input.Executed(call.seq(), operationRunner.run(call)), effects);
+            }
+        }
+        Optional<LedgerEntry> entry = Optional.empty();
+        for (Effect effect : effects.drain()) {
+            if (effect instanceof Effect.AppendLedger append) {
+                entry = Optional.of(append.entry());
+            } else if (effect instanceof Effect.TakeSnapshot snapshot) {
+                takeCheckpoint(snapshot.seq(), snapshot.systemChanges());
+            }
+        }
+        return entry;
+    }
+
+    private void takeCheckpoint(long seq, Map<Bytes, Optional<Bytes>> systemChanges) {
+        checkpointsInFlight++;
+        store.takeCheckpoint(seq, settings.addToSystemChanges(systemChanges), root -> {
+            checkpointsInFlight--;
+            execution.onSnapshotTaken(seq);
+            // The core keeps a record of each checkpoint above its low water mark.
+            state.advanceLowWaterMark(new CheckpointCertificate(seq, root, List.of()));
+        });
+    }
+
+    public int checkpointsInFlight() {
+        return checkpointsInFlight;
+    }
+
+    /** Returns the last checkpoint that this driver has made durable, or the era's base. */
+    public long checkpointSeq() {
+        return state.lowWaterMark();
+    }
+}

@@ -1,0 +1,255 @@
+package io.pbft.replica.ledger.replay;
+
+import io.pbft.checkpoint.durable.LmdbStateStore;
+import io.pbft.checkpoint.store.StateStore;
+import io.pbft.crypto.Bytes;
+import io.pbft.crypto.Digest;
+import io.pbft.crypto.SignatureScheme;
+import io.pbft.protocol.ClusterConfig;
+import io.pbft.protocol.ledger.LedgerEntry;
+import io.pbft.protocol.ledger.LedgerHead;
+import io.pbft.protocol.message.Batch;
+import io.pbft.protocol.message.CheckpointCertificate;
+import io.pbft.protocol.message.StateNodes;
+import io.pbft.replica.ReplayDriver;
+import io.pbft.replica.StateMachine;
+import io.pbft.replica.core.execution.LedgerCommitment;
+import io.pbft.replica.ledger.HeadFrames;
+import io.pbft.replica.ledger.IndexRecord;
+import io.pbft.replica.ledger.LedgerReader;
+import io.pbft.replica.ledger.LedgerScan;
+import io.pbft.replica.ledger.LedgerSource;
+import io.pbft.replica.ledger.proof.LedgerProof;
+import io.pbft.replica.ledger.proof.LedgerProver;
+import java.nio.file.Path;
+import java.util.Optional;
+import java.util.Set;
+import java.util.concurrent.BlockingQueue;
+import java.util.concurrent.CancellationException;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.LinkedBlockingQueue;
+import java.util.concurrent.RejectedExecutionException;
+import java.util.concurrent.TimeUnit;
+import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Executes the entries of a ledger on a state on disk, and compares each outcome root, the state root at each era
+ * boundary and the state root of each given head. It continues from the state's last checkpoint after a restart.
+ *
+ * <p>One thread owns the replay. Other threads may call only {@link #proveKey} and {@link #stop}.
+ */
+public final class LedgerReplay implements AutoCloseable {
+    /** Execution overlaps with the writing of this many checkpoints, which bounds the changes in memory. */
+    private static final int CHECKPOINTS_IN_FLIGHT_MAX = 2;
+
+    private static final int WAITING_TASKS_MAX = 1_024;
+
+    /** A restored cluster starts far above this sequence number, which null requests alone never reach. */
+    private static final long FIRST_SEQ_MAX = 1L << 32;
+
+    private static final String BACKUP_ADVICE = ". Pass --backup with a backup that was taken after the ledger began";
+
+    /** Reports that the replay cannot start, or that its result differs from the certified one. */
+    public static final class ReplayException extends RuntimeException {
+        private static final long serialVersionUID = 1L;
+
+        ReplayException(String message) {
+            super(message);
+        }
+    }
+
+    private final LedgerReader reader;
+    private final ClusterConfig genesis;
+    private final SignatureScheme scheme;
+    private final StateMachine stateMachine;
+
+    /** The store's callbacks and the requests of other threads. */
+    private final BlockingQueue<Runnable> tasks = new LinkedBlockingQueue<>();
+
+    private final StateStore store;
+    private ClusterConfig era;
+    private @Nullable ClusterConfig nextEra;
+    private @Nullable ReplayDriver driver;
+    private long executedSeq;
+    private long nextEntry;
+    private long releasedSeq;
+    private volatile boolean stopped;
+
+    /** The newest head whose state root this replay has reproduced. The store retains its checkpoint. */
+    private volatile Optional<CheckpointCertificate> reproducedHead = Optional.empty();
+
+    /** Opens or creates the state in {@code directory}. */
+    public LedgerReplay(
+            LedgerSource source, ClusterConfig genesis, SignatureScheme scheme, StateMachine machine, Path directory) {
+        this.reader = new LedgerReader(source);
+        this.genesis = genesis;
+        this.era = genesis;
+        this.scheme = scheme;
+        this.stateMachine = machine;
+        this.store = LmdbStateStore.open(directory, tasks::add, failure -> {
+            throw failure;
+        });
+        this.executedSeq = store.durableSeq();
+        this.nextEntry = LedgerCommitment.frontier(store.systemEntries()).size();
+    }
+
+    public long executedSeq() {
+        return executedSeq;
+    }
+
+    /** Returns the position of the first entry that has not been executed. */
+    public long nextEntry() {
+        return nextEntry;
+    }
+
+    /** Returns the newest head whose state root was reproduced. Thread-safe. */
+    public Optional<CheckpointCertificate> reproducedHead() {
+        return reproducedHead;
+    }
+
+    /**
+     * Executes everything up to a verified head. The state root of a head from divergence recovery is not compared,
+     * because that head is not at a regular checkpoint.
+     *
+     * @param progress receives each entry after its execution
+     * @throws ReplayException if a result differs from the ledger. The replay must then not continue
+     * @throws io.pbft.replica.ledger.LedgerException if the copy lacks an entry. The replay may continue later
+     * @throws CancellationException if {@link #stop} was called
+     */
+    public void advanceTo(CheckpointCertificate head, Consumer<IndexRecord> progress) {
+        if (head.seq() < executedSeq) {
+            return;
+        }
+        LedgerHead tree = HeadFrames.tree(head);
+        long lastEra = HeadFrames.era(head);
+        LedgerScan.forEach(reader, tree, nextEntry, tree.size(), (record, body) -> {
+            LedgerEntry entry = record.entry();
+            executeNullRequests(entry.seq() - 1, lastEra);
+            if (!execute(entry.batch(), body.batch(), lastEra).equals(Optional.of(entry))) {
+                throw mismatch("the outcomes of entry " + record.index() + " at sequence number " + entry.seq()
+                        + " differ from the certified ones");
+            }
+            nextEntry++;
+            progress.accept(record);
+        });
+        executeNullRequests(head.seq(), lastEra);
+        awaitCheckpoints(0);
+        if (store.durableSeq() == head.seq()) {
+            requireRoot(head);
+            reproducedHead = Optional.of(head);
+        }
+    }
+
+    private void executeNullRequests(long lastSeq, long lastEra) {
+        if (executedSeq == 0 && lastSeq > FIRST_SEQ_MAX) {
+            throw new ReplayException("the cluster started from a restored or imported state" + BACKUP_ADVICE);
+        }
+        while (executedSeq < lastSeq) {
+            execute(Digest.ZERO, Batch.NULL, lastEra);
+        }
+    }
+
+    private Optional<LedgerEntry> execute(Digest digest, Batch batch, long lastEra) {
+        if (stopped) {
+            throw new CancellationException("the replay was stopped");
+        }
+        Optional<LedgerEntry> entry = driverForNextSeq(lastEra).execute(digest, batch);
+        executedSeq++;
+        awaitCheckpoints(CHECKPOINTS_IN_FLIGHT_MAX);
+        return entry;
+    }
+
+    private ReplayDriver driverForNextSeq(long lastEra) {
+        while (era.era().number() < lastEra) {
+            if (nextEra == null) {
+                nextEra = LedgerReader.await(
+                        reader.newestEra(era, scheme, era.era().number() + 1));
+            }
+            ClusterConfig next = nextEra;
+            CheckpointCertificate base = next.era().base();
+            if (base.seq() > executedSeq) {
+                break;
+            }
+            if (base.seq() == executedSeq) {
+                awaitCheckpoints(0);
+                requireRoot(base);
+            }
+            era = next;
+            nextEra = null;
+            driver = null;
+        }
+        if (driver == null) {
+            if (!era.parameters().hasLedger()) {
+                throw new ReplayException("era " + era.era().number() + " has no ledger, so the operations after"
+                        + " sequence number " + executedSeq + " are unknown" + BACKUP_ADVICE);
+            }
+            driver = new ReplayDriver(genesis, era, store, stateMachine);
+        }
+        return driver;
+    }
+
+    private void requireRoot(CheckpointCertificate certified) {
+        if (!store.durableRoot().equals(certified.state())) {
+            throw mismatch("the state root at sequence number " + certified.seq() + " differs from the certified one");
+        }
+    }
+
+    private static ReplayException mismatch(String difference) {
+        return new ReplayException(difference + ". Check that --service names the same jars as on the replicas."
+                + " If it does, a service is not deterministic, or the replicas certified a wrong result");
+    }
+
+    /** Runs the waiting tasks, waits until at most {@code left} checkpoints are in flight, and releases old ones. */
+    private void awaitCheckpoints(int left) {
+        // Tasks that arrive in the meantime wait for the next batch, so that requests cannot stop the replay.
+        for (int count = tasks.size(); count > 0; count--) {
+            tasks.remove().run();
+        }
+        while (driver != null && driver.checkpointsInFlight() > left) {
+            runNextTask(Long.MAX_VALUE);
+        }
+        if (driver != null && driver.checkpointSeq() > releasedSeq) {
+            releasedSeq = driver.checkpointSeq();
+            store.markStable(
+                    releasedSeq, reproducedHead.map(head -> Set.of(head.seq())).orElse(Set.of()));
+        }
+    }
+
+    /** Waits for a request of another thread and runs it. The owner calls this while it has nothing to replay. */
+    public void runNextTask(long timeoutMillis) {
+        try {
+            Runnable task = tasks.poll(timeoutMillis, TimeUnit.MILLISECONDS);
+            if (task != null) {
+                task.run();
+            }
+        } catch (InterruptedException e) {
+            Thread.currentThread().interrupt();
+            throw new CancellationException("the replay was interrupted");
+        }
+    }
+
+    /** Proves a key at {@link #reproducedHead}. The owner creates the proof between two batches. Thread-safe. */
+    public CompletableFuture<LedgerProof.Key> proveKey(Bytes key) {
+        if (tasks.size() >= WAITING_TASKS_MAX) {
+            return CompletableFuture.failedFuture(new RejectedExecutionException("too many requests are waiting"));
+        }
+        return CompletableFuture.supplyAsync(
+                () -> {
+                    CheckpointCertificate head = reproducedHead.orElseThrow();
+                    return LedgerProver.key(
+                            head, key, path -> store.node(head.seq(), path).map(StateNodes.Node::content));
+                },
+                tasks::add);
+    }
+
+    /** Makes {@link #advanceTo} fail before its next batch. Thread-safe. */
+    public void stop() {
+        stopped = true;
+    }
+
+    @Override
+    public void close() {
+        store.close();
+    }
+}

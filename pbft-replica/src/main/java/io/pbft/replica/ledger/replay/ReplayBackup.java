@@ -1,0 +1,99 @@
+package io.pbft.replica.ledger.replay;
+
+import io.pbft.checkpoint.durable.LmdbStateStore;
+import io.pbft.checkpoint.io.Directories;
+import io.pbft.checkpoint.store.StateStore;
+import io.pbft.checkpoint.tree.StateEntry;
+import io.pbft.crypto.Bytes;
+import io.pbft.crypto.Digest;
+import io.pbft.replica.server.disk.BackupFile;
+import java.io.BufferedInputStream;
+import java.io.DataInputStream;
+import java.io.IOException;
+import java.io.InputStream;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
+import java.util.TreeMap;
+import java.util.concurrent.BlockingQueue;
+import java.util.concurrent.CancellationException;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.LinkedBlockingQueue;
+import java.util.function.Consumer;
+
+/** Turns a backup into the state from which a {@link LedgerReplay} continues. */
+public final class ReplayBackup {
+    private static final long BYTES_PER_CHECKPOINT = 32L << 20;
+
+    private final BlockingQueue<Runnable> callbacks = new LinkedBlockingQueue<>();
+    private final Map<Bytes, Optional<Bytes>> systemEntries = new TreeMap<>();
+    private final StateStore store;
+    private long bytesSinceCheckpoint;
+
+    private ReplayBackup(Path directory) {
+        this.store = LmdbStateStore.open(directory, callbacks::add, failure -> {
+            throw failure;
+        });
+    }
+
+    /**
+     * Replaces the state in {@code directory}, unless it is at least as new as the backup. A failure leaves no partial
+     * state there.
+     *
+     * @param check verifies the header before any entry is read
+     * @throws BackupFile.InvalidBackupException if the entries do not match the header
+     */
+    public static void load(InputStream input, Path directory, Consumer<BackupFile.Header> check) throws IOException {
+        DataInputStream in = new DataInputStream(new BufferedInputStream(input));
+        BackupFile.Header header = BackupFile.readHeader(in);
+        check.accept(header);
+        long seq = header.checkpoint().seq();
+        try (StateStore existing = new ReplayBackup(directory).store) {
+            if (existing.durableSeq() >= seq) {
+                return;
+            }
+        }
+        Path partial = directory.resolveSibling(directory.getFileName() + ".new");
+        if (Files.exists(partial)) {
+            Directories.delete(partial);
+        }
+        ReplayBackup loader = new ReplayBackup(partial);
+        try {
+            BackupFile.readEntries(in, header, (entries, bytes) -> {}, entry -> loader.add(entry, seq));
+            loader.takeCheckpoint(seq, loader.systemEntries);
+        } finally {
+            loader.store.close();
+        }
+        Directories.delete(directory);
+        Files.move(partial, directory);
+    }
+
+    private void add(StateEntry entry, long backupSeq) {
+        if (entry.system()) {
+            systemEntries.put(entry.key(), Optional.of(entry.value()));
+            return;
+        }
+        store.state().put(entry.key(), entry.value());
+        bytesSinceCheckpoint += entry.key().size() + entry.value().size();
+        if (bytesSinceCheckpoint >= BYTES_PER_CHECKPOINT && store.durableSeq() + 1 < backupSeq) {
+            takeCheckpoint(store.durableSeq() + 1, Map.of());
+        }
+    }
+
+    private void takeCheckpoint(long seq, Map<Bytes, Optional<Bytes>> system) {
+        bytesSinceCheckpoint = 0;
+        CompletableFuture<Digest> durable = new CompletableFuture<>();
+        store.takeCheckpoint(seq, system, durable::complete);
+        try {
+            while (!durable.isDone()) {
+                callbacks.take().run();
+            }
+        } catch (InterruptedException e) {
+            Thread.currentThread().interrupt();
+            throw new CancellationException("interrupted while loading the backup");
+        }
+        store.markStable(seq, Set.of());
+    }
+}
