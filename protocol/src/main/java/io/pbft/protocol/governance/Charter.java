@@ -112,14 +112,15 @@ public record Charter(Digest id, int threshold, List<Organization> organizations
 
     /**
      * Internal. Returns the operators in the form of administrators, whose client IDs follow from their positions. A
-     * hash, for which no private key is known, fills the position of an expelled organization.
+     * hash, for which no private key is known, fills the position of an expelled organization. It covers the charter's
+     * ID, so no organization can choose it as its operator key in advance, which would make the era invalid.
      */
     public Administrators operators() {
         List<PublicKey> keys = new ArrayList<>();
         for (Organization organization : organizations) {
             while (keys.size() < organization.id()) {
-                keys.add(new PublicKey(
-                        Digest.of(Bytes.utf8("pbft.vacant." + keys.size())).toBytes()));
+                keys.add(new PublicKey(Digest.of(Bytes.utf8("pbft.vacant." + id.toHex() + keys.size()))
+                        .toBytes()));
             }
             keys.add(organization.operatorKey());
         }

@@ -5,6 +5,8 @@ import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Digest;
 import io.pbft.crypto.PublicKey;
 import io.pbft.protocol.governance.Action;
+import io.pbft.protocol.governance.EraConfig;
+import io.pbft.protocol.governance.Organization;
 import io.pbft.protocol.governance.Proposal;
 import io.pbft.protocol.membership.AdminOperation;
 import io.pbft.protocol.membership.AdminResult.Verdict;
@@ -15,6 +17,7 @@ import io.pbft.protocol.membership.TimerCancellation;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.TreeMap;
 import org.jspecify.annotations.Nullable;
 
 /** Executes proposals in a cluster with a charter. See docs/explanation/governance.md for the rules. Not thread-safe. */
@@ -148,12 +151,23 @@ final class ProposalExecutor {
         }
     }
 
-    /** Returns whether the plan introduces a key that belongs to a client, or that was retired and may have leaked. */
+    /** Returns whether the plan assigns a key that has another role, or that was retired and may have leaked. */
     private boolean reusesKey(Plan plan) {
-        List<PublicKey> current = reconfiguration.eraConfig().keys();
-        return plan.keys().stream()
-                .filter(key -> !current.contains(key))
+        Map<String, PublicKey> assigned = keysByRole(EraConfig.of(plan));
+        keysByRole(reconfiguration.eraConfig()).forEach(assigned::remove);
+        return assigned.values().stream()
                 .anyMatch(key -> reconfiguration.wasKeyAdopted(key) || registrations.wasKeyRegistered(key));
+    }
+
+    private static Map<String, PublicKey> keysByRole(EraConfig era) {
+        Map<String, PublicKey> keys = new TreeMap<>();
+        era.replicas().forEach(replica -> keys.put("replica " + replica.id(), replica.publicKey()));
+        era.recovery().agents().forEach(agent -> keys.put("agent " + agent.replica(), agent.key()));
+        for (Organization organization : era.charter().organizations()) {
+            keys.put("approver " + organization.name(), organization.approvalKey());
+            keys.put("operator " + organization.name(), organization.operatorKey());
+        }
+        return keys;
     }
 
     void drainChanges(Map<Bytes, Optional<Bytes>> changes) {

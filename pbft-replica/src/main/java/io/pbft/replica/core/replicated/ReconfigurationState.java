@@ -40,6 +40,7 @@ import org.jspecify.annotations.Nullable;
  * 'P' | 0        -&gt;  the keys of the cluster's initial replicas, written with the first plan
  * 'P' | era (8)  -&gt;  s (8) | B (8) | the signed plan that created the era
  * 'W'            -&gt;  ready learners (8), bit i for replica i | the signed plan that waits for learners
+ * 'Z' | key (32) -&gt;  0 (8), for each approval key and operator key of the genesis, written with the first plan
  * </pre>
  *
  * <p><b>New replicas.</b> A replica cannot vote without the state, and it may never start. A plan that adds replicas
@@ -87,6 +88,9 @@ public final class ReconfigurationState {
 
     /** The keys of the cluster's initial replicas. Replicas that join later read them from the state. */
     private List<PublicKey> initialReplicaKeys;
+
+    /** The keys of the founding organizations, because no plan describes era 0. */
+    private final StoredNumbers founderKeys = new StoredNumbers("Z");
 
     /** The eras whose plans were adopted or removed since the last checkpoint. */
     private final TreeSet<Long> changedEras = new TreeSet<>();
@@ -342,6 +346,9 @@ public final class ReconfigurationState {
         if (approved.plan().proposal().isPresent() || waitingProposal().isEmpty()) {
             dropWaitingPlan();
         }
+        if (era() == 0) {
+            charter().keys().forEach(key -> founderKeys.put(key.encoded(), 0));
+        }
         long boundary = config.checkpointFrom(seq + config.parameters().window());
         plansByEra.put(approved.plan().era(), new AdoptedPlan(seq, boundary, approved));
         changedEras.add(approved.plan().era());
@@ -367,6 +374,7 @@ public final class ReconfigurationState {
 
     boolean wasKeyAdopted(PublicKey key) {
         return initialReplicaKeys.contains(key)
+                || founderKeys.entries().containsKey(key.encoded())
                 || charter().keys().contains(key)
                 || plansByEra.values().stream()
                         .anyMatch(
@@ -427,6 +435,7 @@ public final class ReconfigurationState {
             changes.put(planKey(era), Optional.of(Bytes.wrap(value.array())));
         }
         changedEras.clear();
+        founderKeys.drainChanges(changes);
         drainWaitingPlan(changes);
     }
 
@@ -466,6 +475,7 @@ public final class ReconfigurationState {
 
     /** Replaces all plans with the contents of a checkpoint. Unrelated entries are skipped. */
     void load(List<StateView.Entry> entries) {
+        founderKeys.load(entries);
         plansByEra.clear();
         changedEras.clear();
         waitingPlan = null;

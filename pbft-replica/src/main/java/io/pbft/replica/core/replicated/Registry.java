@@ -51,7 +51,7 @@ import org.jspecify.annotations.Nullable;
  * 'A'                -&gt; sequence number after which the registry is active (8), if {@code ActivateRegistry} was executed
  * 'K'                -&gt; see {@link RenewalHistory}
  * 'Q' | id (4)       -&gt; reserved for the client's quota, which the driver stores
- * 'P', 'W'           -&gt; see {@link ReconfigurationState}
+ * 'P', 'W', 'Z'      -&gt; see {@link ReconfigurationState}
  * 'X' | digest (32)  -&gt; the expiry of an accepted proposal (8)
  * 'Y' | id (8)       -&gt; a quota that a proposal has set and the next batch applies (8)
  * </pre>

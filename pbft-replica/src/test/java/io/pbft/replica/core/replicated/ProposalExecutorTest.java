@@ -18,6 +18,7 @@ import io.pbft.protocol.governance.Action;
 import io.pbft.protocol.governance.Charter;
 import io.pbft.protocol.governance.ClientRecord;
 import io.pbft.protocol.governance.Descriptor;
+import io.pbft.protocol.governance.EraConfig;
 import io.pbft.protocol.governance.Genesis;
 import io.pbft.protocol.governance.Proposal;
 import io.pbft.protocol.membership.AdminOperation;
@@ -254,6 +255,39 @@ class ProposalExecutorTest {
         assertThat(registry.activeKey(OPERATOR + 3)).isNull();
         assertThat(registry.revokedClients()).containsExactly(0);
         assertThat(submit(new Action.Admit("d", key("d"), key("d operator")))).isEqualTo(Verdict.KEY_IN_USE);
+    }
+
+    @Test
+    void operatorKeyCannotCollideWithThePlaceholderOfAnExpelledOrganization() {
+        enact(new Action.Admit("e", key("e"), key("e operator")), new Action.Admit("f", key("f"), key("f operator")));
+        Action expel = new Action.Expel("e");
+        Charter expected =
+                EraConfig.of(cluster).preview(propose(cluster, expel)).charter();
+        enact(new Action.SetKeys("d", key("d"), expected.operators().keys().get(4)));
+
+        enact(expel);
+
+        assertThat(registry.activeKey(OPERATOR + 4)).isNull();
+    }
+
+    @Test
+    void keyCannotMoveToAnotherRoleOrOrganization() {
+        enact(new Action.Admit("e", key("e"), key("e operator")));
+
+        assertThat(submit(new Action.SetKeys("a", key("a operator"), key("new"))))
+                .isEqualTo(Verdict.KEY_IN_USE);
+        assertThat(submit(new Action.Expel("e"), new Action.Admit("f", key("e"), key("new"))))
+                .isEqualTo(Verdict.KEY_IN_USE);
+        assertThat(submit(new Action.SetKeys("a", key("a"), key("new")))).isEqualTo(Verdict.DONE);
+    }
+
+    @Test
+    void foundersKeyThatTheFirstProposalRetiredCannotReturn() {
+        enact(new Action.SetKeys("a", key("new"), key("a operator")));
+
+        assertThat(submit(propose(cluster, addClient("a", "a", 0)), "bcd")).isEqualTo(Verdict.KEY_IN_USE);
+        Proposal back = propose(cluster, new Action.SetKeys("a", key("a"), key("a operator")));
+        assertThat(submit(back, "bcd")).isEqualTo(Verdict.KEY_IN_USE);
     }
 
     @Test
