@@ -41,6 +41,9 @@ public final class LedgerDirectory implements AutoCloseable {
 
     private volatile Optional<CheckpointCertificate> publishedHead;
 
+    /** The entry below which gaps are not filled, because the other copies have pruned them. */
+    private volatile long givenUpBelow;
+
     private Inventory inventory;
     private final Set<String> unsyncedFiles = new TreeSet<>();
 
@@ -167,8 +170,27 @@ public final class LedgerDirectory implements AutoCloseable {
 
     EntryRanges gaps(Inventory known) {
         return known.confirmed()
-                .with(0, pruned())
+                .with(0, Math.max(pruned(), givenUpBelow))
                 .missingBelow(HeadFrames.tree(known.newestHead()).size());
+    }
+
+    /**
+     * Stops reporting the gaps below an entry. Only leading segments without any confirmed entry are marked as pruned,
+     * because readers ignore the bodies below that mark, and the peers may have relied on this copy when they pruned.
+     */
+    void giveUpGapsBelow(long entry) {
+        givenUpBelow = entry;
+        long marked = pruned();
+        long firstHeld = inventory().confirmed().without(0, marked).ranges().stream()
+                .mapToLong(EntryRanges.Range::from)
+                .findFirst()
+                .orElse(entry);
+        long next = LedgerLayout.segmentOf(Math.min(entry, firstHeld)) * LedgerLayout.SEGMENT_ENTRIES;
+        if (next > marked) {
+            WireWriter out = new WireWriter();
+            out.i64(next);
+            putFile(LedgerLayout.PRUNED, out.toBytes());
+        }
     }
 
     /** Reads the number of pruned entries, which a different process may change at any time. */

@@ -5,7 +5,6 @@ import io.pbft.protocol.ConfigException;
 import io.pbft.protocol.membership.Succession;
 import io.pbft.protocol.message.CheckpointCertificate;
 import io.pbft.protocol.proof.EraProofChain;
-import io.pbft.protocol.wire.WireWriter;
 import io.pbft.replica.core.Config;
 import java.util.Comparator;
 import java.util.List;
@@ -79,6 +78,10 @@ final class LedgerRepair {
             return;
         }
         String file = LedgerLayout.eraFile(era);
+        if (copier.config().isEmpty() && environment.files().size(file) > 0) {
+            // An earlier process may have verified this file. The replica's own proof may have invalid approvals.
+            return;
+        }
         environment
                 .transitionProofs()
                 .apply(era)
@@ -112,9 +115,7 @@ final class LedgerRepair {
                             if (pruned <= gaps.ranges().get(0).from()) {
                                 return false;
                             }
-                            WireWriter out = new WireWriter();
-                            out.i64(pruned);
-                            directory.putFile(LedgerLayout.PRUNED, out.toBytes());
+                            directory.giveUpGapsBelow(pruned);
                             return true;
                         },
                         environment.executor());

@@ -4,6 +4,10 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.pbft.checkpoint.store.MemoryStateStore;
 import io.pbft.crypto.Bytes;
+import io.pbft.crypto.Digest;
+import io.pbft.crypto.Signer;
+import io.pbft.protocol.Era;
+import io.pbft.protocol.Link;
 import io.pbft.protocol.NodeId;
 import io.pbft.protocol.Quorum;
 import io.pbft.replica.core.Config;
@@ -11,6 +15,7 @@ import io.pbft.replica.core.Effect;
 import java.nio.ByteBuffer;
 import java.util.ArrayDeque;
 import java.util.Deque;
+import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
@@ -25,19 +30,22 @@ class VoterLedgerTest {
     private final Deque<Runnable> tasks = new ArrayDeque<>();
     private final Map<Integer, VoterLedger> voters = new TreeMap<>();
     private final MemoryLedgerFiles files = new MemoryLedgerFiles();
+    private Era era = history.genesis.era();
+    private Optional<Link> ownProof = Optional.empty();
     private long nanos;
 
     private VoterLedger start(int id, LedgerFiles disk) {
         NodeId self = NodeId.replica(id);
+        Config first = new Config(id, new Quorum(4), 1, history.genesis.parameters());
         VoterLedger voter = new VoterLedger(
-                new Config(id, new Quorum(4), 1, history.genesis.parameters()),
+                new Config(id, first.quorum(), 1, first.parameters(), first.terms(), first.founders(), era, List.of()),
                 new VoterLedger.Environment(
                         disk,
                         SignedHistory.SCHEME,
                         tasks::add,
                         () -> nanos,
                         (to, frame) -> deliver(self, to, frame),
-                        era -> Optional.empty(),
+                        number -> id == 0 ? ownProof : Optional.empty(),
                         Optional.of(Bytes.utf8(history.genesis.toJson())),
                         cause -> {
                             throw new AssertionError(cause);
@@ -139,10 +147,41 @@ class VoterLedgerTest {
         for (int peer = 1; peer <= 2; peer++) {
             MemoryLedgerFiles pruned = new MemoryLedgerFiles();
             startWithWholeHistory(peer, pruned);
-            prune(pruned, 5);
+            prune(pruned, LedgerLayout.SEGMENT_ENTRIES);
             runSeconds(2);
             assertThat(voter.status().missingEntries()).isEqualTo(peer == 1 ? 5 : 0);
+            assertThat(files.size(LedgerLayout.PRUNED)).isEqualTo(peer == 1 ? 0 : Long.BYTES);
         }
+    }
+
+    @Test
+    void restartDoesNotReplaceAVerifiedTransitionProofWithAnUnverifiedOne() {
+        Link valid = history.reconfigure().checkpoint().eras.get(0).proofs().get(0);
+        era = history.genesis.next(valid).era();
+        Signer stranger = SignedHistory.SCHEME.signer(Digest.ZERO.toBytes());
+        ownProof = Optional.of(
+                new Link(valid.plan().plan().approve(history.genesis.clusterId(), List.of(stranger)), valid.border()));
+        startWithWholeHistory(1, new MemoryLedgerFiles());
+        for (int run = 0; run < 2; run++) {
+            start(0, files).certify(history.head());
+            runSeconds(2);
+            assertThat(new LedgerReader(LedgerSource.of(files)).era(1)).isCompletedWithValue(history.eras.get(0));
+        }
+    }
+
+    @Test
+    void gapThatPeersHavePrunedDoesNotHideTheEntriesOfThisCopy() {
+        startWithWholeHistory(0, files);
+        files.write(LedgerLayout.bodiesFile(0), files.size(LedgerLayout.bodiesFile(0)) - 10, Bytes.utf8("corrupt"));
+        for (int peer = 1; peer <= 2; peer++) {
+            MemoryLedgerFiles pruned = new MemoryLedgerFiles();
+            startWithWholeHistory(peer, pruned);
+            prune(pruned, LedgerLayout.SEGMENT_ENTRIES);
+        }
+        runSeconds(2);
+
+        assertThat(Objects.requireNonNull(voters.get(0)).status().hasGaps()).isFalse();
+        assertThat(files.size(LedgerLayout.PRUNED)).isZero();
     }
 
     private static void prune(LedgerFiles disk, long entries) {
