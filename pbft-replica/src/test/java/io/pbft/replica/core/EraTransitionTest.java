@@ -3,13 +3,16 @@ package io.pbft.replica.core;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.pbft.protocol.Era;
+import io.pbft.protocol.Link;
 import io.pbft.protocol.NodeId;
 import io.pbft.protocol.ProtocolParameters;
 import io.pbft.protocol.membership.AdminResult.Verdict;
+import io.pbft.protocol.membership.Plan;
 import io.pbft.protocol.message.Checkpoint;
 import io.pbft.protocol.message.Message;
 import io.pbft.protocol.message.Proposal;
 import io.pbft.protocol.message.Signed;
+import io.pbft.protocol.message.StableProof;
 import io.pbft.protocol.message.Vote;
 import io.pbft.replica.core.monitor.PrimaryMonitor;
 import java.util.List;
@@ -40,6 +43,22 @@ class EraTransitionTest extends ReconfigurableCluster {
             assertThat(node.report().stableCheckpoint()).isGreaterThan(16);
         });
         assertThat(world.node(2).report().primary()).isTrue();
+    }
+
+    @Test
+    void replicaThatExecutedThePlanKeepsItsApprovalsWhenALinkOmitsThem() {
+        world.link = letter -> letter.to() != 3
+                || !(CoreHarness.carries(letter, Checkpoint.class)
+                        || letter.message() instanceof StableProof
+                        || letter.message() instanceof Link);
+        assertThat(adopt(plan(1, world.parameters, 0, 0, 1, 2, 3))).isEqualTo(Verdict.DONE);
+        tickUntil(20, () -> inEra(1, 0, 1, 2));
+        assertThat(inEra(0, 3)).isTrue();
+        Link genuine = world.node(0).links.get(0);
+
+        world.receive(3, 1, new Link(new Plan.Approved(genuine.plan().plan(), List.of()), genuine.border()));
+
+        assertThat(world.node(3).links).containsExactly(genuine);
     }
 
     @Test

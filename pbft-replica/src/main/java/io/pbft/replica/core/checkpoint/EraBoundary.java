@@ -39,7 +39,9 @@ final class EraBoundary {
     /** Handles the proof that the peers have moved to the next era. Any missing state can be fetched in that era. */
     void onTransitionProof(Link proof, Effects out) {
         if (proof.plan().plan().era() == state.config.era().number() + 1) {
-            endEra(proof, out);
+            // The certificate does not cover the approvals, without which no client could follow the stored proof.
+            Plan.Approved own = state.registry.reconfiguration().nextPlan();
+            endEra(own != null && own.plan().equals(proof.plan().plan()) ? new Link(own, proof.border()) : proof, out);
         } else {
             state.countIgnored(IgnoreReason.LINK_NOT_NEXT_ERA);
         }
