@@ -29,9 +29,17 @@ class ReconfigurableCluster {
     static final int ADMIN = Administrators.FIRST_ID;
     static final long HOUR = 3_600_000;
 
-    final CoreHarness world = new CoreHarness(4, CoreHarness.unbatchedParameters(), founders());
+    final CoreHarness world;
     long asked;
     long number;
+
+    ReconfigurableCluster() {
+        this(CoreHarness.unbatchedParameters());
+    }
+
+    ReconfigurableCluster(ProtocolParameters parameters) {
+        world = new CoreHarness(4, parameters, founders());
+    }
 
     /** Registers eight clients, one administrator and the four initial replicas. */
     static GenesisRegistry founders() {

@@ -54,6 +54,11 @@ final class ClientKeyChanges {
         dropRequestsOfChangedKeys(before, state.registry.learnerKeys());
     }
 
+    /** Handles any change of a registration, because the observer permission can change although the key does not. */
+    void onRegistrationChanged() {
+        hasUnpublishedChanges |= state.parameters.hasLedger();
+    }
+
     /** Handles key changes that arrived with an installed state. */
     void onRegistryReplaced(Map<Integer, PublicKey> before) {
         dropRequestsOfChangedKeys(before, state.registry.activeKeys());

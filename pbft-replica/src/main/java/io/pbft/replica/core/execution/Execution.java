@@ -342,10 +342,14 @@ public final class Execution {
         long pageBytes = hasCapacity
                 ? AdminResult.RegistrationPage.BYTES_MAX
                 : budget.shareBytes() - REGISTRATION_PAGE_HEADER_BYTES;
+        long configuration = state.registry.configurationNumber();
         AdminOutcome executed = state.registry.executeAdminOperation(
                 seq, client, planned.operation(), state.agreedTimeMillis(), pageBytes);
         executed.changedNodes().forEach(keyChanges::onClientChanged);
         keyChanges.onLearnersChanged(learners);
+        if (configuration != state.registry.configurationNumber()) {
+            keyChanges.onRegistrationChanged();
+        }
         Bytes result = executed.result();
         boolean fits = budget.newMeter().tryCharge(client, result.size());
         ClientTable.CachedReply reply = fits

@@ -178,6 +178,11 @@ public final class Registry {
         return found == null ? Rights.ALL : found.rights();
     }
 
+    /** Returns a number that increases with every change of a registration. */
+    public long configurationNumber() {
+        return history.currentNumber();
+    }
+
     /** Returns the keys of all active nodes, learners and recovery agents, for the verifier and the transport. */
     public Map<Integer, PublicKey> activeKeys() {
         TreeMap<Integer, PublicKey> keys = new TreeMap<>();
