@@ -56,7 +56,7 @@ final class StartupFiles {
                 options.parameters(),
                 parameterHistory,
                 world.genesis(),
-                first,
+                world.charteredConfig().map(cluster -> cluster.era()).orElse(first),
                 List.of());
     }
 

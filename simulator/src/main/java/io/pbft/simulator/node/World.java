@@ -37,6 +37,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.TreeMap;
+import java.util.function.BiFunction;
 import java.util.function.Function;
 import java.util.stream.IntStream;
 
@@ -74,6 +75,7 @@ public final class World {
     /** The keys of the replicas that may join later. */
     private final List<PublicKey> spareReplicaKeys;
 
+    private final Optional<ClusterConfig> charteredConfig;
     private final GenesisRegistry genesis;
     private final Application application;
     private final Map<NodeId, Signer> unclaimedSigners = new TreeMap<>();
@@ -106,6 +108,15 @@ public final class World {
 
     /** @param applications creates the replicated application from the run's source of randomness */
     public World(SimOptions options, boolean keepTrace, Function<KeyedRandom, Application> applications) {
+        this(options, keepTrace, applications, (scheme, replicaKeys) -> Optional.empty());
+    }
+
+    /** @param founders builds the genesis from the replicas' keys, if the cluster has a charter */
+    public World(
+            SimOptions options,
+            boolean keepTrace,
+            Function<KeyedRandom, Application> applications,
+            BiFunction<SignatureScheme, List<PublicKey>, Optional<ClusterConfig>> founders) {
         this.options = options;
         this.faultPlan = new FaultPlan(options.suppressedFaultIds(), options.allowedFaultIds());
         this.keyedRandom = new KeyedRandom(options.seed(), faultPlan);
@@ -114,15 +125,19 @@ public final class World {
         this.network = new SimNetwork(eventQueue, keyedRandom, trace, options);
         this.scheme = options.realCrypto() ? new Ed25519() : new InsecureSignatureScheme();
         this.clientKeys = generateKeys(NodeId.Kind.CLIENT, options.clientsMax());
-        this.verifierContext = new VerifierContext(
-                Digest.of(Bytes.utf8("simulated cluster")),
-                options.quorum(),
-                generateKeys(NodeId.Kind.REPLICA, options.replicas()),
-                clientKeys.subList(0, options.clients()),
-                options.parameters(),
-                Optional.empty());
+        List<PublicKey> replicaKeys = generateKeys(NodeId.Kind.REPLICA, options.replicas());
+        this.charteredConfig = founders.apply(scheme, replicaKeys);
+        this.verifierContext = charteredConfig
+                .map(VerifierContext::of)
+                .orElseGet(() -> new VerifierContext(
+                        Digest.of(Bytes.utf8("simulated cluster")),
+                        options.quorum(),
+                        replicaKeys,
+                        clientKeys.subList(0, options.clients()),
+                        options.parameters(),
+                        Optional.empty()));
         this.genesis = options.administratorCount() == 0
-                ? GenesisRegistry.NONE
+                ? charteredConfig.map(GenesisRegistry::of).orElse(GenesisRegistry.NONE)
                 : GenesisRegistry.of(
                                 (options.administratorCount() + 1) / 2,
                                 clientKeys.subList(0, options.initialClientCount()),
@@ -222,6 +237,11 @@ public final class World {
                 administrators.isEmpty()
                         ? Administrators.NONE
                         : new Administrators(genesis.requiredApprovals(), administrators));
+    }
+
+    /** Returns the genesis of a cluster with a charter. */
+    public Optional<ClusterConfig> charteredConfig() {
+        return charteredConfig;
     }
 
     public GenesisRegistry genesis() {

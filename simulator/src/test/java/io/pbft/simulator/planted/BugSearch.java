@@ -1,5 +1,6 @@
 package io.pbft.simulator.planted;
 
+import io.pbft.simulator.CharterScenario;
 import io.pbft.simulator.SimOptions;
 import io.pbft.simulator.SimResult;
 import io.pbft.simulator.Simulation;
@@ -21,19 +22,21 @@ public final class BugSearch implements LongFunction<String> {
     private final SimOptions base;
     private final List<String> words;
     private final boolean exactly;
+    private final boolean charter;
     private final Pattern aim;
 
     /**
      * Creates a seed runner.
      *
      * @param options the command-line options that all runs share. If they include the word {@code exactly},
-     *     no faults or parameters are generated
+     *     no faults or parameters are generated. The word {@code charter} selects {@link CharterScenario}
      * @param aim a regular expression; runs whose command line does not match it are skipped
      */
     public BugSearch(String options, String aim) {
         this.aim = Pattern.compile(aim, Pattern.CASE_INSENSITIVE);
         words = new ArrayList<>(List.of(options.split(" ")));
         exactly = words.remove(EXACTLY);
+        charter = words.remove("charter");
         base = SimOptions.parse(words);
     }
 
@@ -45,6 +48,9 @@ public final class BugSearch implements LongFunction<String> {
 
     @Override
     public String apply(long seed) {
+        if (charter) {
+            return CharterScenario.firstViolation(seed);
+        }
         SimOptions options = exactly ? SimOptions.parse(withSeed(seed)) : SwarmGenerator.generateMoreThanF(seed, base);
         // A bug's options add Byzantine replicas to the generated faults. Skip runs that then exceed f.
         boolean tooMany = !exactly
