@@ -23,6 +23,9 @@ import io.pbft.cli.demo.FailoverCommand;
 import io.pbft.cli.diagnose.CompactCommand;
 import io.pbft.cli.diagnose.InspectCommand;
 import io.pbft.cli.diagnose.StatusCommand;
+import io.pbft.cli.governance.GenesisCommand;
+import io.pbft.cli.governance.OrgCommand;
+import io.pbft.cli.governance.ProposalCommand;
 import io.pbft.cli.kv.CasCommand;
 import io.pbft.cli.kv.DeleteCommand;
 import io.pbft.cli.kv.GetCommand;
@@ -81,6 +84,9 @@ import picocli.CommandLine.Spec;
             KeyCommand.class,
             RecoverCommand.class,
             ConfigCommand.class,
+            OrgCommand.class,
+            GenesisCommand.class,
+            ProposalCommand.class,
             UpgradeCommand.class,
             PutCommand.class,
             GetCommand.class,

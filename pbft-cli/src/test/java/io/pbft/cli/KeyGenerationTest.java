@@ -56,7 +56,7 @@ class KeyGenerationTest {
         assertThat(init(a, b, c, c.substring(1)).err()).contains("64 hexadecimal digits");
         assertThat(init(a, b, c, "0".repeat(64)).err()).contains("not a valid Ed25519 public key");
         assertThat(init(a, b, c, temp.resolve("a/new-keys/" + a + ".pem")).err())
-                .contains("BEGIN PUBLIC KEY");
+                .contains("this is a private key");
         assertThat(temp.resolve("operator")).doesNotExist();
     }
 

@@ -3,7 +3,9 @@ package io.pbft.cli.admin;
 import io.pbft.cli.cluster.ClusterDirOption;
 import io.pbft.cli.cluster.ClusterDirectory;
 import io.pbft.cli.cluster.UnassignedKeyStore;
+import io.pbft.cli.governance.OrganizationDirectory;
 import io.pbft.crypto.PublicKey;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
@@ -14,7 +16,7 @@ import picocli.CommandLine.Option;
 public final class AdminOptions {
     static final String ADMIN_KEY_HELP =
             "An administrator's private key file. Repeat if several signatures are required"
-                    + " (default: D/admin-0/key.pem).";
+                    + " (default: D/admin-0/key.pem, or D/operator/key.pem under a charter).";
 
     static final String PUBLIC_KEY_HELP =
             "The public key that 'pbft key generate' printed on the node's own machine, or a"
@@ -54,9 +56,16 @@ public final class AdminOptions {
                 .toList();
     }
 
-    /** Returns the files given with {@code --admin}, or by default the key of administrator 0. */
+    /** Returns the files given with {@code --admin}, or by default the key of the operator or of administrator 0. */
     static List<Path> keyFiles(ClusterDirectory directory, List<Path> admins) {
-        return admins.isEmpty() ? List.of(directory.adminDirectory(0).resolve("key.pem")) : admins;
+        if (!admins.isEmpty()) {
+            return admins;
+        }
+        Path administrator = directory.adminDirectory(0).resolve("key.pem");
+        boolean operates = Files.exists(directory.operatorKeyFile())
+                && (!Files.exists(administrator)
+                        || directory.readNewestConfig().charter().exists());
+        return List.of(operates ? directory.operatorKeyFile() : administrator);
     }
 
     /**
@@ -79,6 +88,9 @@ public final class AdminOptions {
 
     public static AdminSession connect(ClusterDirectory directory, List<Path> admins) {
         List<Path> keys = keyFiles(directory, admins);
+        if (keys.contains(directory.operatorKeyFile())) {
+            new OrganizationDirectory(directory).updateUnlessListed(directory.operatorKeyFile());
+        }
         keys.forEach(key -> AdminSession.finishInterruptedRotation(directory, key));
         return AdminSession.connect(directory, directory.readNewestConfig(), keys);
     }

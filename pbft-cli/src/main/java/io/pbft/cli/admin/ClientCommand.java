@@ -3,6 +3,8 @@ package io.pbft.cli.admin;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.pbft.cli.cluster.ClusterDirectory;
 import io.pbft.cli.cluster.PublicKeyConverter;
+import io.pbft.cli.governance.ApprovalKeyOptions;
+import io.pbft.cli.governance.ProposeOptions;
 import io.pbft.cli.support.CliException;
 import io.pbft.cli.support.CommandGroup;
 import io.pbft.cli.support.Exit;
@@ -14,6 +16,8 @@ import io.pbft.client.admin.internal.SettingsChanges;
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.PublicKey;
 import io.pbft.protocol.Rights;
+import io.pbft.protocol.governance.Action;
+import io.pbft.protocol.governance.ClientRecord;
 import io.pbft.protocol.membership.Registration;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -56,6 +60,9 @@ public final class ClientCommand extends CommandGroup {
         @Mixin
         private AdminOptions options;
 
+        @Mixin
+        private ProposeOptions proposal;
+
         @Option(
                 names = "--name",
                 paramLabel = "N",
@@ -91,6 +98,9 @@ public final class ClientCommand extends CommandGroup {
                 description = AdminOptions.PUBLIC_KEY_HELP)
         private Optional<PublicKey> publicKey = Optional.empty();
 
+        @Option(names = "--org", paramLabel = "NAME", description = ProposeOptions.OWNER_HELP)
+        private Optional<String> owner = Optional.empty();
+
         @Override
         public Integer call() {
             if (observer && (readOnly || !prefixes.isEmpty())) {
@@ -111,6 +121,15 @@ public final class ClientCommand extends CommandGroup {
                 throw CliException.usage("--name: expected at most " + Registration.NAME_BYTES_MAX + " bytes");
             }
             long quotaBytes = StateLimitCommand.parseSize("--quota", quota);
+            if (proposal.isRequested()) {
+                return proposal.write(admin -> List.of(new Action.AddClient(
+                        new ClientRecord(
+                                ProposeOptions.requireKey(publicKey),
+                                name,
+                                proposal.organization(admin, owner).name(),
+                                rights),
+                        quotaBytes)));
+            }
             try (AdminSession session = options.connect()) {
                 ClientChanges changes = new ClientChanges(session);
                 if (quotaBytes > 0) {
@@ -201,7 +220,8 @@ public final class ClientCommand extends CommandGroup {
             description = {
                 "Revoke a client's access.",
                 "Replicas close the client's connections and execute no further requests from it.",
-                "Its timers are cancelled, and its ID is never reused."
+                "Its timers are cancelled, and its ID is never reused.",
+                "Under a charter, an organization revokes its own client with its approval key, and needs no --propose."
             })
     static final class Revoke implements Callable<Integer> {
         @Spec
@@ -210,11 +230,24 @@ public final class ClientCommand extends CommandGroup {
         @Mixin
         private AdminOptions options;
 
+        @Mixin
+        private ProposeOptions proposal;
+
         @Parameters(paramLabel = "J", description = "The client's ID.")
         private int id;
 
+        @Mixin
+        private ApprovalKeyOptions approvalKey;
+
         @Override
         public Integer call() {
+            if (proposal.isOmittedUnderCharter()) {
+                return proposal.revokeOwnClient(id, approvalKey);
+            }
+            if (proposal.isRequested()) {
+                return proposal.write(admin -> List.of(new Action.RevokeClient(
+                        id, ProposeOptions.client(admin, id).owner())));
+            }
             try (AdminSession session = options.connect()) {
                 ClientChanges.Result result = new ClientChanges(session).revoke(id, options.dryRun());
                 if (options.json()) {

@@ -1,10 +1,13 @@
 package io.pbft.cli.admin;
 
+import io.pbft.cli.governance.ProposeOptions;
 import io.pbft.cli.support.Exit;
 import io.pbft.cli.support.Json;
 import io.pbft.client.admin.internal.SettingsChanges;
 import io.pbft.protocol.ClientQuota;
+import io.pbft.protocol.governance.Action;
 import java.io.PrintWriter;
+import java.util.List;
 import java.util.concurrent.Callable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
@@ -28,6 +31,9 @@ final class ClientQuotaCommand implements Callable<Integer> {
     @Mixin
     private AdminOptions options;
 
+    @Mixin
+    private ProposeOptions proposal;
+
     @Parameters(index = "0", paramLabel = "J", description = "The client's ID.")
     private int id;
 
@@ -40,6 +46,10 @@ final class ClientQuotaCommand implements Callable<Integer> {
     @Override
     public Integer call() {
         long bytes = StateLimitCommand.parseSize("SIZE", size);
+        if (proposal.isRequested()) {
+            return proposal.write(admin ->
+                    List.of(new Action.SetQuota(ProposeOptions.client(admin, id).id(), bytes)));
+        }
         PrintWriter out = spec.commandLine().getOut();
         try (AdminSession session = options.connect()) {
             SettingsChanges settings = new SettingsChanges(session);

@@ -2,6 +2,8 @@ package io.pbft.cli.admin;
 
 import com.fasterxml.jackson.databind.node.ArrayNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
+import io.pbft.cli.governance.CharterReport;
+import io.pbft.cli.governance.OrganizationDirectory;
 import io.pbft.cli.support.CliException;
 import io.pbft.cli.support.Exit;
 import io.pbft.cli.support.Failures;
@@ -14,9 +16,12 @@ import io.pbft.crypto.Digest;
 import io.pbft.crypto.Ed25519;
 import io.pbft.protocol.Administrators;
 import io.pbft.protocol.ClientQuota;
+import io.pbft.protocol.ClusterConfig;
 import io.pbft.protocol.ClusterConfig.ReplicaInfo;
 import io.pbft.protocol.ClusterSettings;
 import io.pbft.protocol.Rights;
+import io.pbft.protocol.governance.EraConfig;
+import io.pbft.protocol.governance.Proposal;
 import io.pbft.protocol.membership.AdminResult;
 import io.pbft.protocol.membership.Change;
 import io.pbft.protocol.membership.Plan;
@@ -36,8 +41,10 @@ import picocli.CommandLine.Spec;
 @Command(
         name = "config",
         description = {
-            "Show the active replicas, clients, administrators, keys, permissions, settings and quotas.",
-            "The configuration is replicated, and each change increments its number."
+            "Show the active replicas, clients, administrators or organizations, keys, permissions,"
+                    + " settings and quotas.",
+            "The configuration is replicated, and each change increments its number. The command"
+                    + " also brings D up to date, which the offline review of proposals needs."
         },
         footer = {"Examples:", "  pbft config --dir D", "  pbft config --dir D --at 7     show configuration number 7"})
 public final class ConfigCommand implements Callable<Integer> {
@@ -60,13 +67,16 @@ public final class ConfigCommand implements Callable<Integer> {
         }
         PrintWriter out = spec.commandLine().getOut();
         try (AdminSession session = options.connect()) {
-            RegistrySnapshot snapshot = configNumber == 0 ? session.readRegistry() : session.readRegistry(configNumber);
-            if (snapshot.registrations().isEmpty()) {
+            RegistrySnapshot snapshot =
+                    configNumber == 0 ? withoutOperators(session) : session.readRegistry(configNumber);
+            if (configNumber > 0 && snapshot.registrations().isEmpty()) {
                 throw CliException.failed("configuration " + configNumber + " does not exist. The latest is "
                         + session.readRegistry().configurationNumber());
             }
             AdminResult.EraStatus eraStatus = session.eraStatus();
             Origin origin = configNumber == 0 ? Origin.NOT_QUERIED : readOrigin(session);
+            boolean showsCharter = configNumber == 0
+                    && session.activeConfig(eraStatus).charter().exists();
             // A past configuration lists replicas only if it was created by a plan or the cluster is still in era 0.
             List<ReplicaInfo> replicas = origin.plan().isPresent()
                     ? origin.plan().get().replicas()
@@ -81,22 +91,42 @@ public final class ConfigCommand implements Callable<Integer> {
                     configNumber == 0 ? Optional.of(new SettingsChanges(session)) : Optional.empty();
             Optional<ClusterSettings> settings = source.map(SettingsChanges::read);
             Optional<List<ClientQuota>> quotas = source.map(SettingsChanges::quotas);
+            ClusterConfig active = session.activeConfig(eraStatus);
+            ObjectNode document = toJson(snapshot, eraStatus, replicas, origin);
+            pending.ifPresent(plan -> document.set("pending", toJson(plan, snapshot)));
+            settings.ifPresent(current -> document.set("settings", SettingsReport.toJson(current)));
+            quotas.ifPresent(all -> all.stream().map(SettingsReport::toJson).forEach(document.putArray("quotas")::add));
+            if (showsCharter) {
+                document.set("charter", CharterReport.toJson(active));
+                new OrganizationDirectory(options.clusterDirectory()).saveLastConfig(document);
+            }
             if (options.json()) {
-                ObjectNode document = toJson(snapshot, eraStatus, replicas, origin);
-                pending.ifPresent(plan -> document.set("pending", toJson(plan, snapshot)));
-                settings.ifPresent(current -> document.set("settings", SettingsReport.toJson(current)));
-                quotas.ifPresent(
-                        all -> all.stream().map(SettingsReport::toJson).forEach(document.putArray("quotas")::add));
                 Json.print(out, document);
             } else {
+                out.println("configuration " + snapshot.configurationNumber() + "; a change needs "
+                        + (showsCharter
+                                ? Failures.pluralize(active.charter().threshold(), "approval") + " of organizations"
+                                : Failures.pluralize(snapshot.requiredSignatures(), "signature")
+                                        + " of administrators"));
                 print(snapshot, eraStatus, replicas, origin, out);
                 settings.ifPresent(current -> SettingsReport.print(current, out));
                 quotas.ifPresent(all -> all.forEach(quota -> out.println(SettingsReport.describe(quota))));
+                if (showsCharter) {
+                    CharterReport.print(EraConfig.of(active), out);
+                }
                 pending.ifPresent(plan -> print(plan, snapshot, out));
             }
         }
         out.flush();
         return Exit.OK;
+    }
+
+    /** Under a charter, the registry's administrators are the operators, which the charter shows with their organizations. */
+    private static RegistrySnapshot withoutOperators(AdminSession session) {
+        RegistrySnapshot all = session.readRegistry();
+        return session.cluster().charter().exists()
+                ? new RegistrySnapshot(all.configurationNumber(), all.requiredSignatures(), all.clients())
+                : all;
     }
 
     /** The change that created a configuration: either a registration, or a plan for replicas and parameters. */
@@ -112,10 +142,17 @@ public final class ConfigCommand implements Callable<Integer> {
             return new Origin(
                     Optional.empty(),
                     Optional.of(found.plan().plan()),
-                    found.plan().approvals());
+                    found.plan()
+                            .plan()
+                            .proposal()
+                            .map(Proposal.Approved::approvals)
+                            .orElse(found.plan().approvals()));
         }
         Optional<Change.Approved> found = ((AdminResult.ChangeProof) proof).change();
-        found.ifPresent(change -> requireSigned(change.isSigned(cluster, new Ed25519())));
+        // The history does not retain the approvals of a proposal that changed a client.
+        found.filter(change -> !change.approvals().isEmpty()
+                        || !session.cluster().charter().exists())
+                .ifPresent(change -> requireSigned(change.isSigned(cluster, new Ed25519())));
         return found.map(change -> new Origin(Optional.of(change.change()), Optional.empty(), change.approvals()))
                 .orElse(Origin.NOT_QUERIED);
     }
@@ -166,8 +203,6 @@ public final class ConfigCommand implements Callable<Integer> {
             List<ReplicaInfo> replicas,
             Origin origin,
             PrintWriter out) {
-        out.println("configuration " + snapshot.configurationNumber() + "; a change needs "
-                + Failures.pluralize(snapshot.requiredSignatures(), "signature") + " of administrators");
         origin.change().ifPresent(change -> out.println("created by a change to " + nodeName(change.registration())));
         origin.plan().ifPresent(plan -> out.println("created by the reconfiguration that started era " + plan.era()));
         origin.approvals().forEach(approval -> out.println("  signed with the key " + approval.signerKey()));
@@ -189,13 +224,20 @@ public final class ConfigCommand implements Callable<Integer> {
 
     private static ObjectNode toJson(PendingPlan pending, RegistrySnapshot now) {
         ObjectNode node = Json.object().put("id", pending.digestHex());
-        node.put("signedWithRetiredKey", !pending.isApprovedBy(now.administratorKeys(), now.requiredSignatures()));
+        node.put(
+                "signedWithRetiredKey",
+                pending.plan().proposal().isEmpty()
+                        && !pending.isApprovedBy(now.administratorKeys(), now.requiredSignatures()));
         ArrayNode leaving = node.putArray("leaving");
         pending.leavingReplicas().forEach(replica -> leaving.add(replica.id()));
         return node;
     }
 
     private static void print(PendingPlan pending, RegistrySnapshot now, PrintWriter out) {
+        if (pending.plan().proposal().isPresent()) {
+            CharterReport.printWaiting(pending.plan().proposal().get().proposal(), pending.activeConfig(), out);
+            return;
+        }
         out.println("pending change " + pending.digestHex() + ": " + pending.describe());
         if (!pending.isApprovedBy(now.administratorKeys(), now.requiredSignatures())) {
             out.println("  It was signed with a retired administrator key. Cancel it with: pbft member cancel");
@@ -220,6 +262,9 @@ public final class ConfigCommand implements Callable<Integer> {
         ObjectNode node = Json.object();
         node.put("node", nodeName(registration));
         node.put("name", registration.name());
+        if (!registration.owner().isEmpty()) {
+            node.put("owner", registration.owner());
+        }
         node.put("publicKey", registration.key().toString());
         node.put("served", registration.active());
         node.put("readOnly", registration.rights().readOnly());
@@ -244,7 +289,9 @@ public final class ConfigCommand implements Callable<Integer> {
                             .map(Json::quoteForTerminal)
                             .collect(Collectors.joining(" or "));
         }
-        return nodeName(registration) + "  " + registration.key() + (registration.active() ? "" : ", revoked") + rights
+        return nodeName(registration) + "  " + registration.key()
+                + (registration.owner().isEmpty() ? "" : ", owned by " + registration.owner())
+                + (registration.active() ? "" : ", revoked") + rights
                 + (registration.name().isEmpty() ? "" : ", " + Json.quoteForTerminal(Bytes.utf8(registration.name())));
     }
 }

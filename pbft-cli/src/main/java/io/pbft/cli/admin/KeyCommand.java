@@ -5,6 +5,7 @@ import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.pbft.cli.cluster.ClusterDirOption;
 import io.pbft.cli.cluster.ClusterDirectory;
 import io.pbft.cli.cluster.UnassignedKeyStore;
+import io.pbft.cli.governance.OrganizationDirectory;
 import io.pbft.cli.support.CliException;
 import io.pbft.cli.support.CommandGroup;
 import io.pbft.cli.support.Exit;
@@ -130,6 +131,13 @@ public final class KeyCommand extends CommandGroup {
         @Mixin
         private ClusterDirOption dir;
 
+        @Parameters(
+                arity = "0..1",
+                paramLabel = "NODE",
+                description = "In a cluster with a charter, install the only new key for client-J or for the operator."
+                        + " This needs no current cluster.json.")
+        private @Nullable String nodeName;
+
         @Option(names = "--json", description = "Print one JSON document.")
         private boolean json;
 
@@ -137,7 +145,8 @@ public final class KeyCommand extends CommandGroup {
         public Integer call() {
             ClusterDirectory directory = dir.clusterDirectory();
             UnassignedKeyStore keys = new UnassignedKeyStore(directory.path());
-            Map<Path, PublicKey> nodes = keysByNodeDirectory(directory);
+            Map<Path, PublicKey> nodes =
+                    nodeName == null ? keysByNodeDirectory(directory, keys) : onlyKeyFor(nodeName, directory, keys);
             nodes.values().removeIf(key -> !keys.contains(key));
             if (nodes.isEmpty()) {
                 throw CliException.failed("nothing to install: no key in " + keys.directory()
@@ -159,14 +168,38 @@ public final class KeyCommand extends CommandGroup {
             return Exit.OK;
         }
 
+        private static Map<Path, PublicKey> onlyKeyFor(
+                String name, ClusterDirectory directory, UnassignedKeyStore keys) {
+            if (!name.matches("client-(0|[1-9][0-9]{0,4})|operator")
+                    || !directory.readNewestConfig().charter().exists()) {
+                throw CliException.usage("NODE: expected client-J or operator, in a cluster with a charter");
+            }
+            List<PublicKey> found = keys.list();
+            if (found.size() != 1) {
+                throw CliException.usage("expected one key in " + keys.directory() + ", found " + found.size());
+            }
+            if (name.equals("operator")) {
+                // The present key is replaced only after the cluster has accepted the new one.
+                new OrganizationDirectory(directory).updateUnlessListed(keys.file(found.get(0)));
+            } else if (Files.exists(directory.path().resolve(name))) {
+                throw CliException.usage(
+                        directory.path().resolve(name) + " already exists. After a rotation, move it away");
+            }
+            return new LinkedHashMap<>(Map.of(directory.path().resolve(name), found.get(0)));
+        }
+
         /** Replicas count only if their directory exists, because a new replica needs more than a key. */
-        private static Map<Path, PublicKey> keysByNodeDirectory(ClusterDirectory directory) {
+        private static Map<Path, PublicKey> keysByNodeDirectory(ClusterDirectory directory, UnassignedKeyStore keys) {
             ClusterConfig cluster = directory.readNewestConfig();
             Map<Path, PublicKey> nodes = new LinkedHashMap<>();
             cluster.clients().forEach(client -> nodes.put(directory.clientDirectory(client.id()), client.publicKey()));
             List<PublicKey> administrators = cluster.administrators().keys();
-            for (int i = 0; i < administrators.size(); i++) {
+            for (int i = 0; i < administrators.size() && !cluster.charter().exists(); i++) {
                 nodes.put(directory.adminDirectory(i), administrators.get(i));
+            }
+            for (PublicKey key : keys.list()) {
+                cluster.charter().byApprovalKey(key).ifPresent(own -> nodes.put(directory.approvalDirectory(), key));
+                cluster.charter().byOperatorKey(key).ifPresent(own -> nodes.put(directory.operatorDirectory(), key));
             }
             cluster.replicas().stream()
                     .filter(replica -> Files.isDirectory(directory.replicaDirectory(replica.id())))

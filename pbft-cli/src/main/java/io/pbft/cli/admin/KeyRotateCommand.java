@@ -2,12 +2,16 @@ package io.pbft.cli.admin;
 
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.pbft.cli.cluster.PublicKeyConverter;
+import io.pbft.cli.governance.ProposeOptions;
 import io.pbft.cli.support.CliException;
 import io.pbft.cli.support.Exit;
 import io.pbft.cli.support.Json;
+import io.pbft.client.admin.AdminClient;
 import io.pbft.client.admin.internal.RegistrySnapshot;
 import io.pbft.crypto.PublicKey;
 import io.pbft.protocol.Administrators;
+import io.pbft.protocol.governance.Action;
+import io.pbft.protocol.governance.ClientRecord;
 import io.pbft.protocol.membership.AdminResult;
 import io.pbft.protocol.membership.Registration;
 import java.io.PrintWriter;
@@ -51,6 +55,9 @@ final class KeyRotateCommand implements Callable<Integer> {
     @Mixin
     private AdminOptions options;
 
+    @Mixin
+    private ProposeOptions proposal;
+
     @Parameters(paramLabel = "NODE", description = "client-J, admin-J or replica-I.")
     private String node;
 
@@ -88,6 +95,9 @@ final class KeyRotateCommand implements Callable<Integer> {
         if (force && !kind.equals("replica")) {
             throw CliException.usage("--force applies only to a replica");
         }
+        if (proposal.isRequested()) {
+            return proposal.write(admin -> List.of(action(admin, kind, index)));
+        }
         ObjectNode document = Json.object().put("id", index);
         if (kind.equals("replica")) {
             try (AdminSession session = options.connect()) {
@@ -103,6 +113,23 @@ final class KeyRotateCommand implements Callable<Integer> {
             spec.commandLine().getOut().println(node + (options.dryRun() ? " would get a new key" : " has a new key"));
         }
         return Exit.OK;
+    }
+
+    private Action action(AdminClient admin, String kind, int index) {
+        if (kind.equals("admin")) {
+            throw CliException.usage("a cluster with a charter has no administrators. Use 'pbft org rotate'");
+        }
+        PublicKey key = ProposeOptions.requireKey(publicKey);
+        if (kind.equals("replica")) {
+            return new Action.SetReplicaKey(index, key);
+        }
+        ClientRecord before = ProposeOptions.client(admin, index).toRecord();
+        // A client that predates the charter gets the proposer as its owner.
+        String owner = before.owner().isEmpty()
+                ? proposal.organization(admin, Optional.empty()).name()
+                : before.owner();
+        String name = before.name().replaceAll("[^A-Za-z0-9._-]", "_");
+        return new Action.UpdateClient(index, before, new ClientRecord(key, name, owner, before.rights()));
     }
 
     private void rotateClientOrAdmin(boolean admin, int index, ObjectNode document) {

@@ -1,37 +1,24 @@
 package io.pbft.cli.admin;
 
-import com.fasterxml.jackson.databind.node.ObjectNode;
-import io.pbft.cli.cluster.ClusterDirectory;
 import io.pbft.cli.cluster.PublicKeyConverter;
-import io.pbft.cli.cluster.PublicPack;
+import io.pbft.cli.governance.ProposeOptions;
 import io.pbft.cli.support.CliException;
 import io.pbft.cli.support.CommandGroup;
 import io.pbft.cli.support.Exit;
-import io.pbft.cli.support.Failures;
 import io.pbft.cli.support.Json;
-import io.pbft.client.admin.AdminException;
+import io.pbft.client.admin.AdminClient;
 import io.pbft.client.admin.internal.PendingPlan;
 import io.pbft.client.admin.internal.Reconfiguration;
 import io.pbft.crypto.PublicKey;
-import io.pbft.protocol.ClusterConfig;
 import io.pbft.protocol.ClusterConfig.ReplicaInfo;
 import io.pbft.protocol.Limits;
-import io.pbft.protocol.Quorum;
-import io.pbft.protocol.wire.Addresses;
-import io.pbft.replica.ledger.LedgerStatus;
-import io.pbft.replica.server.ReplicaFolder;
-import io.pbft.replica.server.status.ProbeResult;
-import java.io.IOException;
+import io.pbft.protocol.governance.Action;
+import io.pbft.protocol.governance.Organization;
+import io.pbft.protocol.membership.Members;
 import java.io.PrintWriter;
-import java.nio.file.DirectoryStream;
-import java.nio.file.Files;
-import java.nio.file.Path;
-import java.security.SecureRandom;
 import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.Callable;
-import java.util.function.LongSupplier;
-import java.util.stream.Collectors;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Model.CommandSpec;
@@ -55,200 +42,15 @@ public final class MemberCommand extends CommandGroup {
     private static final String OLD_CLIENTS_WARNING =
             "Upgrade clients of release 0.1.0 first, because they do not follow membership changes.";
 
-    /** Computes and submits the next set of replicas. */
-    private static final class MemberChange {
-        private final AdminOptions options;
-        private final CommandSpec spec;
-        private final AdminSession session;
-        private final Reconfiguration reconfiguration;
-
-        MemberChange(AdminOptions options, CommandSpec spec, AdminSession session) {
-            this.options = options;
-            this.spec = spec;
-            this.session = session;
-            this.reconfiguration = session.reconfiguration(spec.commandLine().getErr());
+    /** Prefers an ID above those in use, because the owner's cluster.json may still list a former member. */
+    private static Action addition(
+            AdminClient admin, Organization owner, String host, int port, Optional<PublicKey> key) {
+        Members members = admin.config().era().members();
+        int id = members.idLimit() % Limits.REPLICAS_MAX;
+        while (members.has(id)) {
+            id++;
         }
-
-        /** Returns the member or joining replica with this ID. */
-        ReplicaInfo requireReplica(int id) {
-            if (!reconfiguration.hasReplica(id)) {
-                throw CliException.usage("there is no replica " + id + "; expected "
-                        + ClusterDirectory.formatReplicaIds(reconfiguration.currentConfig()));
-            }
-            return reconfiguration.requireReplica(id);
-        }
-
-        /** Returns the first ID above those in use that has no directory or pack here. */
-        private int nextId() {
-            int id = reconfiguration.currentConfig().era().members().idLimit();
-            while (isIdTaken(id)) {
-                id++;
-            }
-            if (id >= Limits.REPLICAS_MAX) {
-                // Reuse the IDs of replicas that have left.
-                id = 0;
-                while (isIdTaken(id)) {
-                    id++;
-                }
-            }
-            if (id >= Limits.REPLICAS_MAX) {
-                throw CliException.usage("all replica IDs up to " + (Limits.REPLICAS_MAX - 1)
-                        + " are in use. Move the directories and packs of removed replicas out of "
-                        + options.clusterDirectory().path());
-            }
-            return id;
-        }
-
-        private boolean isIdTaken(int id) {
-            return reconfiguration.hasReplica(id)
-                    || Files.exists(options.clusterDirectory().replicaDirectory(id))
-                    || Files.exists(options.clusterDirectory().publicPackFile(id));
-        }
-
-        /** Adds a replica, in place of {@code leaving} if that is present, and returns its ID. */
-        int addReplica(Optional<ReplicaInfo> leaving, String host, int port, Optional<PublicKey> publicKey) {
-            int id = nextId();
-            boolean local = publicKey.isEmpty() && !options.dryRun();
-            PublicKey key = local ? createReplicaDirectory(id) : publicKey.orElseGet(ClusterDirectory::placeholderKey);
-            ReplicaInfo joining = new ReplicaInfo(id, host, port, key);
-            Path pack = options.clusterDirectory().publicPackFile(id);
-            boolean sent = false;
-            try {
-                List<ReplicaInfo> replicas = reconfiguration.replicasWith(
-                        joining, leaving.stream().mapToInt(ReplicaInfo::id).findFirst());
-                // The files are written first, because the change may take effect even if this command is interrupted.
-                if (local) {
-                    ReplicaFolder.of(options.clusterDirectory().path(), id).markJoining(joining.address());
-                } else if (!options.dryRun()) {
-                    PublicPack.write(
-                            options.clusterDirectory().publicPackFile(joining.id()),
-                            session.readCurrentConfig(),
-                            joining);
-                }
-                sent = true;
-                applyChange(id, replicas, () -> reconfiguration.stageMembers(replicas));
-            } catch (CliException | AdminException e) {
-                // After a timeout or a local failure, the change may be pending, and it needs the files.
-                boolean rejected = e instanceof AdminException && Failures.exitCode(e) != Exit.UNREACHABLE;
-                if (!options.dryRun() && (!sent || rejected)) {
-                    deleteReplicaFiles(local ? options.clusterDirectory().replicaDirectory(id) : pack);
-                }
-                throw e;
-            }
-            if (!options.dryRun()) {
-                spec.commandLine()
-                        .getErr()
-                        .println((local ? "Start" : "Copy " + pack + " to its machine and start") + " replica " + id
-                                + ". Then run 'pbft member wait' here to update cluster.json.");
-            }
-            return id;
-        }
-
-        private PublicKey createReplicaDirectory(int id) {
-            Path directory = options.clusterDirectory().replicaDirectory(id);
-            try {
-                PublicKey key = ClusterDirectory.createKeyDirectory(directory, new SecureRandom());
-                ReplicaFolder.of(options.clusterDirectory().path(), id).markNew();
-                return key;
-            } catch (IOException e) {
-                throw CliException.usage("cannot create " + directory + " for the new replica's key: " + e, e);
-            }
-        }
-
-        void removeReplica(ReplicaInfo leaving) {
-            int id = leaving.id();
-            List<ReplicaInfo> remaining = reconfiguration.replicasWithout(id);
-            warnOfLedgerGaps(id);
-            applyChange(id, remaining, () -> reconfiguration.removeReplica(id));
-            if (reconfiguration.currentConfig().replica(id).isPresent()) {
-                printMessage("replica " + id + " is no longer a member; stop it");
-                return;
-            }
-            printMessage("replica " + id + " will not join; stop it"
-                    + reconfiguration.pendingPlan().orElseThrow().leavingReplicas().stream()
-                            .filter(member -> remaining.stream().anyMatch(candidate -> candidate.id() == member.id()))
-                            .map(member -> ". Replica " + member.id() + " stays a member")
-                            .collect(Collectors.joining()));
-        }
-
-        /** The departing replica may have the only copy of entries that the others lack. */
-        void warnOfLedgerGaps(int leavingId) {
-            ClusterConfig current = reconfiguration.currentConfig();
-            if (!current.parameters().hasLedger() || current.replica(leavingId).isEmpty()) {
-                return;
-            }
-            for (ProbeResult seen : session.probe(current)) {
-                LedgerStatus ledger =
-                        seen.news() == null ? null : seen.news().status().ledger();
-                if (seen.id() != leavingId && (ledger == null || ledger.hasGaps())) {
-                    spec.commandLine()
-                            .getErr()
-                            .println("Warning: replica " + seen.id()
-                                    + (ledger == null
-                                            ? " does not report its ledger"
-                                            : " lacks " + ledger.describeGaps())
-                                    + ". Keep the data directory of replica " + leavingId
-                                    + " until 'pbft doctor' reports no gaps.");
-                }
-            }
-        }
-
-        void move(int id, String host, int port) {
-            List<ReplicaInfo> replicas = reconfiguration.replicasWithAddress(id, host, port);
-            applyChange(
-                    id,
-                    replicas,
-                    () -> reconfiguration.applyAndAwaitEra(
-                            replicas, reconfiguration.currentConfig().parameters()));
-            printMessage("replica " + id + " now has the address " + Addresses.format(host, port));
-        }
-
-        private void applyChange(int id, List<ReplicaInfo> replicas, LongSupplier command) {
-            long number = 0;
-            if (options.dryRun()) {
-                Quorum quorum = reconfiguration.dryRun(
-                        replicas, reconfiguration.currentConfig().parameters());
-                if (!options.json()) {
-                    spec.commandLine()
-                            .getOut()
-                            .println(quorum.replicas() + " replicas, of which " + quorum.faulty()
-                                    + " may be faulty. The cluster needs a quorum of " + quorum.quorum());
-                }
-            } else {
-                number = command.getAsLong();
-            }
-            if (options.json()) {
-                ObjectNode document = Json.object();
-                document.put("id", id);
-                document.put("configuration", number);
-                document.put("changed", number > 0);
-                Json.print(spec.commandLine().getOut(), document);
-            }
-        }
-
-        /** Deletes the pack or the new directory of a replica that was rejected. */
-        private static void deleteReplicaFiles(Path path) {
-            try {
-                if (Files.isDirectory(path)) {
-                    try (DirectoryStream<Path> files = Files.newDirectoryStream(path)) {
-                        for (Path file : files) {
-                            Files.delete(file);
-                        }
-                    }
-                }
-                if (Files.exists(path)) {
-                    Files.delete(path);
-                }
-            } catch (IOException e) {
-                throw CliException.usage("cannot remove " + path + ", which belongs to the rejected replica: " + e, e);
-            }
-        }
-
-        void printMessage(String text) {
-            if (!options.json() && !options.dryRun()) {
-                spec.commandLine().getOut().println(text);
-            }
-        }
+        return new Action.AddReplica(owner.name(), new ReplicaInfo(id, host, port, ProposeOptions.requireKey(key)));
     }
 
     /** {@code pbft member add}. */
@@ -267,6 +69,9 @@ public final class MemberCommand extends CommandGroup {
         @Mixin
         private AdminOptions options;
 
+        @Mixin
+        private ProposeOptions proposal;
+
         @Option(
                 names = "--host",
                 paramLabel = "H",
@@ -284,8 +89,15 @@ public final class MemberCommand extends CommandGroup {
                 description = AdminOptions.PUBLIC_KEY_HELP)
         private Optional<PublicKey> publicKey = Optional.empty();
 
+        @Option(names = "--org", paramLabel = "NAME", description = ProposeOptions.OWNER_HELP)
+        private Optional<String> owner = Optional.empty();
+
         @Override
         public Integer call() {
+            if (proposal.isRequested()) {
+                return proposal.write(
+                        admin -> List.of(addition(admin, proposal.organization(admin, owner), host, port, publicKey)));
+            }
             try (AdminSession session = options.connect()) {
                 MemberChange members = new MemberChange(options, spec, session);
                 members.printMessage(String.valueOf(members.addReplica(Optional.empty(), host, port, publicKey)));
@@ -315,6 +127,9 @@ public final class MemberCommand extends CommandGroup {
         @Mixin
         private AdminOptions options;
 
+        @Mixin
+        private ProposeOptions proposal;
+
         @Parameters(paramLabel = "I", description = "The ID of the departing replica.")
         private int id;
 
@@ -333,6 +148,19 @@ public final class MemberCommand extends CommandGroup {
 
         @Override
         public Integer call() {
+            if (proposal.isRequested()) {
+                return proposal.write(admin -> {
+                    ReplicaInfo old = ProposeOptions.replica(admin, id);
+                    return List.of(
+                            new Action.RemoveReplica(id),
+                            addition(
+                                    admin,
+                                    admin.charter().ownerOf(id).orElseThrow(),
+                                    host.orElse(old.host()),
+                                    port.orElse(old.port()),
+                                    publicKey));
+                });
+            }
             try (AdminSession session = options.connect()) {
                 MemberChange members = new MemberChange(options, spec, session);
                 ReplicaInfo leaving = members.requireReplica(id);
@@ -361,6 +189,9 @@ public final class MemberCommand extends CommandGroup {
         @Mixin
         private AdminOptions options;
 
+        @Mixin
+        private ProposeOptions proposal;
+
         @Parameters(paramLabel = "I", description = "The ID of the replica.")
         private int id;
 
@@ -374,6 +205,12 @@ public final class MemberCommand extends CommandGroup {
         public Integer call() {
             if (host.isEmpty() && port.isEmpty()) {
                 throw CliException.usage("specify the new address with --host, --port or both");
+            }
+            if (proposal.isRequested()) {
+                return proposal.write(admin -> {
+                    ReplicaInfo old = ProposeOptions.replica(admin, id);
+                    return List.of(new Action.MoveReplica(id, host.orElse(old.host()), port.orElse(old.port())));
+                });
             }
             try (AdminSession session = options.connect()) {
                 MemberChange members = new MemberChange(options, spec, session);
@@ -399,11 +236,17 @@ public final class MemberCommand extends CommandGroup {
         @Mixin
         private AdminOptions options;
 
+        @Mixin
+        private ProposeOptions proposal;
+
         @Parameters(paramLabel = "I", description = "The ID of the departing replica.")
         private int id;
 
         @Override
         public Integer call() {
+            if (proposal.isRequested()) {
+                return proposal.write(admin -> List.of(new Action.RemoveReplica(id)));
+            }
             try (AdminSession session = options.connect()) {
                 MemberChange members = new MemberChange(options, spec, session);
                 members.removeReplica(members.requireReplica(id));
@@ -424,8 +267,16 @@ public final class MemberCommand extends CommandGroup {
         @Mixin
         private AdminOptions options;
 
+        @Mixin
+        private ProposeOptions proposal;
+
         @Override
         public Integer call() {
+            if (proposal.isRequested()) {
+                // Any proposal that starts an era replaces the waiting proposal.
+                return proposal.write(
+                        admin -> List.of(new Action.SetThreshold(admin.charter().threshold())));
+            }
             try (AdminSession session = options.connect()) {
                 Reconfiguration change =
                         session.reconfiguration(spec.commandLine().getErr());

@@ -3,6 +3,7 @@ package io.pbft.cli.admin;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.pbft.cli.cluster.ClusterDirOption;
 import io.pbft.cli.cluster.ClusterDirectory;
+import io.pbft.cli.governance.ProposeOptions;
 import io.pbft.cli.support.CliException;
 import io.pbft.cli.support.CommandGroup;
 import io.pbft.cli.support.Exit;
@@ -10,6 +11,7 @@ import io.pbft.cli.support.Json;
 import io.pbft.client.admin.internal.Reconfiguration;
 import io.pbft.crypto.Ed25519;
 import io.pbft.protocol.ClusterConfig;
+import io.pbft.protocol.governance.Action;
 import java.io.PrintWriter;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
@@ -65,8 +67,15 @@ public final class ParamsCommand extends CommandGroup {
         @Mixin
         private OfflineChangeOptions offlineOptions;
 
+        @Mixin
+        private ProposeOptions proposal;
+
         @Override
         public Integer call() {
+            if (proposal.isRequested()) {
+                return proposal.write(
+                        admin -> assignments.stream().map(SetCommand::action).toList());
+            }
             ClusterDirectory directory = dir.clusterDirectory();
             ClusterConfig before = directory.readNewestConfig();
             if (before.administrators().exist()) {
@@ -92,6 +101,19 @@ public final class ParamsCommand extends CommandGroup {
             }
             print(directory, from);
             return Exit.OK;
+        }
+
+        private static Action action(String assignment) {
+            String[] parts = split(assignment);
+            return new Action.SetParameter(parts[0], Integer.parseInt(parts[1]));
+        }
+
+        private static String[] split(String assignment) {
+            String[] parts = assignment.split("=", 2);
+            if (parts.length < 2 || !parts[1].matches("[0-9]{1,10}")) {
+                throw CliException.usage("expected NAME=NUMBER, found \"" + assignment + "\"");
+            }
+            return parts;
         }
 
         private void changeOnline(ClusterDirectory directory) {
@@ -131,10 +153,7 @@ public final class ParamsCommand extends CommandGroup {
             ObjectNode document = Json.parse(before.toJson());
             ObjectNode parameters = (ObjectNode) document.get("parameters");
             for (String assignment : assignments) {
-                String[] parts = assignment.split("=", 2);
-                if (parts.length < 2 || !parts[1].matches("[0-9]{1,10}")) {
-                    throw CliException.usage("expected NAME=NUMBER, found \"" + assignment + "\"");
-                }
+                String[] parts = split(assignment);
                 long value = Long.parseLong(parts[1]);
                 if (value <= Integer.MAX_VALUE) {
                     parameters.put(parts[0], (int) value);

@@ -2,17 +2,20 @@ package io.pbft.cli.admin;
 
 import io.pbft.cli.cluster.ClusterDirectory;
 import io.pbft.cli.cluster.PublicKeyConverter;
+import io.pbft.cli.governance.ProposeOptions;
 import io.pbft.cli.support.CliException;
 import io.pbft.cli.support.Exit;
 import io.pbft.cli.support.Json;
 import io.pbft.client.admin.internal.Reconfiguration;
 import io.pbft.protocol.ClusterConfig;
+import io.pbft.protocol.governance.Action;
 import io.pbft.protocol.membership.KeyRenewal;
 import io.pbft.protocol.membership.RecoveryAgentIds;
 import io.pbft.protocol.membership.RecoveryPolicy;
 import io.pbft.replica.server.status.HealthReport;
 import io.pbft.replica.server.status.ProbeResult;
 import java.io.PrintWriter;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
@@ -73,6 +76,9 @@ public final class RecoveryPolicyCommand {
         @Mixin
         private AdminOptions options;
 
+        @Mixin
+        private ProposeOptions proposal;
+
         @Option(
                 names = "--agent",
                 paramLabel = "I=KEY",
@@ -105,6 +111,9 @@ public final class RecoveryPolicyCommand {
 
         @Override
         public Integer call() {
+            if (proposal.isRequested()) {
+                return proposal.write(admin -> actions(admin.config()));
+            }
             try (AdminSession session = options.connect()) {
                 Reconfiguration change =
                         session.reconfiguration(spec.commandLine().getErr());
@@ -123,6 +132,20 @@ public final class RecoveryPolicyCommand {
                 }
                 return apply(change, policy, options, spec.commandLine().getOut());
             }
+        }
+
+        private List<Action> actions(ClusterConfig cluster) {
+            if (pruneHistory) {
+                throw CliException.usage(
+                        "--prune-history cannot be proposed. Run it before the cluster adopts a charter");
+            }
+            RecoveryPolicy policy = buildPolicy(cluster, cluster.era().recovery());
+            List<Action> actions = new ArrayList<>(
+                    List.of(new Action.SetRecovery(policy.periodSeconds(), policy.keyLifetimeSeconds())));
+            policy.agents().stream()
+                    .filter(agent -> agentKeys.containsKey(agent.replica()))
+                    .forEach(agent -> actions.add(new Action.SetRecoveryAgent(agent.replica(), agent.key())));
+            return actions;
         }
 
         private RecoveryPolicy buildPolicy(ClusterConfig cluster, RecoveryPolicy before) {
@@ -191,8 +214,14 @@ public final class RecoveryPolicyCommand {
         @Mixin
         private AdminOptions options;
 
+        @Mixin
+        private ProposeOptions proposal;
+
         @Override
         public Integer call() {
+            if (proposal.isRequested()) {
+                return proposal.write(admin -> List.of(new Action.SetRecovery(0, 0)));
+            }
             try (AdminSession session = options.connect()) {
                 Reconfiguration change =
                         session.reconfiguration(spec.commandLine().getErr());

@@ -1,9 +1,16 @@
 package io.pbft.cli.admin;
 
 import io.pbft.cli.cluster.ServiceNames;
+import io.pbft.cli.governance.ProposeOptions;
 import io.pbft.cli.support.CommandGroup;
 import io.pbft.protocol.BuiltInService;
+import io.pbft.protocol.ClusterSettings;
+import io.pbft.protocol.governance.Action;
+import java.util.List;
+import java.util.Set;
 import java.util.concurrent.Callable;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Model.CommandSpec;
@@ -23,11 +30,25 @@ public final class ServiceCommand extends CommandGroup {
         @Mixin
         private AdminOptions options;
 
+        @Mixin
+        private ProposeOptions proposal;
+
         @Parameters(index = "0", paramLabel = "NAME", description = "The service: zookeeper, etcd or guest.")
         private String name;
 
         int setEnabled(boolean enabled) {
             BuiltInService service = ServiceNames.parse("NAME", name);
+            if (proposal.isRequested()) {
+                return proposal.write(admin -> {
+                    ClusterSettings before = admin.settings();
+                    Set<BuiltInService> disabled = Stream.of(BuiltInService.values())
+                            .filter(each -> each == service
+                                    ? !enabled
+                                    : before.disabled().contains(each))
+                            .collect(Collectors.toSet());
+                    return List.of(new Action.ChangeSettings(before.revision(), before.limitBytes(), disabled));
+                });
+            }
             return SettingsReport.applyAndPrint(
                     settings -> settings.setServiceEnabled(service, enabled, options.dryRun()),
                     options,

@@ -88,6 +88,10 @@ final class ServiceUpgrade {
                         + ".";
     }
 
+    String service() {
+        return service;
+    }
+
     int version() {
         return version;
     }

@@ -36,6 +36,7 @@ final class SettingsReport {
 
     static ObjectNode toJson(ClusterSettings settings) {
         ObjectNode document = Json.object()
+                .put("revision", settings.revision())
                 .put("limitBytes", settings.limitBytes())
                 .put("stateBytes", settings.stateBytes())
                 .put("measuring", settings.measuring());

@@ -1,6 +1,10 @@
 package io.pbft.cli.admin;
 
+import io.pbft.cli.governance.ProposeOptions;
 import io.pbft.cli.support.CliException;
+import io.pbft.protocol.ClusterSettings;
+import io.pbft.protocol.governance.Action;
+import java.util.List;
 import java.util.concurrent.Callable;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
@@ -28,6 +32,9 @@ public final class StateLimitCommand implements Callable<Integer> {
     @Mixin
     private AdminOptions options;
 
+    @Mixin
+    private ProposeOptions proposal;
+
     @Parameters(
             index = "0",
             paramLabel = "SIZE",
@@ -37,6 +44,12 @@ public final class StateLimitCommand implements Callable<Integer> {
     @Override
     public Integer call() {
         long bytes = parseSize("SIZE", size);
+        if (proposal.isRequested()) {
+            return proposal.write(admin -> {
+                ClusterSettings before = admin.settings();
+                return List.of(new Action.ChangeSettings(before.revision(), bytes, before.disabled()));
+            });
+        }
         return SettingsReport.applyAndPrint(
                 settings -> settings.setStateLimit(bytes, options.dryRun()),
                 options,

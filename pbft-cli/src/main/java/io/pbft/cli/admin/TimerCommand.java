@@ -2,6 +2,7 @@ package io.pbft.cli.admin;
 
 import com.fasterxml.jackson.databind.node.ArrayNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
+import io.pbft.cli.governance.ProposeOptions;
 import io.pbft.cli.support.CliException;
 import io.pbft.cli.support.CommandGroup;
 import io.pbft.cli.support.Exit;
@@ -12,6 +13,7 @@ import io.pbft.client.admin.internal.AdminConnection;
 import io.pbft.client.admin.internal.TimerChanges;
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.KeyFiles;
+import io.pbft.protocol.governance.Action;
 import io.pbft.protocol.membership.TimerInfo;
 import io.pbft.protocol.service.Timer;
 import java.io.PrintWriter;
@@ -112,7 +114,8 @@ public final class TimerCommand extends CommandGroup {
             name = "cancel",
             description = {
                 "Cancel one or all timers of a client without executing their operations.",
-                "Exits with 1 if a name is given and the client has no such timer."
+                "Exits with 1 if a name is given and the client has no such timer. Under a charter, the"
+                        + " timers of a revoked client need no proposal."
             },
             footer = {"Examples:", "  pbft timer cancel --dir D 3", "  pbft timer cancel --dir D 3 rent"})
     static final class Cancel implements Callable<Integer> {
@@ -121,6 +124,9 @@ public final class TimerCommand extends CommandGroup {
 
         @Mixin
         private AdminOptions options;
+
+        @Mixin
+        private ProposeOptions proposal;
 
         @Parameters(index = "0", paramLabel = "J", description = "The client that set the timers.")
         private int client;
@@ -140,9 +146,18 @@ public final class TimerCommand extends CommandGroup {
                     .isPresent()) {
                 throw CliException.usage("NAME: a timer's name has 1 to " + Timer.NAME_BYTES_MAX + " bytes.");
             }
+            boolean withoutApprovals = proposal.isOmittedUnderCharter();
+            if (!withoutApprovals && proposal.isRequested()) {
+                return proposal.write(admin -> List.of(new Action.CancelTimers(
+                        ProposeOptions.client(admin, client).id(), name.orElse(""))));
+            }
             return withConnection(options, session -> {
                 requireClient(session, client);
-                session.requireSignatures(session.readRegistry());
+                if (!withoutApprovals) {
+                    session.requireSignatures(session.readRegistry());
+                } else if (session.readRegistry().find(client).orElseThrow().active()) {
+                    throw ProposeOptions.missingOption();
+                }
                 TimerChanges timers = new TimerChanges(session);
                 long count = options.dryRun()
                         ? timers.list(timer -> timer.client() == client

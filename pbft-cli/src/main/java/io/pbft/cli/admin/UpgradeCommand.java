@@ -4,6 +4,7 @@ import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.pbft.cli.cluster.ClusterDirOption;
 import io.pbft.cli.cluster.ClusterDirectory;
 import io.pbft.cli.cluster.StatusResult;
+import io.pbft.cli.governance.ProposeOptions;
 import io.pbft.cli.support.CliException;
 import io.pbft.cli.support.CommandGroup;
 import io.pbft.cli.support.Exit;
@@ -21,6 +22,7 @@ import java.nio.file.Path;
 import java.security.SecureRandom;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Objects;
 import java.util.Optional;
 import java.util.concurrent.Callable;
 import org.jspecify.annotations.Nullable;
@@ -101,6 +103,9 @@ public final class UpgradeCommand extends CommandGroup {
         @Mixin
         private OfflineChangeOptions offlineOptions;
 
+        @Mixin
+        private ProposeOptions proposal;
+
         @Option(
                 names = "--service",
                 paramLabel = "NAME=VERSION",
@@ -114,6 +119,14 @@ public final class UpgradeCommand extends CommandGroup {
         public Integer call() {
             ClusterDirectory directory = dir.clusterDirectory();
             ClusterConfig found = directory.readNewestConfig();
+            if (service == null && found.charter().exists()) {
+                throw CliException.usage(
+                        "a cluster with a charter already runs the latest protocol version. Specify --service");
+            }
+            if (proposal.isRequested()) {
+                ServiceUpgrade upgrade = new ServiceUpgrade(Objects.requireNonNullElse(service, ""));
+                return proposal.write(admin -> List.of(admin.activation(upgrade.service(), upgrade.version())));
+            }
             if (service != null) {
                 return activateServiceVersion(directory, new ServiceUpgrade(service));
             }

@@ -40,7 +40,7 @@ public final class ClientIdentityOptions {
     public ClientConfig config() {
         ClusterDirectory directory = dir.clusterDirectory();
         ClusterConfig cluster = directory.readNewestConfig();
-        if (!cluster.has(NodeId.client(client))) {
+        if (!cluster.has(NodeId.client(client)) && !cluster.charter().exists()) {
             throw CliException.usage("--client: there is no client " + client + " in " + directory.configFile()
                     + ", which lists " + Failures.pluralize(cluster.clients().size(), "client") + " (IDs start at 0)");
         }

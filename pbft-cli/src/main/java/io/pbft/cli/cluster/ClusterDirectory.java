@@ -134,6 +134,18 @@ public record ClusterDirectory(Path path) {
         return path.resolve("admin-" + id);
     }
 
+    public Path operatorDirectory() {
+        return path.resolve("operator");
+    }
+
+    public Path operatorKeyFile() {
+        return operatorDirectory().resolve("key.pem");
+    }
+
+    public Path approvalDirectory() {
+        return path.resolve("approval");
+    }
+
     /**
      * Returns the newest configuration stored here, either in {@code cluster.json} or in a replica's directory.
      *

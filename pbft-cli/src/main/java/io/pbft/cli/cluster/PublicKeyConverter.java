@@ -1,31 +1,32 @@
 package io.pbft.cli.cluster;
 
-import io.pbft.crypto.Bytes;
-import io.pbft.crypto.Ed25519;
-import io.pbft.crypto.KeyFiles;
+import io.pbft.cli.support.Failures;
 import io.pbft.crypto.PublicKey;
+import io.pbft.crypto.PublicKeyFormats;
+import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.util.Locale;
 import picocli.CommandLine.ITypeConverter;
 import picocli.CommandLine.TypeConversionException;
 
-/** Parses {@code --public-key}: the 64 hexadecimal digits that {@code pbft key generate} prints, or a PEM file. */
+/** Parses a public key: the 64 hexadecimal digits that {@code pbft key generate} prints, an OpenSSH line, or a file. */
 public final class PublicKeyConverter implements ITypeConverter<PublicKey> {
     @Override
     public PublicKey convert(String text) {
-        String digits = text.strip().toLowerCase(Locale.ROOT);
         try {
-            if (digits.matches("[0-9a-f]{64}")) {
-                return new Ed25519().publicKey(Bytes.fromHex(digits));
+            if (text.strip().matches("(?s)[0-9a-fA-F]{64}|ssh-\\S+ AAAA.*")) {
+                return PublicKeyFormats.parse(text);
             }
             if (Files.exists(Path.of(text))) {
-                return KeyFiles.readPublic(Path.of(text), new Ed25519());
+                return PublicKeyFormats.read(Path.of(text));
             }
-        } catch (IllegalArgumentException | KeyFiles.KeyFileException e) {
+        } catch (IllegalArgumentException e) {
             throw new TypeConversionException("not a valid Ed25519 public key: " + e.getMessage());
+        } catch (IOException e) {
+            throw new TypeConversionException("cannot read " + text + ": " + Failures.describeFileError(e));
         }
         throw new TypeConversionException(
-                "expected the 64 hexadecimal digits that 'pbft key generate' prints, or an existing PEM file");
+                "expected the 64 hexadecimal digits that 'pbft key generate' prints, or an existing PEM"
+                        + " or OpenSSH file");
     }
 }

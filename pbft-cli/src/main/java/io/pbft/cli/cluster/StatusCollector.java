@@ -17,8 +17,10 @@ import io.pbft.replica.server.status.ProbeResult;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.time.Duration;
+import java.util.Comparator;
 import java.util.List;
 import java.util.Optional;
+import java.util.stream.Stream;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -85,6 +87,12 @@ public final class StatusCollector {
     /** Returns the first current administrator key that is in this directory and usable. */
     private static Optional<ClientKey> findAdminKey(ClusterDirectory folder, ClusterConfig cluster) {
         List<PublicKey> keys = cluster.administrators().keys();
+        if (cluster.charter().exists() && Files.exists(folder.operatorKeyFile())) {
+            Bytes key = KeyFiles.readPrivate(folder.operatorKeyFile());
+            return cluster.charter()
+                    .byOperatorKey(new Ed25519().signer(key).publicKey())
+                    .map(own -> new ClientKey(Administrators.FIRST_ID + own.id(), key));
+        }
         for (int i = 0; i < keys.size(); i++) {
             try {
                 Bytes key = KeyFiles.readPrivate(folder.adminDirectory(i).resolve("key.pem"));
@@ -100,6 +108,10 @@ public final class StatusCollector {
 
     /** Returns the first local client key that matches the configuration. */
     private static Optional<ClientKey> findClientKey(ClusterDirectory folder, ClusterConfig cluster) {
+        if (cluster.charter().exists()) {
+            // The file need not list the clients, and an operator key cannot be revoked like theirs.
+            return findAdminKey(folder, cluster).or(() -> findUnlistedClientKey(folder));
+        }
         Ed25519 scheme = new Ed25519();
         boolean other = false;
         for (ClusterConfig.ClientInfo client : cluster.clients()) {
@@ -117,6 +129,17 @@ public final class StatusCollector {
                     + ", which appears to belong to a different cluster. Copy the replicas' cluster.json here");
         }
         return Optional.empty();
+    }
+
+    private static Optional<ClientKey> findUnlistedClientKey(ClusterDirectory folder) {
+        return Stream.ofNullable(folder.path().toFile().list())
+                .flatMap(Stream::of)
+                .filter(name -> name.matches("client-[0-9]{1,5}"))
+                .map(name -> Integer.valueOf(name.substring("client-".length())))
+                .filter(id -> Files.exists(folder.clientDirectory(id).resolve("key.pem")))
+                .max(Comparator.naturalOrder())
+                .map(id -> new ClientKey(
+                        id, KeyFiles.readPrivate(folder.clientDirectory(id).resolve("key.pem"))));
     }
 
     private static Optional<ClusterHealth> queryViaLocalReplica(ReplicaFolder folder) {

@@ -12,6 +12,8 @@ import java.nio.file.StandardCopyOption;
 import java.nio.file.StandardOpenOption;
 import java.nio.file.attribute.PosixFilePermissions;
 import java.security.SecureRandom;
+import java.util.List;
+import java.util.stream.Stream;
 
 /**
  * Stores private keys that were generated on this machine and do not belong to a replica or client yet. Each key is in
@@ -24,12 +26,20 @@ public record UnassignedKeyStore(Path clusterDirectory) {
         return clusterDirectory.resolve("new-keys");
     }
 
-    Path file(PublicKey key) {
+    public Path file(PublicKey key) {
         return directory().resolve(key + ".pem");
     }
 
     public boolean contains(PublicKey key) {
         return Files.exists(file(key));
+    }
+
+    public List<PublicKey> list() {
+        return Stream.ofNullable(directory().toFile().list())
+                .flatMap(Stream::of)
+                .filter(name -> name.matches("[0-9a-f]{64}\\.pem"))
+                .map(name -> new PublicKey(Bytes.fromHex(name.replace(".pem", ""))))
+                .toList();
     }
 
     public PublicKey generate() throws IOException {

@@ -6,6 +6,7 @@ import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import io.pbft.cli.ClusterFixture;
 import io.pbft.cli.PbftProcess;
+import io.pbft.replica.server.net.FreePorts;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -51,7 +52,7 @@ class TutorialIT {
         // "pbft up" reuses an existing cluster, which lets the test choose free ports.
         ClusterFixture.create(dir, 1);
 
-        assertThat(follow("first-cluster.md", dir)).isEqualTo(4);
+        assertThat(follow(page("first-cluster.md"), dir)).isEqualTo(4);
         assertThat(servers).hasSize(2);
 
         JsonNode replicas = replicaStatus(dir);
@@ -70,7 +71,7 @@ class TutorialIT {
             Files.createSymbolicLink(temp.resolve(module), Path.of("..", module).toRealPath());
         }
         try {
-            assertThat(follow("first-service.md", dir)).isEqualTo(1);
+            assertThat(follow(page("first-service.md"), dir)).isEqualTo(1);
             assertThat(servers).hasSize(1);
         } finally {
             Files.delete(temp.resolve("examples"));
@@ -78,16 +79,33 @@ class TutorialIT {
         }
     }
 
+    @Test
+    @Timeout(600)
+    void severalOrganizationsTutorialWorksAsWritten(@TempDir Path temp) throws Exception {
+        String page = page("several-organizations.md");
+        List<Integer> ports = FreePorts.reserveOn("127.0.0.1", 5);
+        for (int i = 0; i < ports.size(); i++) {
+            page = page.replace("127.0.0.1:" + (7000 + i), "127.0.0.1:" + ports.get(i));
+        }
+        assertThat(follow(page, temp.resolve("cluster"))).isGreaterThanOrEqualTo(4);
+    }
+
+    private static String page(String name) throws IOException {
+        return Files.readString(PAGES.resolve(name));
+    }
+
     /** Runs the shell blocks of a page, and returns the number of outputs that it compared. */
     private int follow(String page, Path dir) throws Exception {
         int outputsCompared = 0;
-        Matcher step = STEP.matcher(Files.readString(PAGES.resolve(page)));
+        Matcher step = STEP.matcher(page);
         while (step.find()) {
             String commands = step.group(1);
             if (commands.startsWith("./pbft up ")) {
                 startServer(commands, dir, "4 replicas are up");
             } else if (commands.startsWith("./pbft replica ")) {
-                startServer(commands, dir, "replica 0 serves");
+                for (String command : commands.lines().toList()) {
+                    startServer(command.replaceFirst(" 2> .*&", "") + "\n", dir, " serves");
+                }
             } else {
                 String output = run(commands, dir);
                 if (step.group(2) != null) {

@@ -21,7 +21,6 @@ import java.util.Set;
 import java.util.TreeSet;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
-import java.util.stream.Stream;
 
 /**
  * Runs the steps of an {@code output-RELEASE.txt} file against four replicas in this process. In such a file, a line that starts
@@ -108,26 +107,11 @@ final class OutputScenario implements AutoCloseable {
 
     private void start() throws IOException {
         Path dir = temp.resolve("c");
-        movePorts(dir, DEFAULT_PORT, ports);
+        ReleasedArchive.movePorts(dir, DEFAULT_PORT, ports);
         ClusterConfig cluster = ClusterConfig.read(dir.resolve("cluster.json"), new Ed25519());
         for (int id = 0; id < REPLICAS; id++) {
             servers.add(ReplicaServer.start(
                     cluster, id, dir.resolve("replica-" + id), BuiltInServices.of(cluster), ServerOptions.DEFAULT));
-        }
-    }
-
-    /** Replaces the consecutive ports that start at {@code firstPort} in every configuration file below {@code dir}. */
-    static void movePorts(Path dir, int firstPort, List<Integer> ports) throws IOException {
-        try (Stream<Path> files = Files.walk(dir)) {
-            for (Path file :
-                    files.filter(path -> path.toString().endsWith(".json")).toList()) {
-                String text = Files.readString(file);
-                for (int id = 0; id < ports.size(); id++) {
-                    // The result has no space after the colon, so a later round cannot replace it again.
-                    text = text.replace("\"port\" : " + (firstPort + id) + ",", "\"port\":" + ports.get(id) + ",");
-                }
-                Files.writeString(file, text);
-            }
         }
     }
 

@@ -5,15 +5,17 @@ import java.io.InputStream;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.attribute.PosixFilePermissions;
+import java.util.List;
 import java.util.Objects;
+import java.util.stream.Stream;
 import java.util.zip.ZipEntry;
 import java.util.zip.ZipInputStream;
 
 /** Extracts a test resource with the files that a release has written. */
-final class ReleasedArchive {
+public final class ReleasedArchive {
     private ReleasedArchive() {}
 
-    static void unpack(String resource, Path target) throws IOException {
+    public static void unpack(String resource, Path target) throws IOException {
         InputStream archive = Objects.requireNonNull(ReleasedArchive.class.getResourceAsStream(resource));
         try (ZipInputStream in = new ZipInputStream(archive)) {
             for (ZipEntry entry = in.getNextEntry(); entry != null; entry = in.getNextEntry()) {
@@ -21,6 +23,21 @@ final class ReleasedArchive {
                 Files.createDirectories(file.getParent());
                 Files.copy(in, file);
                 Files.setPosixFilePermissions(file, PosixFilePermissions.fromString("rw-------"));
+            }
+        }
+    }
+
+    /** Replaces the consecutive ports that start at {@code firstPort} in every configuration file below {@code dir}. */
+    public static void movePorts(Path dir, int firstPort, List<Integer> ports) throws IOException {
+        try (Stream<Path> files = Files.walk(dir)) {
+            for (Path file :
+                    files.filter(path -> path.toString().endsWith(".json")).toList()) {
+                String text = Files.readString(file);
+                for (int id = 0; id < ports.size(); id++) {
+                    // The result has no space after the colon, so a later round cannot replace it again.
+                    text = text.replace("\"port\" : " + (firstPort + id) + ",", "\"port\":" + ports.get(id) + ",");
+                }
+                Files.writeString(file, text);
             }
         }
     }

@@ -97,7 +97,7 @@ class ReleasedDataTest {
         Path dir = temp.resolve("c");
         // Clients that start in era 0 would adopt the original ports from the signed reconfiguration.
         Files.copy(secondEra, firstEra, StandardCopyOption.REPLACE_EXISTING);
-        OutputScenario.movePorts(dir, firstPort, FreePorts.reserveOn("127.0.0.1", 5));
+        ReleasedArchive.movePorts(dir, firstPort, FreePorts.reserveOn("127.0.0.1", 5));
         start(dir, 0, 1, 2, 4);
 
         Map<String, String> expected = entriesInBackup();

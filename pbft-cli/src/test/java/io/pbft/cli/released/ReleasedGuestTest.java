@@ -57,7 +57,7 @@ class ReleasedGuestTest {
     void unpack(@TempDir Path temp) throws IOException {
         ReleasedArchive.unpack("/guest-0.3.0.zip", temp);
         dir = temp.resolve("c");
-        OutputScenario.movePorts(dir, FIRST_PORT, FreePorts.reserveOn("127.0.0.1", 4));
+        ReleasedArchive.movePorts(dir, FIRST_PORT, FreePorts.reserveOn("127.0.0.1", 4));
     }
 
     @AfterEach

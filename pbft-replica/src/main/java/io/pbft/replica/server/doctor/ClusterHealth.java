@@ -1,9 +1,14 @@
 package io.pbft.replica.server.doctor;
 
 import com.fasterxml.jackson.annotation.JsonIgnoreProperties;
+import com.fasterxml.jackson.annotation.JsonInclude;
 import io.pbft.protocol.ClusterConfig;
+import io.pbft.protocol.governance.Charter;
 import io.pbft.replica.server.status.ProbeResult;
 import java.util.List;
+import java.util.Map;
+import java.util.TreeMap;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The health of the whole cluster, as returned by {@code GET /cluster} on the admin endpoint.
@@ -11,9 +16,29 @@ import java.util.List;
  * @param self the replica that collected the data, or -1
  * @param headline whether the cluster is available and how many more failures it tolerates
  * @param findings the current problems, with blocking ones first
+ * @param charter null if administrators govern the cluster
  */
 @JsonIgnoreProperties(ignoreUnknown = true)
-public record ClusterHealth(int self, String headline, List<Finding> findings, List<ProbeResult> replicas) {
+public record ClusterHealth(
+        int self,
+        String headline,
+        List<Finding> findings,
+        List<ProbeResult> replicas,
+        @JsonInclude(JsonInclude.Include.NON_NULL) @Nullable Governance charter) {
+    /** The organizations that govern the cluster, with the IDs of their replicas. */
+    @JsonIgnoreProperties(ignoreUnknown = true)
+    public record Governance(int threshold, Map<String, List<Integer>> organizations) {
+        static @Nullable Governance of(Charter charter) {
+            Map<String, List<Integer>> organizations = new TreeMap<>();
+            charter.organizations().forEach(each -> organizations.put(each.name(), each.replicas()));
+            return charter.exists() ? new Governance(charter.threshold(), organizations) : null;
+        }
+    }
+
+    public ClusterHealth(int self, String headline, List<Finding> findings, List<ProbeResult> replicas) {
+        this(self, headline, findings, replicas, null);
+    }
+
     public ClusterHealth {
         findings = List.copyOf(findings);
         replicas = List.copyOf(replicas);
@@ -32,6 +57,10 @@ public record ClusterHealth(int self, String headline, List<Finding> findings, L
             }
         }
         return new ClusterHealth(
-                self, Diagnosis.headline(cluster, replicas), Diagnosis.of(cluster, replicas), replicas);
+                self,
+                Diagnosis.headline(cluster, replicas),
+                Diagnosis.of(cluster, replicas),
+                replicas,
+                Governance.of(cluster.charter()));
     }
 }

@@ -59,6 +59,8 @@ public record Finding(String code, boolean blocks, String what, String how, Stri
         CLOCK_SKEW("Replica I has a skewed clock."),
         LOCAL_CLOCK_SKEW("This machine has a skewed clock."),
         CONFIG_MISMATCH("Replica I runs with a different cluster.json."),
+        ORGANIZATION_EXCEEDS_F("Organization I runs more replicas than may be faulty, so all others must trust it."),
+        SINGLE_APPROVER("Any one organization can approve a change alone."),
         SERVICE_MISMATCH("Replica I runs a different service program than its peers."),
         VERSION_MISMATCH("The replicas run different versions."),
         REPLICA_DIVERGES("Replica I repeatedly diverges from the state of its peers."),
@@ -79,7 +81,7 @@ public record Finding(String code, boolean blocks, String what, String how, Stri
             this.summaryTemplate = summaryTemplate;
         }
 
-        /** Returns the sentence with the placeholders I (a replica or client), J (several replicas) and V (a view). */
+        /** Returns the sentence with the placeholders I (a node or organization), J (several replicas) and V (a view). */
         String summaryTemplate() {
             return summaryTemplate;
         }

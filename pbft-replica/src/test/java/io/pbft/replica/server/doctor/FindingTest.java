@@ -3,7 +3,11 @@ package io.pbft.replica.server.doctor;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.fasterxml.jackson.databind.ObjectMapper;
+import io.pbft.crypto.Ed25519;
+import io.pbft.crypto.PublicKey;
 import io.pbft.protocol.ClusterConfig;
+import io.pbft.protocol.governance.Descriptor;
+import io.pbft.protocol.governance.Genesis;
 import io.pbft.replica.server.NewCluster;
 import io.pbft.replica.server.ReplicaStatus;
 import io.pbft.replica.server.doctor.Finding.Kind;
@@ -15,6 +19,7 @@ import io.pbft.replica.server.status.SettingsStatus;
 import io.pbft.replica.server.status.Versions;
 import java.io.IOException;
 import java.nio.file.Path;
+import java.security.SecureRandom;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
@@ -63,6 +68,24 @@ class FindingTest {
 
     private void says(int id, String status) {
         seen.set(id, sighting(id, status, "1", List.of()));
+    }
+
+    /** Gives two replicas to each of two organizations, either of which can approve alone. */
+    private Object[] charterScene(Kind kind) {
+        List<Descriptor> founders = new ArrayList<>();
+        for (String name : List.of("acme", "birch")) {
+            founders.add(new Descriptor(
+                    name,
+                    newKey(),
+                    newKey(),
+                    List.of(new Descriptor.Replica(name, 1, newKey()), new Descriptor.Replica(name, 2, newKey()))));
+        }
+        cluster = Genesis.build(founders, 1, cluster.parameters());
+        return kind == Kind.SINGLE_APPROVER ? new Object[0] : new Object[] {"acme"};
+    }
+
+    private static PublicKey newKey() {
+        return new Ed25519().signer(Ed25519.newPrivateKey(new SecureRandom())).publicKey();
     }
 
     private void withClock(int id, long aheadMillis) {
@@ -167,6 +190,13 @@ class FindingTest {
     }
 
     /** Makes two replicas reject messages from client 5. */
+    private Object[] slowPrimaryScene() {
+        return after(
+                () -> each(
+                        2, id -> says(id, "'state':'NORMAL','concerns':" + "[{'kind':'SLOW','replica':3,'amount':3}]")),
+                3);
+    }
+
     private Object[] refused(String reason) {
         return after(() -> each(2, id -> says(id, "'state':'NORMAL','refused':{'client-5':{'" + reason + "':7}}")), 5);
     }
@@ -202,15 +232,7 @@ class FindingTest {
                     case ISOLATED_VIEW_CHANGE -> after(() -> says(3, "'state':'VIEW_CHANGE','view':4"), 3, 4);
                     case VIEW_CHANGE -> after(() -> each(4, id -> says(id, "'state':'VIEW_CHANGE','view':4")), 3, 4);
                     case FREQUENT_VIEW_CHANGES -> after(() -> each(2, id -> sawPrimariesReplaced(id, 6)));
-                    case SLOW_PRIMARY ->
-                        after(
-                                () -> each(
-                                        2,
-                                        id -> says(
-                                                id,
-                                                "'state':'NORMAL','concerns':"
-                                                        + "[{'kind':'SLOW','replica':3,'amount':3}]")),
-                                3);
+                    case SLOW_PRIMARY -> slowPrimaryScene();
                     case STATE_TRANSFER -> after(() -> says(3, "'state':'NORMAL'," + TRANSFER), 3);
                     case STATE_PARTS_LOST ->
                         after(() -> says(3, "'state':'NORMAL','events':{'STATE_PARTS_LOST':1}," + TRANSFER), 3);
@@ -229,6 +251,7 @@ class FindingTest {
                         after(() -> each(3, id -> says(id, "'state':'NORMAL','otherConfigurations':{'3':['x']}")), 3);
                     case SERVICE_MISMATCH ->
                         after(() -> each(3, id -> says(id, "'state':'NORMAL'," + OTHER_PROGRAM)), 3);
+                    case ORGANIZATION_EXCEEDS_F, SINGLE_APPROVER -> charterScene(kind);
                     case REPLICA_REMOVED -> after(() -> says(3, "'state':'REMOVED'"), 3);
                     case VERSION_MISMATCH -> after(() -> seen.set(3, sighting(3, "'state':'NORMAL'", "2", List.of())));
                     case STATES_DIFFER ->

@@ -1,0 +1,200 @@
+package io.pbft.cli.governance;
+
+import com.fasterxml.jackson.databind.node.ObjectNode;
+import io.pbft.cli.cluster.ClusterDirOption;
+import io.pbft.cli.support.CommandGroup;
+import io.pbft.cli.support.Exit;
+import io.pbft.cli.support.Json;
+import io.pbft.client.admin.AdminClient;
+import io.pbft.client.admin.ProposalResult;
+import io.pbft.crypto.Signature;
+import io.pbft.protocol.governance.Proposal;
+import io.pbft.protocol.membership.Change.Approval;
+import java.io.PrintWriter;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.concurrent.Callable;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
+import picocli.CommandLine.Model.CommandSpec;
+import picocli.CommandLine.Option;
+import picocli.CommandLine.Parameters;
+import picocli.CommandLine.Spec;
+
+/** {@code pbft proposal}. */
+@Command(
+        name = "proposal",
+        description = "Review, approve and submit changes to a cluster that several organizations govern.",
+        subcommands = {
+            ProposalCommand.Show.class,
+            ProposalCommand.Approve.class,
+            ProposalCommand.Payload.class,
+            ProposalCommand.Attach.class,
+            ProposalCommand.Submit.class
+        })
+public final class ProposalCommand extends CommandGroup {
+    /** An offline command that reads one file and checks it against the reviewer's directory. */
+    abstract static class ReviewingCommand implements Callable<Integer> {
+        @Spec
+        CommandSpec spec;
+
+        @Mixin
+        private ClusterDirOption dir;
+
+        @Parameters(index = "0", paramLabel = "FILE", description = "The proposal, genesis or descriptor.")
+        Path file;
+
+        OrganizationDirectory own() {
+            return new OrganizationDirectory(dir.clusterDirectory());
+        }
+
+        Signable read() {
+            return Signable.read(file, own());
+        }
+    }
+
+    @Command(
+            name = "show",
+            description = {
+                "Describe the content that an approval of the file would sign.",
+                "Works offline, with the present values from D. To bring D up to date, run 'pbft"
+                        + " config'. Text around the file's block is not signed, and is ignored."
+            },
+            footer = {"Example:", "  pbft proposal show --dir D change.proposal"})
+    static final class Show extends ReviewingCommand {
+        @Override
+        public Integer call() {
+            read().review().print(spec.commandLine().getOut());
+            return Exit.OK;
+        }
+    }
+
+    @Command(
+            name = "approve",
+            description = {
+                "Sign a proposal with the approval key, and print the approval.",
+                "Works offline, and repeats the description on standard error. Read it first with 'pbft"
+                        + " proposal show', because an approval cannot be withdrawn."
+            },
+            footer = {"Example:", "  pbft proposal approve --dir D change.proposal > acme.approval"})
+    static class Approve extends ReviewingCommand {
+        @Mixin
+        private ApprovalKeyOptions key;
+
+        @Override
+        public Integer call() {
+            Signable signable = read();
+            signable.result()
+                    .apply(key.approve(signable, own(), spec.commandLine().getErr()))
+                    .print(spec);
+            return Exit.OK;
+        }
+    }
+
+    @Command(
+            name = "payload",
+            description = {
+                "Write the bytes that an external signer, such as a hardware module, must sign with plain Ed25519.",
+                "Works offline, and prints the description. Continue with 'pbft proposal attach'."
+            },
+            footer = {"Example:", "  pbft proposal payload --dir D change.proposal change.payload"})
+    static final class Payload extends ReviewingCommand {
+        @Parameters(index = "1", paramLabel = "PAYLOAD", description = "The new file for the bytes.")
+        private Path payloadFile;
+
+        @Override
+        public Integer call() {
+            TextBlock.writeNew(
+                    payloadFile, read().reviewedPayload(spec.commandLine().getOut()));
+            return Exit.OK;
+        }
+    }
+
+    @Command(
+            name = "attach",
+            description = "Verify an external signer's signature, and print the approval or the signed descriptor.",
+            footer = {"Example:", "  pbft proposal attach --dir D change.proposal change.sig > acme.approval"})
+    static final class Attach extends ReviewingCommand {
+        @Parameters(index = "1", paramLabel = "SIGNATURE", description = "The file with the 64 bytes of the signature.")
+        private Path signatureFile;
+
+        @Override
+        public Integer call() {
+            byte[] bytes = TextBlock.readBounded(signatureFile);
+            if (bytes.length != Signature.SIZE) {
+                throw TextBlock.error(
+                        signatureFile,
+                        "expected a raw Ed25519 signature of " + Signature.SIZE + " bytes, found " + bytes.length
+                                + " bytes");
+            }
+            Signable signable = read();
+            signable.reviewedPayload(spec.commandLine().getErr());
+            signable.result()
+                    .apply(signable.approvalWith(Signature.copyOf(bytes, 0, bytes.length)))
+                    .print(spec);
+            return Exit.OK;
+        }
+    }
+
+    @Command(
+            name = "submit",
+            description = {
+                "Submit a proposal with its approvals. Any organization may do this.",
+                "Waits until the change is active, unless it adds replicas. Prints the IDs of new clients."
+            },
+            footer = {"Example:", "  pbft proposal submit --dir D change.proposal *.approval"})
+    static final class Submit implements Callable<Integer> {
+        @Spec
+        private CommandSpec spec;
+
+        @Mixin
+        private ClusterDirOption dir;
+
+        @Parameters(index = "0", paramLabel = "PROPOSAL", description = "The proposal.")
+        private Path file;
+
+        @Parameters(
+                index = "1..*",
+                arity = "1..*",
+                paramLabel = "APPROVAL",
+                description = "One approval per organization.")
+        private List<Path> approvalFiles;
+
+        @Option(names = "--json", description = "Print one JSON document.")
+        private boolean json;
+
+        @Override
+        public Integer call() {
+            Proposal proposal = TextBlock.read(file, TextBlock.Kind.PROPOSAL, Proposal::decode);
+            List<Approval> approvals = approvalFiles.stream()
+                    .map(each -> Documents.approval(each, file, proposal.signingPayload()))
+                    .toList();
+            try (AdminClient admin = new OrganizationDirectory(dir.clusterDirectory()).connect()) {
+                ProposalResult result = admin.submit(proposal, approvals);
+                if (!result.pending()) {
+                    dir.clusterDirectory().saveIfLaterEra(admin.config());
+                }
+                print(result);
+            }
+            return Exit.OK;
+        }
+
+        private void print(ProposalResult result) {
+            PrintWriter out = spec.commandLine().getOut();
+            if (json) {
+                ObjectNode document = Json.object().put("pending", result.pending());
+                result.addedClients().forEach(document.putArray("addedClients")::add);
+                Json.print(out, document);
+            } else {
+                out.println(
+                        result.pending()
+                                ? "The proposal is accepted. If it adds replicas, their owners run 'pbft org"
+                                        + " join' and start them. If it replaces your operator key, run 'pbft"
+                                        + " key install"
+                                        + " operator'."
+                                : "The proposal has taken effect.");
+                result.addedClients().forEach(id -> out.println("The new client is client-" + id + "."));
+            }
+        }
+    }
+}

@@ -1,0 +1,307 @@
+package io.pbft.cli.governance;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import io.pbft.cli.support.Failures;
+import io.pbft.cli.support.Json;
+import io.pbft.crypto.Bytes;
+import io.pbft.crypto.PublicKey;
+import io.pbft.protocol.BuiltInService;
+import io.pbft.protocol.ClusterConfig;
+import io.pbft.protocol.ClusterConfig.ReplicaInfo;
+import io.pbft.protocol.Rights;
+import io.pbft.protocol.governance.Action;
+import io.pbft.protocol.governance.ClientRecord;
+import io.pbft.protocol.governance.EraConfig;
+import io.pbft.protocol.governance.Organization;
+import io.pbft.protocol.governance.Proposal;
+import io.pbft.protocol.membership.RecoveryPolicy;
+import io.pbft.protocol.wire.Addresses;
+import java.time.Instant;
+import java.time.temporal.ChronoUnit;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Locale;
+import java.util.Optional;
+import java.util.function.Function;
+import java.util.stream.StreamSupport;
+
+/**
+ * Describes a proposal from its signed bytes. The reviewer's own directory supplies only the present values. Every action
+ * is listed even if it appears to change nothing, because that directory may be out of date.
+ */
+final class ProposalReview {
+    private static final String NONE = "none";
+    private static final String UNKNOWN = "unknown here; 'pbft config' updates this directory";
+
+    private final ClusterConfig cluster;
+    private final JsonNode lastConfig;
+    private final ReviewText text = new ReviewText();
+
+    private ProposalReview(ClusterConfig cluster, JsonNode lastConfig) {
+        this.cluster = cluster;
+        this.lastConfig = lastConfig;
+    }
+
+    /**
+     * @param lastConfig the last output of {@code pbft config --json}, or a missing node
+     * @throws IllegalArgumentException if the proposal cannot be applied to {@code cluster}
+     */
+    static ReviewText of(Proposal proposal, ClusterConfig cluster, JsonNode lastConfig) {
+        EraConfig before = EraConfig.of(cluster);
+        EraConfig after = proposal.kind() == Action.Kind.ERA ? before.preview(proposal) : before;
+        ProposalReview review = new ProposalReview(cluster, lastConfig);
+        ReviewText text = review.text;
+        text.line("Proposal " + proposal.digest().toHex());
+        text.value("cluster", proposal.clusterId().toHex());
+        text.value("charter", proposal.charterId().toHex());
+        text.value("expires", Instant.ofEpochMilli(proposal.expiresMillis()).truncatedTo(ChronoUnit.SECONDS));
+        text.value(
+                "needs",
+                Failures.pluralize(before.charter().threshold(), "approval") + " from "
+                        + ReviewText.names(before.charter()));
+        proposal.actions().forEach(review::describe);
+        text.outcome(after);
+        if (after.parameters().hasLedger() && !before.parameters().hasLedger()) {
+            text.warn("The ledger cannot be disabled again, and grows on every replica until it is pruned.");
+        }
+        if (before.recovery().isEnabled() || after.recovery().isEnabled()) {
+            review.describeRecovery(after);
+        }
+        return text;
+    }
+
+    private void describe(Action action) {
+        if (action instanceof Action.Admit admit) {
+            text.line("Admit the organization " + admit.name());
+            text.value("approval key", newKey(admit.approvalKey()));
+            text.value("operator key", newKey(admit.operatorKey()));
+        } else if (action instanceof Action.Expel expel) {
+            text.line("Expel the organization " + expel.name());
+            text.value(
+                    "removes",
+                    "its keys, its replicas " + organization(expel.name(), Organization::replicas)
+                            + " and their recovery agents");
+            text.value("revokes", "all of its clients, whose timers then no longer fire");
+        } else if (action instanceof Action.SetThreshold set) {
+            text.change("Set the threshold", cluster.charter().threshold(), set.threshold());
+        } else if (action instanceof Action.SetKeys set) {
+            text.change(
+                    "Set the approval key of " + set.name(),
+                    organization(set.name(), Organization::approvalKey),
+                    newKey(set.approvalKey()));
+            text.change(
+                    "Set the operator key of " + set.name(),
+                    organization(set.name(), Organization::operatorKey),
+                    newKey(set.operatorKey()));
+        } else if (action instanceof Action.SetParameter set) {
+            JsonNode before = Json.parse(cluster.toJson()).path("parameters").path(set.name());
+            text.change("Set the parameter " + set.name(), before.asInt(), set.value());
+        } else if (action.kind() == Action.Kind.ERA) {
+            describeReplicaAction(action);
+        } else if (action.kind() == Action.Kind.CLIENT) {
+            describeClientAction(action);
+        } else {
+            describeServiceAction(action);
+        }
+    }
+
+    private void describeReplicaAction(Action action) {
+        if (action instanceof Action.AddReplica add) {
+            text.line("Add replica " + add.replica().id() + " of " + add.owner()
+                    + ". The proposal takes effect once it has the state");
+            text.value("address", add.replica().address());
+            text.value("key", newKey(add.replica().publicKey()));
+        } else if (action instanceof Action.RemoveReplica remove) {
+            text.change("Remove " + replicaName(remove.id()), replica(remove.id(), ReviewText::describe), NONE);
+        } else if (action instanceof Action.MoveReplica move) {
+            text.change(
+                    "Move " + replicaName(move.id()),
+                    replica(move.id(), ReplicaInfo::address),
+                    Addresses.format(move.host(), move.port()));
+        } else if (action instanceof Action.SetReplicaKey set) {
+            text.change(
+                    "Set the key of " + replicaName(set.id()),
+                    replica(set.id(), ReplicaInfo::publicKey),
+                    newKey(set.key()));
+        } else if (action instanceof Action.SetRecovery set) {
+            RecoveryPolicy before = cluster.era().recovery();
+            text.change(
+                    "Set the schedule of proactive recovery",
+                    schedule(before.periodSeconds(), before.keyLifetimeSeconds()),
+                    schedule(set.periodSeconds(), set.keyLifetimeSeconds()));
+        } else if (action instanceof Action.SetRecoveryAgent set) {
+            text.change(
+                    "Set the recovery key of " + replicaName(set.replica()),
+                    recoveryKey(set.replica()),
+                    newKey(set.key()));
+            text.warn("The holder of a recovery key can replace the key of its replica, and so controls that replica.");
+        } else {
+            int replica = ((Action.RemoveRecoveryAgent) action).replica();
+            text.change("Remove the recovery key of " + replicaName(replica), recoveryKey(replica), NONE);
+        }
+    }
+
+    private void describeClientAction(Action action) {
+        if (action instanceof Action.AddClient add) {
+            describeClient("Add a client", add.client());
+            text.value("quota", add.client().rights().readOnly() ? size(add.quotaBytes()) : quota(add.quotaBytes()));
+            warnAbout(add.client());
+        } else if (action instanceof Action.UpdateClient update) {
+            describeClient("Change client " + update.id() + " from", update.before());
+            describeClient("Change client " + update.id() + " to", update.after());
+            warnAbout(update.after());
+        } else if (action instanceof Action.RevokeClient revoke) {
+            text.line("Revoke " + clientName(revoke.id()) + " permanently");
+            text.value("owner", revoke.owner().isEmpty() ? NONE : revoke.owner() + ", whose approval is sufficient");
+        } else {
+            Action.SetQuota set = (Action.SetQuota) action;
+            String before = find("quotas", "client", String.valueOf(set.id()))
+                    .map(quota -> size(quota.path("limitBytes").asLong()))
+                    .orElse(client(set.id()).isPresent() ? NONE : UNKNOWN);
+            text.change("Set the quota of " + clientName(set.id()), before, quota(set.quotaBytes()));
+        }
+    }
+
+    private void describeServiceAction(Action action) {
+        if (action instanceof Action.ActivateService activate) {
+            text.change(
+                    "Activate a version of the service " + activate.service(),
+                    activate.fromVersion(),
+                    activate.toVersion());
+            text.warn("An activation cannot be undone. A replica that lacks the version halts.");
+        } else if (action instanceof Action.ChangeSettings change) {
+            describeSettings(change);
+        } else {
+            Action.CancelTimers cancel = (Action.CancelTimers) action;
+            text.line("Cancel "
+                    + (cancel.name().isEmpty()
+                            ? "the timers"
+                            : "the timer " + ReviewText.quote(Bytes.utf8(cancel.name())))
+                    + " of " + clientName(cancel.client()));
+        }
+    }
+
+    private void describeSettings(Action.ChangeSettings change) {
+        JsonNode before = lastConfig.path("settings");
+        boolean known = before.path("revision").asLong(-1) == change.revision();
+        List<String> disabled = new ArrayList<>();
+        before.path("disabledServices").forEach(name -> disabled.add(name.asText()));
+        text.change(
+                "Set the limit on the state's size",
+                known ? size(before.path("limitBytes").asLong()) : UNKNOWN,
+                size(change.limitBytes()));
+        text.change(
+                "Set the disabled services",
+                known ? disabled : UNKNOWN,
+                change.disabled().stream().map(BuiltInService::serviceName).toList());
+        if (!change.disabled().contains(BuiltInService.GUEST)) {
+            text.warn("The guest service will be enabled. Client 0 may create guests, and remove those of any client.");
+        }
+    }
+
+    private void describeRecovery(EraConfig after) {
+        RecoveryPolicy policy = after.recovery();
+        text.value("recovery", schedule(policy.periodSeconds(), policy.keyLifetimeSeconds()));
+        for (ReplicaInfo replica : after.replicas()) {
+            if (policy.isEnabled() && policy.agent(replica.id()).isEmpty()) {
+                text.warn("Replica " + replica.id() + " has no recovery agent, so "
+                        + (policy.keyLifetimeSeconds() > 0
+                                ? "clients ignore its replies."
+                                : "its key is not renewed."));
+            }
+        }
+    }
+
+    private void describeClient(String heading, ClientRecord client) {
+        List<Bytes> prefixes = client.rights().prefixes();
+        text.line(heading);
+        text.value("owner", client.owner().isEmpty() ? NONE : client.owner());
+        text.value("name", ReviewText.quote(Bytes.utf8(client.name())));
+        text.value("key", client.key());
+        if (client.rights().equals(Rights.OBSERVER)) {
+            text.value("access", "copies the whole ledger, as an observer");
+            text.warn("An observer reads every operation of every client, including past ones.");
+            return;
+        }
+        text.value(
+                "access",
+                (client.rights().readOnly() ? "reads " : "reads and writes ")
+                        + (prefixes.isEmpty() ? "all keys" : "keys with these prefixes"));
+        prefixes.forEach(prefix -> text.value("prefix", ReviewText.quote(prefix)));
+    }
+
+    private void warnAbout(ClientRecord client) {
+        newKey(client.key());
+        if (!client.rights().readOnly() && client.rights().prefixes().isEmpty()) {
+            text.warn("A client without a prefix can overwrite and delete the data of all organizations.");
+        }
+    }
+
+    private String quota(long bytes) {
+        if (bytes == 0) {
+            text.warn("A client that writes without a quota can fill the disks of all organizations.");
+        }
+        return size(bytes);
+    }
+
+    private PublicKey newKey(PublicKey key) {
+        text.warn("Anyone can put a key into a proposal. Confirm each new key with its owner over a separate channel.");
+        return key;
+    }
+
+    private Object organization(String name, Function<Organization, Object> field) {
+        return cluster.charter().organization(name).map(field).orElse(NONE);
+    }
+
+    private Object replica(int id, Function<ReplicaInfo, Object> field) {
+        return cluster.replica(id).map(field).orElse(NONE);
+    }
+
+    private Object recoveryKey(int replica) {
+        return cluster.era()
+                .recovery()
+                .agent(replica)
+                .<Object>map(RecoveryPolicy.Agent::key)
+                .orElse(NONE);
+    }
+
+    private String replicaName(int id) {
+        return "replica " + id
+                + cluster.charter()
+                        .ownerOf(id)
+                        .map(owner -> " of " + owner.name())
+                        .orElse("");
+    }
+
+    private String clientName(int id) {
+        return "client " + id + " ("
+                + client(id)
+                        .map(client -> "name "
+                                + ReviewText.quote(
+                                        Bytes.utf8(client.path("name").asText())) + ", owner "
+                                + client.path("owner").asText(NONE))
+                        .orElse(UNKNOWN)
+                + ")";
+    }
+
+    private Optional<JsonNode> client(int id) {
+        return find("registered", "node", "client-" + id);
+    }
+
+    private Optional<JsonNode> find(String list, String field, String value) {
+        return StreamSupport.stream(lastConfig.path(list).spliterator(), false)
+                .filter(entry -> entry.path(field).asText().equals(value))
+                .findFirst();
+    }
+
+    private static String schedule(int periodSeconds, int keyLifetimeSeconds) {
+        return periodSeconds == 0
+                ? "disabled"
+                : "every " + periodSeconds + " s, and keys "
+                        + (keyLifetimeSeconds == 0 ? "never expire" : "expire after " + keyLifetimeSeconds + " s");
+    }
+
+    private static String size(long bytes) {
+        return bytes == 0 ? NONE : String.format(Locale.ROOT, "%,d bytes", bytes);
+    }
+}

@@ -1,0 +1,191 @@
+package io.pbft.cli.governance;
+
+import io.pbft.cli.cluster.ClusterDirectory;
+import io.pbft.cli.support.CliException;
+import io.pbft.cli.support.Exit;
+import io.pbft.cli.support.Json;
+import io.pbft.client.admin.AdminClient;
+import io.pbft.client.admin.RegisteredClient;
+import io.pbft.crypto.PublicKey;
+import io.pbft.protocol.ClusterConfig.ReplicaInfo;
+import io.pbft.protocol.governance.Action;
+import io.pbft.protocol.governance.Organization;
+import io.pbft.protocol.governance.Proposal;
+import io.pbft.protocol.membership.Change.Approval;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.List;
+import java.util.Optional;
+import java.util.function.Function;
+import picocli.CommandLine.Model.CommandSpec;
+import picocli.CommandLine.Option;
+import picocli.CommandLine.Spec;
+
+/**
+ * Makes an administrative command write a proposal instead of changing the cluster. It also honors the command's own
+ * {@code --dir}, {@code --dry-run} and {@code --json}.
+ */
+public final class ProposeOptions {
+    public static final String OWNER_HELP = "With --propose, the organization that will own it (default: your own).";
+
+    @Spec(Spec.Target.MIXEE)
+    private CommandSpec spec;
+
+    @Option(
+            names = "--propose",
+            paramLabel = "FILE",
+            description = "Write a proposal for the organizations to approve. Required if the cluster has a charter.")
+    private Optional<Path> file = Optional.empty();
+
+    @Option(
+            names = "--valid-days",
+            paramLabel = "N",
+            defaultValue = "14",
+            description = "The proposal expires after this many days, at most 30 (${DEFAULT-VALUE}).")
+    private int validDays;
+
+    /**
+     * Returns whether the command must call {@link #write} instead of changing the cluster.
+     *
+     * @throws CliException if the cluster has a charter and {@code --propose} is missing
+     */
+    public boolean isRequested() {
+        if (file.isEmpty() && hasCharter()) {
+            throw missingOption();
+        }
+        if (file.isEmpty() && spec.commandLine().getParseResult().hasMatchedOption("--org")) {
+            throw CliException.usage("--org applies only with --propose, in a cluster with a charter");
+        }
+        return file.isPresent();
+    }
+
+    /** Returns whether the cluster has a charter, but the command was given without {@code --propose}. */
+    public boolean isOmittedUnderCharter() {
+        return file.isEmpty() && hasCharter();
+    }
+
+    private boolean hasCharter() {
+        return own().directory().readNewestConfig().charter().exists();
+    }
+
+    public static CliException missingOption() {
+        return CliException.usage("the organizations in the cluster's charter must approve this change. Add --propose"
+                + " FILE, collect their approvals, and run 'pbft proposal submit'. Nothing was changed");
+    }
+
+    /** Returns the organization with the given name, or by default the organization that runs the command. */
+    public Organization organization(AdminClient admin, Optional<String> name) {
+        return own().organization(admin.charter(), name);
+    }
+
+    /** Returns a public key that the user must have supplied, because a proposal generates no keys. */
+    public static PublicKey requireKey(Optional<PublicKey> key) {
+        return key.orElseThrow(() -> CliException.usage(
+                "a proposal needs --public-key. Run 'pbft key generate' on the machine that will use the key"));
+    }
+
+    /** Writes a proposal with the actions that {@code builder} derives from the running cluster, and prints its review. */
+    public int write(Function<AdminClient, List<Action>> builder) {
+        if (!hasCharter() && !Files.exists(own().directory().operatorKeyFile())) {
+            throw CliException.usage(
+                    "a proposal needs a cluster with a charter, but administrators govern this cluster. See"
+                            + " 'pbft org adopt'");
+        }
+        Path target = file.orElseThrow(ProposeOptions::missingOption);
+        if (Files.exists(target)) {
+            throw CliException.usage("--propose: " + target + " already exists; choose a different file name");
+        }
+        Proposal proposal;
+        try (AdminClient admin = own().connect()) {
+            proposal = propose(admin, builder);
+            Signable.of(proposal, admin.config(), own())
+                    .review()
+                    .print(
+                            isSet("--json")
+                                    ? spec.commandLine().getErr()
+                                    : spec.commandLine().getOut());
+        }
+        if (!isSet("--dry-run")) {
+            TextBlock.writeNew(
+                    target,
+                    new TextBlock(TextBlock.Kind.PROPOSAL, proposal.encode())
+                            .format()
+                            .getBytes(StandardCharsets.US_ASCII));
+            spec.commandLine()
+                    .getErr()
+                    .println("Wrote " + target + ". Send it to the other organizations for 'pbft proposal approve'.");
+        }
+        if (isSet("--json")) {
+            Json.print(
+                    spec.commandLine().getOut(),
+                    Json.object()
+                            .put("proposal", proposal.digest().toHex())
+                            .put("expiresMillis", proposal.expiresMillis())
+                            .put("changed", false));
+        }
+        return Exit.OK;
+    }
+
+    /** Revokes a client with the approval of its owner alone. */
+    public int revokeOwnClient(int id, ApprovalKeyOptions key) {
+        try (AdminClient admin = own().connect()) {
+            RegisteredClient client = client(admin, id);
+            if (!client.owner().equals(organization(admin, Optional.empty()).name())) {
+                throw missingOption();
+            }
+            if (!client.revoked() && !isSet("--dry-run")) {
+                Proposal proposal = propose(admin, connected -> List.of(new Action.RevokeClient(id, client.owner())));
+                Approval approval = key.approve(
+                        Signable.of(proposal, admin.config(), own()),
+                        own(),
+                        spec.commandLine().getErr());
+                admin.submit(proposal, List.of(approval));
+            }
+            boolean changed = !client.revoked() && !isSet("--dry-run");
+            if (isSet("--json")) {
+                Json.print(
+                        spec.commandLine().getOut(), Json.object().put("id", id).put("changed", changed));
+            } else {
+                spec.commandLine()
+                        .getOut()
+                        .println("client " + id + (isSet("--dry-run") ? " would be revoked" : " is revoked"));
+            }
+            return Exit.OK;
+        }
+    }
+
+    public static RegisteredClient client(AdminClient admin, int id) {
+        return admin.clients().stream()
+                .filter(client -> client.id() == id)
+                .findFirst()
+                .orElseThrow(() ->
+                        CliException.usage("there is no client " + id + ". To list the clients, run: pbft config"));
+    }
+
+    public static ReplicaInfo replica(AdminClient admin, int id) {
+        return admin.config()
+                .replica(id)
+                .orElseThrow(() ->
+                        CliException.usage("there is no replica " + id + ". To list the replicas, run: pbft config"));
+    }
+
+    private Proposal propose(AdminClient admin, Function<AdminClient, List<Action>> builder) {
+        CliException.checkRange("--valid-days", validDays, 1, Math.toIntExact(Proposal.VALIDITY_MAX.toDays()));
+        try {
+            return admin.propose(builder.apply(admin), Duration.ofDays(validDays));
+        } catch (IllegalArgumentException e) {
+            throw CliException.usage("cannot propose this change: " + e.getMessage(), e);
+        }
+    }
+
+    private OrganizationDirectory own() {
+        return new OrganizationDirectory(
+                new ClusterDirectory(spec.findOption("--dir").getValue()));
+    }
+
+    private boolean isSet(String flag) {
+        return spec.findOption(flag) != null && spec.findOption(flag).<Boolean>getValue();
+    }
+}

@@ -1,0 +1,105 @@
+package io.pbft.cli.governance;
+
+import io.pbft.crypto.Bytes;
+import io.pbft.protocol.ClusterConfig.ReplicaInfo;
+import io.pbft.protocol.Quorum;
+import io.pbft.protocol.governance.Charter;
+import io.pbft.protocol.governance.EraConfig;
+import io.pbft.protocol.governance.Organization;
+import io.pbft.replica.server.doctor.CharterChecks;
+import java.io.PrintWriter;
+import java.util.ArrayList;
+import java.util.HexFormat;
+import java.util.LinkedHashSet;
+import java.util.List;
+import java.util.Locale;
+import java.util.Set;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
+
+/** Collects the description that a reviewer reads. It prints only ASCII, so no value can hide or imitate other text. */
+final class ReviewText {
+    private final List<String> lines = new ArrayList<>();
+    private final Set<String> warnings = new LinkedHashSet<>();
+
+    void line(String text) {
+        lines.add(text);
+    }
+
+    void value(String label, Object value) {
+        line(String.format(Locale.ROOT, "  %-13s %s", label, value));
+    }
+
+    /** Adds a changed value, with both forms below each other so that they are easy to compare. */
+    void change(String subject, Object before, Object after) {
+        line(subject + (before.equals(after) ? " (unchanged)" : ""));
+        value("before", before);
+        value("after", after);
+    }
+
+    void warn(String text) {
+        warnings.add("Warning: " + text);
+    }
+
+    /** Lists each organization with its keys and replicas. */
+    void organizations(EraConfig config) {
+        for (Organization organization : config.charter().organizations()) {
+            line("Organization " + organization.name());
+            value("approval key", organization.approvalKey());
+            value("operator key", organization.operatorKey());
+            config.replicas().stream()
+                    .filter(replica -> organization.replicas().contains(replica.id()))
+                    .forEach(replica -> value("replica " + replica.id(), describe(replica)));
+        }
+    }
+
+    /** States who can decide and how many faults the cluster tolerates, and warns about a risky distribution of power. */
+    void outcome(EraConfig config) {
+        Charter charter = config.charter();
+        int count = charter.organizations().size();
+        Quorum quorum = new Quorum(config.replicas().size());
+        line("Result");
+        value("approvals", charter.threshold() + " of " + count + ": " + names(charter));
+        value("replicas", quorum.replicas() + ", of which f = " + quorum.faulty() + " may be faulty");
+        CharterChecks.of(charter, quorum).forEach(finding -> warn(finding.what() + " " + finding.how()));
+        if (2 * charter.threshold() <= count) {
+            warn("The threshold is not a majority, so " + charter.threshold()
+                    + " of the organizations can expel the rest.");
+        }
+        if (charter.threshold() == count && count > 1) {
+            warn("Each organization has a veto. None can be expelled, and one lost approval key blocks all changes.");
+        }
+    }
+
+    void print(PrintWriter out) {
+        Stream.concat(lines.stream(), warnings.stream()).forEach(line -> out.println(escape(line)));
+        out.flush();
+    }
+
+    static String names(Charter charter) {
+        return charter.organizations().stream().map(Organization::name).collect(Collectors.joining(", "));
+    }
+
+    static String describe(ReplicaInfo replica) {
+        return replica.address() + " with key " + replica.publicKey();
+    }
+
+    static String escape(String text) {
+        return escape(Bytes.utf8(text), "");
+    }
+
+    /** Quotes an arbitrary value. Spaces are escaped too, so that the value cannot imitate a line when a terminal wraps it. */
+    static String quote(Bytes value) {
+        return '"' + escape(value, " \"\\") + '"';
+    }
+
+    private static String escape(Bytes text, String reserved) {
+        StringBuilder escaped = new StringBuilder();
+        for (byte b : text.toByteArray()) {
+            boolean plain = b >= ' ' && b <= '~' && reserved.indexOf(b) < 0;
+            escaped.append(
+                    plain ? Character.toString(b) : "\\x" + HexFormat.of().toHexDigits(b));
+        }
+        return escaped.toString();
+    }
+}

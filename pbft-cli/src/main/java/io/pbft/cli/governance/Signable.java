@@ -1,0 +1,172 @@
+package io.pbft.cli.governance;
+
+import io.pbft.cli.support.CliException;
+import io.pbft.crypto.Bytes;
+import io.pbft.crypto.Ed25519;
+import io.pbft.crypto.PublicKey;
+import io.pbft.crypto.Signature;
+import io.pbft.protocol.ClusterConfig;
+import io.pbft.protocol.ProtocolParameters;
+import io.pbft.protocol.governance.Descriptor;
+import io.pbft.protocol.governance.EraConfig;
+import io.pbft.protocol.governance.Genesis;
+import io.pbft.protocol.governance.Organization;
+import io.pbft.protocol.governance.Proposal;
+import io.pbft.protocol.membership.Change.Approval;
+import io.pbft.protocol.membership.ParameterValues;
+import io.pbft.protocol.wire.Addresses;
+import java.io.PrintWriter;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.Optional;
+import java.util.function.Function;
+
+/**
+ * A descriptor, genesis or proposal, in the form in which a person reviews it and an approval key signs it.
+ *
+ * @param payload the bytes to sign. They and the review are derived from the same decoded value
+ * @param signers the keys whose signatures count
+ * @param obstacle the reason why it must not be signed now, if there is one
+ * @param result creates the file that carries a signature
+ */
+record Signable(
+        ReviewText review,
+        Bytes payload,
+        List<PublicKey> signers,
+        Optional<String> obstacle,
+        Function<Approval, TextBlock> result) {
+
+    /** Reads a file of any of the three kinds, and checks it against the reviewer's directory. */
+    static Signable read(Path file, OrganizationDirectory own) {
+        TextBlock block = TextBlock.read(file);
+        return switch (block.kind()) {
+            case DESCRIPTOR -> {
+                Descriptor descriptor = block.decode(file, TextBlock.Kind.DESCRIPTOR, Descriptor.Signed::decode)
+                        .descriptor();
+                boolean isOwn = own.findDescriptor().equals(Optional.of(descriptor));
+                yield of(descriptor, isOwn ? Optional.empty() : Optional.of("it differs from " + own.descriptorFile()));
+            }
+            case GENESIS -> of(Documents.genesis(file, block), own);
+            case PROPOSAL, APPROVAL ->
+                of(
+                        block.decode(file, TextBlock.Kind.PROPOSAL, Proposal::decode),
+                        own.directory().readNewestConfig(),
+                        own);
+        };
+    }
+
+    static Signable of(Descriptor descriptor, Optional<String> obstacle) {
+        ReviewText text = new ReviewText();
+        text.line("Descriptor of " + descriptor.name());
+        text.value("approval key", descriptor.approvalKey());
+        text.value("operator key", descriptor.operatorKey());
+        descriptor
+                .replicas()
+                .forEach(replica -> text.value(
+                        "replica", Addresses.format(replica.host(), replica.port()) + " with key " + replica.key()));
+
+        return new Signable(
+                text,
+                Bytes.wrap(descriptor.signingPayload()),
+                List.of(descriptor.approvalKey()),
+                obstacle,
+                approval -> new TextBlock(
+                        TextBlock.Kind.DESCRIPTOR, new Descriptor.Signed(descriptor, approval.signature()).encode()));
+    }
+
+    static Signable of(ClusterConfig genesis, OrganizationDirectory own) {
+        Optional<Descriptor> founder = own.findDescriptor();
+        byte[] payload = Genesis.signingPayload(genesis);
+        return new Signable(
+                describe(genesis),
+                Bytes.wrap(payload),
+                founder.map(Descriptor::approvalKey).stream().toList(),
+                founder.filter(descriptor -> Genesis.contains(genesis, descriptor))
+                                .isPresent()
+                        ? Optional.empty()
+                        : Optional.of(
+                                "it lacks the descriptor in " + own.directory().path()
+                                        + ", or has different keys or addresses for your organization"),
+                approval -> Documents.approval(payload, approval));
+    }
+
+    static ReviewText describe(ClusterConfig genesis) {
+        ReviewText text = new ReviewText();
+        text.line("Genesis with fingerprint " + genesis.charter().id().toHex());
+        text.organizations(EraConfig.of(genesis));
+        int[] values = ParameterValues.toArray(genesis.parameters());
+        int[] defaults = ParameterValues.toArray(ProtocolParameters.NEW_CLUSTER);
+        for (int i = 0; i < values.length; i++) {
+            if (values[i] != defaults[i]) {
+                text.line("Parameter " + ParameterValues.names().get(i) + " is " + values[i]
+                        + " instead of the default " + defaults[i]);
+            }
+        }
+        text.outcome(EraConfig.of(genesis));
+        return text;
+    }
+
+    static Signable of(Proposal proposal, ClusterConfig cluster, OrganizationDirectory own) {
+        Path directory = own.directory().path();
+        if (!proposal.clusterId().equals(cluster.clusterId())) {
+            throw CliException.failed(
+                    "cannot review the proposal, because it is for a different cluster than " + directory);
+        }
+        if (!proposal.charterId().equals(cluster.charter().id())
+                || !cluster.charter().exists()) {
+            throw CliException.failed("cannot review the proposal, because it names a different charter than "
+                    + directory + ". Update the directory with: pbft config --dir " + directory
+                    + ". If this error remains, the proposal is stale and must be made again");
+        }
+        ReviewText review;
+        try {
+            review = ProposalReview.of(proposal, cluster, own.lastConfig());
+        } catch (IllegalArgumentException e) {
+            throw CliException.failed(
+                    "the proposal cannot be applied: " + ReviewText.escape(String.valueOf(e.getMessage())));
+        }
+        byte[] payload = proposal.signingPayload();
+        List<PublicKey> signers = cluster.charter().organizations().stream()
+                .map(Organization::approvalKey)
+                .toList();
+        return new Signable(
+                review,
+                Bytes.wrap(payload),
+                signers,
+                obstacle(proposal),
+                approval -> Documents.approval(payload, approval));
+    }
+
+    private static Optional<String> obstacle(Proposal proposal) {
+        long leftMillis = proposal.expiresMillis() - System.currentTimeMillis();
+        if (leftMillis < 0) {
+            return Optional.of("it has expired according to this machine's clock");
+        }
+        // The proposer's clock may be slightly ahead.
+        if (leftMillis > Proposal.VALIDITY_MAX.plusHours(1).toMillis()) {
+            return Optional.of("it remains valid for more than " + Proposal.VALIDITY_MAX.toDays()
+                    + " days, and an approval cannot be withdrawn");
+        }
+        return proposal.hasValidKeys(new Ed25519()) ? Optional.empty() : Optional.of("it contains an invalid key");
+    }
+
+    /** Prints the review, and returns the payload if it may be signed. */
+    byte[] reviewedPayload(PrintWriter err) {
+        review.print(err);
+        obstacle.ifPresent(reason -> {
+            throw CliException.failed("cannot sign this file, because " + reason);
+        });
+        return payload.toByteArray();
+    }
+
+    /** Finds the approval key that made the signature. */
+    Approval approvalWith(Signature signature) {
+        return signers.stream()
+                .filter(key -> new Ed25519().verify(key, payload.toByteArray(), signature))
+                .findFirst()
+                .map(key -> new Approval(key, signature))
+                .orElseThrow(() -> CliException.failed(
+                        "the signature is not from a current approval key, or is for a different file."
+                                + " Check which key signed it"));
+    }
+}

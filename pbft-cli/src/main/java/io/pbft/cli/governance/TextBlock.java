@@ -1,0 +1,140 @@
+package io.pbft.cli.governance;
+
+import io.pbft.cli.support.CliException;
+import io.pbft.cli.support.Failures;
+import io.pbft.cli.support.InputFile;
+import io.pbft.crypto.Bytes;
+import io.pbft.crypto.Digest;
+import io.pbft.protocol.ConfigException;
+import io.pbft.protocol.MalformedMessage;
+import java.io.IOException;
+import java.io.InputStream;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.FileAlreadyExistsException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.StandardOpenOption;
+import java.util.Locale;
+import java.util.function.Function;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
+import picocli.CommandLine.Model.CommandSpec;
+
+/**
+ * The form in which organizations exchange files: hexadecimal digits and a checksum between two marker lines.
+ *
+ * <p>A block contains no readable text, so nothing in it can contradict the description that a reviewer sees. Only ASCII
+ * letters and digits are significant. The block therefore survives any line ending, indentation, wrapping or quoting, and
+ * also UTF-16, which only adds zero bytes to it.
+ */
+record TextBlock(Kind kind, Bytes content) {
+    static final int FILE_BYTES_MAX = 1 << 20;
+    private static final int CHECKSUM_BYTES = 4;
+    private static final Pattern BEGIN = Pattern.compile("BEGINPBFT(DESCRIPTOR|GENESIS|PROPOSAL|APPROVAL)");
+
+    enum Kind {
+        DESCRIPTOR("a descriptor"),
+        GENESIS("a genesis"),
+        PROPOSAL("a proposal"),
+        APPROVAL("an approval");
+
+        private final String noun;
+
+        Kind(String noun) {
+            this.noun = noun;
+        }
+    }
+
+    String format() {
+        String lines = content.concat(checksum()).toHex().replaceAll(".{1,64}", "$0\n");
+        return "-----BEGIN PBFT " + kind + "-----\n" + lines + "-----END PBFT " + kind + "-----\n";
+    }
+
+    void print(CommandSpec command) {
+        command.commandLine().getOut().print(format());
+        command.commandLine().getOut().flush();
+    }
+
+    private Bytes checksum() {
+        return Digest.ofBoth(Bytes.utf8(kind.name()), content).toBytes().slice(0, CHECKSUM_BYTES);
+    }
+
+    /** Reads the only block in a file, which must have the given kind, and decodes its content. */
+    static <T> T read(Path file, Kind kind, Function<Bytes, T> decoder) {
+        return read(file).decode(file, kind, decoder);
+    }
+
+    <T> T decode(Path file, Kind expected, Function<Bytes, T> decoder) {
+        if (kind != expected) {
+            throw error(file, "it contains " + kind.noun + ", but " + expected.noun + " is expected here");
+        }
+        try {
+            return decoder.apply(content);
+        } catch (MalformedMessage | ConfigException | IllegalArgumentException e) {
+            throw error(
+                    file,
+                    "it is invalid or comes from a later release: "
+                            + ReviewText.escape(String.valueOf(e.getMessage())));
+        }
+    }
+
+    static TextBlock read(Path file) {
+        byte[] bytes = readBounded(file);
+        String text = new String(bytes, StandardCharsets.ISO_8859_1)
+                .replaceAll("[^0-9A-Za-z]+", "")
+                .toUpperCase(Locale.ROOT);
+        Matcher begin = BEGIN.matcher(text);
+        if (!begin.find()) {
+            throw error(
+                    file,
+                    bytes.length == 0
+                            ? "it is empty. Check whether the command that wrote it failed"
+                            : "it has no line such as BEGIN PBFT PROPOSAL. Save the whole block as plain text");
+        }
+        Kind kind = Kind.valueOf(begin.group(1));
+        int start = begin.end();
+        if (begin.find()) {
+            throw error(file, "it contains more than one block. Save each block in its own file");
+        }
+        int end = text.indexOf("ENDPBFT" + kind, start);
+        if (end < 0) {
+            throw error(file, "it is truncated before the line END PBFT " + kind + ". Ask for a new copy");
+        }
+        String digits = text.substring(start, end);
+        if (digits.matches("[0-9A-F]*") && digits.length() % 2 == 0 && digits.length() >= 2 * CHECKSUM_BYTES) {
+            Bytes all = Bytes.fromHex(digits.toLowerCase(Locale.ROOT));
+            TextBlock block = new TextBlock(kind, all.slice(0, all.size() - CHECKSUM_BYTES));
+            if (block.content().concat(block.checksum()).equals(all)) {
+                return block;
+            }
+        }
+        throw error(file, "characters in its block were added, lost or changed. Ask for a new copy as an attachment");
+    }
+
+    static byte[] readBounded(Path file) {
+        InputFile input = new InputFile(file);
+        try (InputStream in = input.open()) {
+            byte[] bytes = in.readNBytes(FILE_BYTES_MAX + 1);
+            if (bytes.length > FILE_BYTES_MAX) {
+                throw error(file, "it is larger than " + FILE_BYTES_MAX + " bytes");
+            }
+            return bytes;
+        } catch (IOException e) {
+            throw input.readError(e);
+        }
+    }
+
+    static void writeNew(Path file, byte[] bytes) {
+        try {
+            Files.write(file, bytes, StandardOpenOption.CREATE_NEW);
+        } catch (FileAlreadyExistsException e) {
+            throw CliException.usage(file + " already exists; choose a different file name", e);
+        } catch (IOException e) {
+            throw CliException.usage("cannot write " + file + ": " + Failures.describeFileError(e), e);
+        }
+    }
+
+    static CliException error(Path file, String reason) {
+        return CliException.usage("cannot use " + file + ": " + reason);
+    }
+}

@@ -1,0 +1,274 @@
+package io.pbft.cli.governance;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import com.fasterxml.jackson.databind.node.MissingNode;
+import io.pbft.cli.ClusterFixture;
+import io.pbft.cli.CommandRun;
+import io.pbft.cli.cluster.ClusterDirectory;
+import io.pbft.cli.support.Json;
+import io.pbft.crypto.Bytes;
+import io.pbft.crypto.Digest;
+import io.pbft.crypto.Ed25519;
+import io.pbft.crypto.PublicKey;
+import io.pbft.crypto.Signer;
+import io.pbft.protocol.ClusterConfig;
+import io.pbft.protocol.ClusterConfig.ReplicaInfo;
+import io.pbft.protocol.Rights;
+import io.pbft.protocol.governance.Action;
+import io.pbft.protocol.governance.ClientRecord;
+import io.pbft.protocol.governance.Proposal;
+import java.io.IOException;
+import java.io.PrintWriter;
+import java.io.StringWriter;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.security.SecureRandom;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
+
+/** Founds a cluster and reviews proposals without starting a replica. */
+class OfflineCommandsTest {
+    private static final String[] FOUNDERS = {"acme", "birch", "cedar", "delta"};
+    private static final PublicKey KEY = ClusterDirectory.placeholderKey();
+    private static final List<Path> DESCRIPTORS = new ArrayList<>();
+
+    private static Consortium orgs;
+    private static Path genesis;
+    private static List<Path> approvals;
+    private static ClusterConfig cluster;
+
+    @BeforeAll
+    static void found(@TempDir Path temp) throws Exception {
+        orgs = new Consortium(temp);
+        for (String org : FOUNDERS) {
+            DESCRIPTORS.add(orgs.create(org, 1 + DESCRIPTORS.size(), Consortium.Custody.FILE));
+        }
+        genesis = orgs.mail(orgs.run("acme", "genesis build --threshold 3", DESCRIPTORS));
+        approvals = orgs.approve("genesis", genesis, FOUNDERS);
+        orgs.run("acme", "genesis install", genesis, approvals);
+        cluster = new ClusterDirectory(orgs.dir("acme")).readNewestConfig();
+    }
+
+    private static Proposal proposal(Duration validity, Action... actions) {
+        return new Proposal(
+                cluster.clusterId(),
+                cluster.charter().id(),
+                1,
+                System.currentTimeMillis() + validity.toMillis(),
+                List.of(actions));
+    }
+
+    private static Path mail(Proposal proposal) throws IOException {
+        return orgs.mail(new TextBlock(TextBlock.Kind.PROPOSAL, proposal.encode()).format());
+    }
+
+    private static String review(JsonNode lastConfig, Action... actions) {
+        StringWriter text = new StringWriter();
+        ProposalReview.of(proposal(Duration.ofDays(1), actions), cluster, lastConfig)
+                .print(new PrintWriter(text));
+        return text.toString().replaceAll("\\s+", " ");
+    }
+
+    private static String review(Action... actions) {
+        return review(MissingNode.getInstance(), actions);
+    }
+
+    @Test
+    void installationNeedsEveryFounderAndCanBeRepeated() throws Exception {
+        assertThat(orgs.fail("birch", "genesis install", genesis, approvals.subList(0, 3)))
+                .contains("approval of delta");
+        assertThat(orgs.dir("birch").resolve("cluster.json")).doesNotExist();
+
+        // A second marker would allow a replica that has lost its journal to vote twice.
+        Path marker = orgs.dir("acme").resolve("replica-0/never-started");
+        Files.delete(marker);
+        assertThat(orgs.run("acme", "genesis install", genesis, approvals)).contains("--id 0");
+        assertThat(marker).doesNotExist();
+        orgs.assertPrivateKeysStayedHome();
+    }
+
+    @Test
+    void founderRefusesAGenesisThatReplacesItsDescriptor() throws Exception {
+        Path forged = orgs.mail(orgs.run("attacker", "org create --name delta --replica 127.0.0.1:4"));
+        Path other = orgs.mail(orgs.run("acme", "genesis build --threshold 3", DESCRIPTORS.subList(0, 3), forged));
+        assertThat(orgs.fail("delta", "genesis approve", other)).contains("different keys or addresses");
+        assertThat(orgs.fail("delta", "proposal payload", forged, orgs.newMail()))
+                .contains("it differs from");
+        assertThat(orgs.fail("cedar", "genesis install", other, approvals)).contains("approves something other than");
+    }
+
+    @Test
+    void genesisWithDuplicateFieldsOrEditedValuesIsRejected() throws Exception {
+        String json = Json.parse(cluster.toJson()).toString();
+        Map<String, String> causes = Map.of(
+                "\"threshold\":3,\"threshold\":1", "expected once, found again", "\"threshold\":1", "were edited");
+        for (Map.Entry<String, String> edit : causes.entrySet()) {
+            TextBlock block =
+                    new TextBlock(TextBlock.Kind.GENESIS, Bytes.utf8(json.replace("\"threshold\":3", edit.getKey())));
+            assertThat(orgs.fail("acme", "genesis approve", orgs.mail(block.format())))
+                    .contains(edit.getValue());
+        }
+    }
+
+    @Test
+    void externalSignerSignsADescriptor() throws Exception {
+        Signer signer = new Ed25519().signer(Ed25519.newPrivateKey(new SecureRandom()));
+        Path unsigned = orgs.mail(orgs.run("erie", "org create --name erie --approval-key", signer.publicKey()));
+        assertThatThrownBy(() -> Documents.descriptor(unsigned)).hasMessageContaining("has not signed it");
+        Path payload = orgs.newMail();
+        orgs.run("erie", "proposal payload", unsigned, payload);
+        Path wrong = Files.write(orgs.newMail(), signer.sign(new byte[1]).toByteArray());
+        assertThat(orgs.fail("erie", "proposal attach", unsigned, wrong)).contains("is for a different file");
+        Path signature = Files.write(
+                orgs.newMail(), signer.sign(Files.readAllBytes(payload)).toByteArray());
+        Path signed = orgs.mail(orgs.run("erie", "proposal attach", unsigned, signature));
+        assertThat(Documents.descriptor(signed).approvalKey()).isEqualTo(signer.publicKey());
+    }
+
+    @Test
+    void unsuitableProposalsAreNotSigned() throws Exception {
+        Action action = new Action.SetThreshold(2);
+        Map<Proposal, String> causes = Map.of(
+                proposal(Duration.ofDays(-1), action),
+                "has expired",
+                proposal(Duration.ofDays(31), action),
+                "more than 30 days",
+                proposal(Duration.ofDays(1), new Action.Expel("delta")),
+                "only 3 replicas would remain",
+                new Proposal(Digest.ZERO, cluster.charter().id(), 1, 1, List.of(action)),
+                "different cluster",
+                new Proposal(cluster.clusterId(), Digest.ZERO, 1, 1, List.of(action)),
+                "different charter");
+        for (Map.Entry<Proposal, String> each : causes.entrySet()) {
+            CommandRun run = orgs.attempt("acme", "proposal approve", mail(each.getKey()));
+            assertThat(run.err()).contains(each.getValue());
+            assertThat(run.out()).isEmpty();
+        }
+    }
+
+    @ParameterizedTest
+    @ValueSource(
+            strings = {
+                "member add --host h --port 1",
+                "member replace 0",
+                "member move 0 --port 9",
+                "member remove 0",
+                "member cancel",
+                "key rotate replica-0",
+                "params set window=512",
+                "recover enable",
+                "recover disable",
+                "client add",
+                "client quota 0 1MiB",
+                "limit 1GiB",
+                "service enable guest",
+                "upgrade activate --service etcd=4",
+                "org threshold 2"
+            })
+    void administrativeCommandsNeedAProposal(String command) throws Exception {
+        assertThat(orgs.fail("acme", command)).contains("Add --propose FILE");
+    }
+
+    @Test
+    void proposalsNeedACharter() throws Exception {
+        ClusterFixture.create(orgs.dir("single"), 1);
+        assertThat(orgs.fail("single", "limit 1GiB --propose", orgs.newMail()))
+                .contains("needs a cluster with a charter");
+    }
+
+    @Test
+    void reviewDescribesEveryKindOfAction() {
+        ClientRecord client = new ClientRecord(KEY, "shop", "acme", Rights.ALL);
+        Action addition = new Action.AddReplica("acme", new ReplicaInfo(4, "host", 5, KEY));
+        Action schedule = new Action.SetRecovery(60, 120);
+        Action agent = new Action.SetRecoveryAgent(1, KEY);
+        Map<List<Action>, String> expected = Map.ofEntries(
+                Map.entry(
+                        List.of(new Action.Admit("erie", KEY, ClusterDirectory.placeholderKey())),
+                        "erie approval key " + KEY),
+                Map.entry(List.of(new Action.Expel("delta"), addition), "delta removes its keys, its replicas [3]"),
+                Map.entry(List.of(new Action.SetThreshold(2)), "before 3 after 2 Result approvals 2 of 4"),
+                Map.entry(
+                        List.of(new Action.SetKeys("acme", KEY, ClusterDirectory.placeholderKey())),
+                        "before " + cluster.charter().organizations().get(0).approvalKey() + " after " + KEY),
+                Map.entry(List.of(addition), "address host:5 key " + KEY),
+                Map.entry(
+                        List.of(addition, new Action.RemoveReplica(1)), "Remove replica 1 of birch before 127.0.0.1:2"),
+                Map.entry(List.of(new Action.MoveReplica(1, "host", 5)), "before 127.0.0.1:2 after host:5"),
+                Map.entry(
+                        List.of(new Action.SetReplicaKey(1, KEY)),
+                        "before " + cluster.replicas().get(1).publicKey() + " after " + KEY),
+                Map.entry(List.of(new Action.SetParameter("window", 512)), "window before 256 after 512"),
+                Map.entry(List.of(schedule, agent), "before disabled after every 60 s, and keys expire after 120 s"),
+                Map.entry(
+                        List.of(
+                                schedule,
+                                agent,
+                                new Action.RemoveRecoveryAgent(1),
+                                new Action.SetRecoveryAgent(2, KEY)),
+                        "Replica 1 has no recovery agent, so clients ignore"),
+                Map.entry(List.of(new Action.AddClient(client, 1_024)), "reads and writes all keys quota 1,024 bytes"),
+                Map.entry(List.of(new Action.UpdateClient(7, client, client)), "Change client 7 to owner acme"),
+                Map.entry(List.of(new Action.RevokeClient(7, "acme")), "acme, whose approval is sufficient"),
+                Map.entry(List.of(new Action.SetQuota(7, 0)), "before unknown here"),
+                Map.entry(List.of(new Action.ActivateService("bank", 1, 2)), "bank before 1 after 2"),
+                Map.entry(List.of(new Action.ChangeSettings(0, 5, Set.of())), "after 5 bytes"),
+                Map.entry(List.of(new Action.CancelTimers(7, "rent")), "Cancel the timer \"rent\" of client 7"));
+        expected.forEach((actions, text) ->
+                assertThat(review(actions.toArray(Action[]::new))).contains(text, "expires 2", "f = 1"));
+        assertThat(expected.keySet().stream().flatMap(List::stream).<Class<?>>map(Object::getClass))
+                .contains(Action.class.getPermittedSubclasses());
+    }
+
+    @Test
+    void reviewTakesPresentValuesFromTheLastConfiguration() {
+        JsonNode last = Json.parse("""
+                {"registered": [{"node": "client-7", "name": "shop", "owner": "acme"}],
+                 "quotas": [{"client": 7, "limitBytes": 9}],
+                 "settings": {"revision": 2, "limitBytes": 8, "disabledServices": ["guest"]}}""");
+        assertThat(review(last, new Action.SetQuota(7, 10)))
+                .contains("(name \"shop\", owner acme) before 9 bytes after 10 bytes");
+        assertThat(review(last, new Action.ChangeSettings(2, 0, Set.of())))
+                .contains("before 8 bytes after none", "before [guest] after []");
+        assertThat(review(last, new Action.ChangeSettings(3, 0, Set.of()))).contains("before unknown here");
+    }
+
+    @Test
+    void reviewWarnsAboutConcentratedPower() {
+        assertThat(review(new Action.SetThreshold(3))).doesNotContain("Warning");
+        assertThat(review(new Action.SetThreshold(1))).contains("can approve a change alone");
+        assertThat(review(new Action.SetThreshold(2))).contains("not a majority");
+        assertThat(review(new Action.SetThreshold(4))).contains("has a veto");
+        assertThat(review(new Action.AddReplica("acme", new ReplicaInfo(4, "host", 5, KEY))))
+                .contains("acme runs more replicas than may be faulty", "Confirm each new key");
+        assertThat(review(new Action.ChangeSettings(0, 0, Set.of()))).contains("Client 0 may create guests");
+        assertThat(review(new Action.AddClient(new ClientRecord(KEY, "auditor", "acme", Rights.OBSERVER), 0)))
+                .contains("copies the whole ledger");
+        assertThat(review(new Action.SetParameter("ledger", 1))).contains("cannot be disabled again");
+    }
+
+    @Test
+    void valuesCannotDisguiseTheReview() throws Exception {
+        String hostile = "\u0430cme/\" \u202e\u200b\033[2K\r\nResult";
+        ClientRecord before = new ClientRecord(KEY, hostile, "", Rights.ALL);
+        ClientRecord after = new ClientRecord(KEY, "shop", "acme", new Rights(false, List.of(Bytes.utf8(hostile))));
+        String text = orgs.run(
+                "acme", "proposal show", mail(proposal(Duration.ofDays(1), new Action.UpdateClient(0, before, after))));
+        assertThat(text).matches("[ -~\n]*").containsOnlyOnce("\nResult");
+        assertThat(text.lines()
+                        .filter(line -> line.endsWith(
+                                "\"\\xd0\\xb0cme/\\x22\\x20\\xe2\\x80\\xae\\xe2\\x80\\x8b\\x1b[2K\\x0d\\x0aResult\"")))
+                .hasSize(2);
+    }
+}
