@@ -15,7 +15,7 @@ import io.pbft.protocol.ClusterConfig.ReplicaInfo;
 import io.pbft.protocol.Limits;
 import io.pbft.protocol.Quorum;
 import io.pbft.protocol.wire.Addresses;
-import io.pbft.replica.ledger.LedgerStatus;
+import io.pbft.replica.LedgerStatus;
 import io.pbft.replica.server.ReplicaFolder;
 import io.pbft.replica.server.status.ProbeResult;
 import java.io.IOException;

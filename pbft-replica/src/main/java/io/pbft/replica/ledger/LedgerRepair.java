@@ -5,6 +5,7 @@ import io.pbft.protocol.ConfigException;
 import io.pbft.protocol.membership.Succession;
 import io.pbft.protocol.message.CheckpointCertificate;
 import io.pbft.protocol.proof.EraProofChain;
+import io.pbft.replica.LedgerStatus;
 import io.pbft.replica.core.Config;
 import java.util.Comparator;
 import java.util.List;

@@ -7,6 +7,7 @@ import io.pbft.protocol.Link;
 import io.pbft.protocol.NodeId;
 import io.pbft.protocol.message.CheckpointCertificate;
 import io.pbft.replica.LedgerSink;
+import io.pbft.replica.LedgerStatus;
 import io.pbft.replica.core.Config;
 import io.pbft.replica.core.Effect;
 import io.pbft.replica.core.Recovered;

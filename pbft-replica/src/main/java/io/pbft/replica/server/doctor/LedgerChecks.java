@@ -1,6 +1,6 @@
 package io.pbft.replica.server.doctor;
 
-import io.pbft.replica.ledger.LedgerStatus;
+import io.pbft.replica.LedgerStatus;
 import io.pbft.replica.server.status.HealthReport;
 import io.pbft.replica.server.status.ProbeResult;
 import java.util.ArrayList;

@@ -2,10 +2,10 @@ package io.pbft.replica.server.status;
 
 import io.pbft.protocol.ClusterConfig;
 import io.pbft.protocol.Era;
+import io.pbft.replica.LedgerStatus;
 import io.pbft.replica.TransferReport;
 import io.pbft.replica.core.CoreEvent;
 import io.pbft.replica.core.ReplicaReport;
-import io.pbft.replica.ledger.LedgerStatus;
 import io.pbft.replica.server.DiskStatus;
 import io.pbft.replica.server.ReplicaStatus;
 import io.pbft.replica.server.net.MessageCounters;

@@ -1,4 +1,4 @@
-package io.pbft.replica.ledger;
+package io.pbft.replica;
 
 import com.fasterxml.jackson.annotation.JsonIgnoreProperties;
 
