@@ -137,7 +137,7 @@ public final class RecoveryPolicyCommand {
         private List<Action> actions(ClusterConfig cluster) {
             if (pruneHistory) {
                 throw CliException.usage(
-                        "--prune-history cannot be proposed. Run it before the cluster adopts a charter");
+                        "--prune-history is unnecessary, because a cluster with a charter always prunes. Omit it");
             }
             RecoveryPolicy policy = buildPolicy(cluster, cluster.era().recovery());
             List<Action> actions = new ArrayList<>(
