@@ -126,8 +126,9 @@ final class CallTracker {
     }
 
     private void complete(CompletableFuture<Reply> future, Bytes operation, AgreedReply agreed) {
-        Receipt receipt = Receipt.of(config.cluster().clusterId(), operation, agreed);
-        Optional<Receipt> proof = Optional.of(receipt);
+        Optional<Receipt> proof = agreed.attestations().isEmpty()
+                ? Optional.empty()
+                : Optional.of(Receipt.of(config.cluster().clusterId(), operation, agreed));
         var leaf = agreed.leaf();
         switch (leaf.outcome()) {
             case EXECUTED ->

@@ -9,9 +9,11 @@ import io.pbft.crypto.Signer;
 import io.pbft.protocol.ClusterConfig;
 import io.pbft.protocol.Limits;
 import io.pbft.protocol.NodeId;
+import io.pbft.protocol.membership.Members;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.OptionalInt;
 import java.util.concurrent.Executor;
 import java.util.concurrent.ForkJoinPool;
 
@@ -30,6 +32,7 @@ import java.util.concurrent.ForkJoinPool;
  * @param callbacks the executor that completes futures, so that dependent stages cannot block the client's thread
  * @param listener observes every operation and read
  * @param spreadBytes see {@link #withSpreadBytes}
+ * @param trustedReplica see {@link #withTrustedReplica}; empty by default
  */
 public record ClientConfig(
         ClusterConfig cluster,
@@ -42,7 +45,8 @@ public record ClientConfig(
         Duration closeTimeout,
         Executor callbacks,
         CallListener listener,
-        int spreadBytes) {
+        int spreadBytes,
+        OptionalInt trustedReplica) {
 
     /** The behavior of a call when the limit on outstanding operations or bytes is reached. */
     public enum WhenFull {
@@ -93,6 +97,11 @@ public record ClientConfig(
             throw new ConfigException("spreadBytes requires protocol version 2, but cluster.json"
                     + " names no administrators. Run \"pbft upgrade\" to upgrade the cluster");
         }
+        if (trustedReplica.isPresent()) {
+            Members members = cluster.era().members();
+            int id = trustedReplica.getAsInt();
+            require(members.has(id), "trustedReplica", "one of the replicas " + members.ids(), id);
+        }
         NodeId self = NodeId.client(clientId);
         boolean needsListing = needsListing(cluster, clientId);
         if (clientId < 0 || (needsListing && !cluster.has(self))) {
@@ -104,6 +113,34 @@ public record ClientConfig(
             throw new NotAuthorisedException("the private key given for client " + clientId
                     + " does not match that client's public key in the cluster's configuration");
         }
+    }
+
+    /** Creates a configuration that trusts no single replica. */
+    public ClientConfig(
+            ClusterConfig cluster,
+            int clientId,
+            Bytes privateKey,
+            int outstandingMax,
+            int outstandingBytesMax,
+            WhenFull whenFull,
+            Duration deadline,
+            Duration closeTimeout,
+            Executor callbacks,
+            CallListener listener,
+            int spreadBytes) {
+        this(
+                cluster,
+                clientId,
+                privateKey,
+                outstandingMax,
+                outstandingBytesMax,
+                whenFull,
+                deadline,
+                closeTimeout,
+                callbacks,
+                listener,
+                spreadBytes,
+                OptionalInt.empty());
     }
 
     /** Creates a configuration with {@link CallListener#NONE}. See also {@link #of} and {@link #fromDirectory}. */
@@ -195,7 +232,8 @@ public record ClientConfig(
                 closeTimeout,
                 callbacks,
                 listener,
-                spreadBytes);
+                spreadBytes,
+                trustedReplica);
     }
 
     /** Returns a copy with the given {@link #whenFull()} behavior. */
@@ -211,7 +249,8 @@ public record ClientConfig(
                 closeTimeout,
                 callbacks,
                 listener,
-                spreadBytes);
+                spreadBytes,
+                trustedReplica);
     }
 
     /** Returns a copy with the given {@link #deadline()}. */
@@ -227,7 +266,8 @@ public record ClientConfig(
                 closeTimeout,
                 callbacks,
                 listener,
-                spreadBytes);
+                spreadBytes,
+                trustedReplica);
     }
 
     /** Returns a copy with the given {@link #closeTimeout()}. */
@@ -243,7 +283,8 @@ public record ClientConfig(
                 time,
                 callbacks,
                 listener,
-                spreadBytes);
+                spreadBytes,
+                trustedReplica);
     }
 
     /** Returns a copy with the given {@link #callbacks()} executor. */
@@ -259,7 +300,8 @@ public record ClientConfig(
                 closeTimeout,
                 executor,
                 listener,
-                spreadBytes);
+                spreadBytes,
+                trustedReplica);
     }
 
     /** Returns a copy with the given {@link #listener()}. */
@@ -275,7 +317,8 @@ public record ClientConfig(
                 closeTimeout,
                 callbacks,
                 other,
-                spreadBytes);
+                spreadBytes,
+                trustedReplica);
     }
 
     /**
@@ -299,7 +342,39 @@ public record ClientConfig(
                 closeTimeout,
                 callbacks,
                 listener,
-                bytes);
+                bytes,
+                trustedReplica);
+    }
+
+    /**
+     * Returns a copy that completes a write on the signed reply of one replica. If that replica is at the client's site,
+     * this saves one network delay. If f + 1 matching replies arrive first, they complete the write as usual.
+     *
+     * <p><b>This weakens the guarantee.</b> If the trusted replica is faulty or its key is stolen, this client can
+     * receive a false result, or a confirmation of a write that never takes effect, and does not notice. Trust only a
+     * replica of your own organization. A write that completes on one reply has no {@link Reply#receipt}. Reads,
+     * events and other clients keep their guarantees.
+     *
+     * <p>The trust follows key renewals by the replica's recovery agent. It ends if the replica is removed or receives
+     * a new key in any other way.
+     *
+     * @param replica the replica's ID in {@link #cluster()}
+     * @throws ConfigException if there is no such replica
+     */
+    public ClientConfig withTrustedReplica(int replica) {
+        return new ClientConfig(
+                cluster,
+                clientId,
+                privateKey,
+                outstandingMax,
+                outstandingBytesMax,
+                whenFull,
+                deadline,
+                closeTimeout,
+                callbacks,
+                listener,
+                spreadBytes,
+                OptionalInt.of(replica));
     }
 
     Signer signer() {

@@ -12,6 +12,7 @@ import io.pbft.client.runtime.FrameBacklog;
 import io.pbft.client.runtime.Network;
 import io.pbft.client.runtime.OutstandingLimit;
 import io.pbft.client.runtime.SessionEpochs;
+import io.pbft.client.runtime.TrustedReplica;
 import io.pbft.crypto.Bytes;
 import io.pbft.protocol.ClusterConfig;
 import io.pbft.protocol.Limits;
@@ -98,6 +99,9 @@ final class ClientLoop implements Network.Listener, Following.SubscriptionContro
     private final Function<ClusterConfig, Verifier> verifierFactory;
     private Verifier verifier;
 
+    /** The latest configuration that contains the trusted replica, or null if no replica is trusted. */
+    private @Nullable ClusterConfig trustedIn;
+
     private final ConcurrentLinkedQueue<Event> inbox = new ConcurrentLinkedQueue<>();
     private final AtomicBoolean passScheduled = new AtomicBoolean();
     private final List<FrameBacklog> frameBacklogs = new ArrayList<>();
@@ -161,6 +165,15 @@ final class ClientLoop implements Network.Listener, Following.SubscriptionContro
         for (int i = 0; i < config.cluster().era().members().idLimit(); i++) {
             core.step(new Input.ConnectionChanged(i, false), effects);
         }
+        config.trustedReplica().ifPresent(id -> {
+            trustedIn = config.cluster();
+            core.step(new Input.TrustChanged(id), effects);
+            LOG.info(
+                    "{}: trusting the replies of replica {} at {}",
+                    config,
+                    id,
+                    trustedIn.replica(id).orElseThrow().address());
+        });
         core.step(new Input.SessionStarted(epochs.next(), true), effects);
         network.start(this);
     }
@@ -475,10 +488,27 @@ final class ClientLoop implements Network.Listener, Following.SubscriptionContro
 
     /** Switches to a new membership. Outstanding operations continue with the same requests. */
     private void switchMembership(ClusterConfig next) {
+        updateTrust(next);
         verifier = verifierFactory.apply(next);
         stepCore(new Input.MembershipChanged(next.era().members(), next.era().number(), next.parameters()));
         network.switchMembership(next);
         laterEraReplies.drain().forEach(deferred -> processFrame(deferred.replica(), deferred.frame()));
+    }
+
+    private void updateTrust(ClusterConfig next) {
+        if (trustedIn == null) {
+            return;
+        }
+        int id = config.trustedReplica().orElseThrow();
+        trustedIn = TrustedReplica.isSameIn(id, trustedIn, next) ? next : null;
+        if (trustedIn == null) {
+            stepCore(new Input.TrustChanged(-1));
+            LOG.warn(
+                    "{}: the trusted replica {} was removed or replaced, so writes wait for f + 1 replies. If it is still"
+                            + " yours, restart the client with the current cluster.json",
+                    config,
+                    id);
+        }
     }
 
     private boolean isKeyRejected() {

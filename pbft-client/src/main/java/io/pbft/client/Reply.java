@@ -4,12 +4,13 @@ import io.pbft.crypto.Bytes;
 import java.util.Optional;
 
 /**
- * The result of an operation or read, confirmed by at least f + 1 replicas.
+ * The result of an operation or read, confirmed by at least f + 1 replicas or by a {@linkplain
+ * ClientConfig#withTrustedReplica trusted replica}.
  *
  * @param seq the sequence number at which the operation was executed. An unordered read reflects the state after this
  *     sequence number or a later one
  * @param timeMillis the cluster's agreed time at that point, in milliseconds since the Unix epoch
- * @param receipt the proof of execution, or empty for an unordered read
+ * @param receipt the proof of execution, or empty for an unordered read and for the reply of a trusted replica
  */
 public record Reply(Bytes result, long seq, long timeMillis, Optional<Receipt> receipt) {
     /** Creates a reply with sequence number 1 and no receipt, for application tests that run without a cluster. */

@@ -148,6 +148,20 @@ class PbftClientTest {
     }
 
     @Test
+    void trustedReplicaAloneCompletesAWriteWithoutAReceipt() {
+        try (PbftClient client =
+                PbftClient.connect(config.withTrustedReplica(2).withDeadline(ClientConfig.DEADLINE), network)) {
+            client.call(OP);
+            network.withMute(0).withMute(1).withMute(3);
+            Reply reply = client.call(OP);
+            assertThat(reply.result()).isEqualTo(RESULT);
+            assertThat(reply.receipt()).isEmpty();
+        }
+        assertThatThrownBy(() -> config.withTrustedReplica(4))
+                .hasMessage("trustedReplica: expected one of the replicas [0, 1, 2, 3], found 4");
+    }
+
+    @Test
     void toleratesFByzantineOrSilentReplicas() {
         network.withLiar(2);
         try (PbftClient client = PbftClient.connect(config, network)) {

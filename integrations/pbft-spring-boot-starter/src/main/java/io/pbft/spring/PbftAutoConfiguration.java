@@ -40,6 +40,9 @@ public class PbftAutoConfiguration {
     PbftClient pbftClient(PbftProperties properties, ObjectProvider<CallListener> listener) {
         ClientConfig config = ClientConfig.fromDirectory(properties.directory(), properties.clientId())
                 .withListener(listener.getIfAvailable(() -> CallListener.NONE));
+        if (properties.trustedReplica() != null) {
+            config = config.withTrustedReplica(properties.trustedReplica());
+        }
         return PbftClient.connect(properties.deadline() == null ? config : config.withDeadline(properties.deadline()));
     }
 

@@ -5,6 +5,7 @@ import java.nio.file.Path;
 import java.time.Duration;
 import org.jspecify.annotations.Nullable;
 import org.springframework.boot.context.properties.ConfigurationProperties;
+import org.springframework.boot.context.properties.bind.ConstructorBinding;
 import org.springframework.boot.context.properties.bind.DefaultValue;
 
 /**
@@ -14,10 +15,21 @@ import org.springframework.boot.context.properties.bind.DefaultValue;
  * @param clientId {@code pbft.client-id}: this application's client ID, 0 by default
  * @param deadline {@code pbft.deadline}: the timeout for operations, {@link ClientConfig#DEADLINE} by default
  * @param replica {@code pbft.replica}: the ID of the replica to run in this application, if any
+ * @param trustedReplica {@code pbft.trusted-replica}: the replica whose reply alone completes a write, if any. This
+ *     {@linkplain ClientConfig#withTrustedReplica weakens the guarantee}
  */
 @ConfigurationProperties("pbft")
 public record PbftProperties(
         Path directory,
         @DefaultValue("0") int clientId,
         @Nullable Duration deadline,
-        @Nullable Integer replica) {}
+        @Nullable Integer replica,
+        @Nullable Integer trustedReplica) {
+    @ConstructorBinding
+    public PbftProperties {}
+
+    /** Creates properties without a trusted replica. */
+    public PbftProperties(Path directory, int clientId, @Nullable Duration deadline, @Nullable Integer replica) {
+        this(directory, clientId, deadline, replica, null);
+    }
+}

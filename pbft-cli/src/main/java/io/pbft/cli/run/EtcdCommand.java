@@ -1,6 +1,7 @@
 package io.pbft.cli.run;
 
 import io.pbft.cli.cluster.ClientIdentityOptions;
+import io.pbft.cli.cluster.TrustOption;
 import io.pbft.cli.support.CliException;
 import io.pbft.cli.support.Exit;
 import io.pbft.cli.support.HostPort;
@@ -56,6 +57,9 @@ public final class EtcdCommand implements Callable<Integer> {
 
     @Mixin
     private ClientIdentityOptions identity;
+
+    @Mixin
+    private TrustOption trust;
 
     @Option(
             names = "--listen",
@@ -120,7 +124,7 @@ public final class EtcdCommand implements Callable<Integer> {
                     + ". Add that URL, or set --advertise-url to the listed URL of this front end");
         }
         ClusterEtcd.Options options = frontEndOptions();
-        ClientConfig config = identity.config();
+        ClientConfig config = trust.applyTo(identity.config());
         CompletableFuture<Integer> end = new CompletableFuture<>();
         return ShutdownSignal.runWithStopHook(
                 () -> {

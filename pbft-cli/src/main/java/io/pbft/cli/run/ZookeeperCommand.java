@@ -2,6 +2,7 @@ package io.pbft.cli.run;
 
 import io.pbft.cli.cluster.ClusterDirOption;
 import io.pbft.cli.cluster.ClusterDirectory;
+import io.pbft.cli.cluster.TrustOption;
 import io.pbft.cli.support.CliException;
 import io.pbft.cli.support.Exit;
 import io.pbft.cli.support.Failures;
@@ -55,6 +56,9 @@ public final class ZookeeperCommand implements Callable<Integer> {
             description = "The client to act as (${DEFAULT-VALUE}). It needs unrestricted permissions.")
     private int client;
 
+    @Mixin
+    private TrustOption trust;
+
     @Option(
             names = "--listen",
             paramLabel = "HOST:PORT",
@@ -71,7 +75,7 @@ public final class ZookeeperCommand implements Callable<Integer> {
         if (address.isUnresolved()) {
             throw CliException.usage("--listen: cannot resolve the host " + listenAddress.getHostString());
         }
-        ClientConfig config = config();
+        ClientConfig config = trust.applyTo(config());
         CompletableFuture<Integer> end = new CompletableFuture<>();
         return ShutdownSignal.runWithStopHook(
                 () -> {

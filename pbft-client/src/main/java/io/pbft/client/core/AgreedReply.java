@@ -11,7 +11,8 @@ import java.util.List;
  * The outcome of an operation together with its proof.
  *
  * @param result the result bytes, which match the digest in the leaf
- * @param attestations f + 1 attestations of the same leaf, in ascending order of replica ID
+ * @param attestations f + 1 attestations of the same leaf, in ascending order of replica ID. Empty if the reply of
+ *     a trusted replica completed the operation
  */
 public record AgreedReply(ReplyLeaf leaf, Bytes result, List<Attestation> attestations) {
     public AgreedReply {

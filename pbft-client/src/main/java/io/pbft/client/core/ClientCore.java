@@ -177,6 +177,8 @@ public final class ClientCore {
             replicas.setRejectsKey(rejected.replica(), true);
         } else if (input instanceof Input.RoundTripMeasured measured) {
             replicas.recordRoundTrip(measured.replica(), measured.millis());
+        } else if (input instanceof Input.TrustChanged trust) {
+            replicas.trusted = trust.replica();
         } else if (input instanceof Input.SubscriptionInput follower) {
             subscriptions.apply(follower, out);
         }

@@ -77,6 +77,9 @@ public sealed interface Input {
     /** Reports the network's round trip to a replica, which affects only the batching of operations. */
     record RoundTripMeasured(int replica, int millis) implements Input {}
 
+    /** Names the replica whose reply alone completes a write, or -1 for none, which is the initial value. */
+    record TrustChanged(int replica) implements Input {}
+
     /** A clock tick. */
     record Tick() implements Input {}
 

@@ -2,6 +2,7 @@ package io.pbft.client.core;
 
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Digest;
+import io.pbft.protocol.Outcome;
 import io.pbft.protocol.Quorum;
 import io.pbft.protocol.ReplyLeaf;
 import io.pbft.protocol.ReplyRoot;
@@ -159,6 +160,23 @@ final class PendingOperation {
         return false;
     }
 
+    /**
+     * Like {@link #tryAgree}, but on the reply of one replica (rule: trusted replica). The reply must include the result,
+     * which no other replica may be able to supply. Reads keep their guarantee, and so do rejections, which can end the
+     * session.
+     */
+    boolean tryTrust(int replica) {
+        Vote vote = replica < 0 || agreedLeaf != null || isFallbackRead ? null : votes[replica];
+        if (vote == null
+                || vote.result == null
+                || (vote.leaf.outcome() != Outcome.EXECUTED && vote.leaf.outcome() != Outcome.FAILED)) {
+            return false;
+        }
+        agreedLeaf = vote.leaf;
+        keepOnlyResultOf(vote.leaf);
+        return true;
+    }
+
     private int countMatching(ReplyLeaf leaf) {
         int count = 0;
         for (Vote vote : votes) {
@@ -210,7 +228,8 @@ final class PendingOperation {
                 attestations.add(vote.attestation);
             }
         }
-        return Optional.of(new AgreedReply(agreedLeaf, result, attestations));
+        return Optional.of(
+                new AgreedReply(agreedLeaf, result, attestations.size() < quorum.weak() ? List.of() : attestations));
     }
 
     /** Returns whether the replica signed the agreed leaf, in which case it has the result if it is correct. */

@@ -13,6 +13,9 @@ import java.util.List;
 public final class ReplicaTracker {
     boolean[] connected;
 
+    /** The member whose reply alone completes a write, or -1. */
+    int trusted = -1;
+
     /** Bit i is set if replica i rejected this client's key and has not accepted a connection since. */
     private int keyRejectionBits;
 
@@ -108,6 +111,9 @@ public final class ReplicaTracker {
     int nextFullResultReplica() {
         if (scaledMeanResultBytes < 8L * smallResultBytes) {
             return -1;
+        }
+        if (trusted >= 0 && connected[trusted]) {
+            return trusted;
         }
         for (int i = 0; i < connected.length; i++) {
             lastReplier = (lastReplier + 1) % connected.length;

@@ -50,6 +50,10 @@ final class ReplyCollector {
 
     /** Returns whether a reply contains new information. */
     boolean needsReply(Reply reply) {
+        if (replicas.trusted >= 0 && reply.root().statement().view() > viewEstimator.view()) {
+            // The trusted replica has usually completed the operations, but finding a new primary takes f + 1 replies.
+            return true;
+        }
         for (Reply.Item item : reply.items()) {
             ReplyLeaf leaf = item.leaf();
             PendingOperation operation = leaf.epoch() == session.epoch() ? outstanding.operation(leaf.number()) : null;
@@ -100,7 +104,7 @@ final class ReplyCollector {
             return;
         }
         operation.recordReply(root, item).ifPresent(onIgnored);
-        if (operation.tryAgree(replicas.quorum())) {
+        if (operation.tryAgree(replicas.quorum()) || operation.tryTrust(replicas.trusted)) {
             onAgreed(operation, tick, out);
         }
         Optional<AgreedReply> agreed = operation.agreedReply(replicas.quorum());

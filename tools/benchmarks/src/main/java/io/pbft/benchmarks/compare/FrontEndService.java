@@ -13,13 +13,14 @@ final class FrontEndService implements Service {
     private final String protocol;
     private final int port = Ports.reserveConsecutive(1).get(0);
 
-    private FrontEndService(Service cluster, String protocol, Path directory, Hosts hosts, int host)
+    private FrontEndService(Service cluster, String protocol, Path directory, Hosts hosts, int host, String... options)
             throws IOException, InterruptedException {
         this.cluster = cluster;
         this.protocol = protocol;
         Path log = directory.resolve(protocol + ".log");
-        List<String> command = List.of(
-                Subprocess.launcherPath(), protocol, "--dir", directory.toString(), "--listen", "127.0.0.1:" + port);
+        List<String> command = new ArrayList<>(List.of(
+                Subprocess.launcherPath(), protocol, "--dir", directory.toString(), "--listen", "127.0.0.1:" + port));
+        command.addAll(List.of(options));
         frontEnd = Subprocess.startLogged(hosts, host, command, log);
         try {
             PbftService.awaitLine(log, "127.0.0.1:" + port);
@@ -33,9 +34,9 @@ final class FrontEndService implements Service {
         return new FrontEndService(cluster, "zookeeper", directory, Hosts.LOOPBACK, 0);
     }
 
-    static Service etcd(Service cluster, Path directory, Hosts hosts, int host)
+    static Service etcd(Service cluster, Path directory, Hosts hosts, int host, String... options)
             throws IOException, InterruptedException {
-        return new FrontEndService(cluster, "etcd", directory, hosts, host);
+        return new FrontEndService(cluster, "etcd", directory, hosts, host, options);
     }
 
     @Override

@@ -89,7 +89,13 @@ interface Service extends AutoCloseable {
             return new EtcdService(directory, sites, clientSite);
         }
         Service cluster = new DistantPbftService(directory, siteCount(name), clients, sites);
-        return name.equals("etcd-front-end") ? FrontEndService.etcd(cluster, directory, sites, clientSite) : cluster;
+        return switch (name) {
+            case "etcd-front-end" -> FrontEndService.etcd(cluster, directory, sites, clientSite);
+            case "etcd-front-end-trusting" ->
+                FrontEndService.etcd(
+                        cluster, directory, sites, clientSite, "--trust-replica", Integer.toString(clientSite));
+            default -> cluster;
+        };
     }
 
     /** @throws IllegalArgumentException if the service cannot run across sites */
@@ -99,10 +105,11 @@ interface Service extends AutoCloseable {
         }
         return switch (name) {
             case "etcd" -> Services.SERVER_COUNT;
-            case "pbft", "etcd-front-end" -> 4;
+            case "pbft", "etcd-front-end", "etcd-front-end-trusting" -> 4;
             default ->
                 throw new IllegalArgumentException(
-                        "--services: across sites, expected pbft, pbft-nN, etcd or etcd-front-end, found " + name);
+                        "--services: across sites, expected pbft, pbft-nN, etcd or etcd-front-end[-trusting], found "
+                                + name);
         };
     }
 }
