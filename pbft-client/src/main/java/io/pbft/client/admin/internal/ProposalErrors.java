@@ -86,7 +86,8 @@ final class ProposalErrors {
             case ALREADY_EXECUTED ->
                 new AdminException(
                         Reason.ALREADY_EXECUTED,
-                        "repeated proposal: it was already executed, and each proposal is accepted only once");
+                        "repeated proposal: it was already executed or is waiting to take effect, and each proposal is"
+                                + " accepted only once");
             case TOO_LATE ->
                 new AdminException(
                         Reason.EXPIRED,
@@ -96,7 +97,8 @@ final class ProposalErrors {
                 new AdminException(
                         Reason.STALE,
                         "stale proposal: a different proposal has changed the charter, members or"
-                                + " parameters since it was made. Propose the change again");
+                                + " parameters since it was made, or has replaced it while it waited for new replicas."
+                                + " Propose the change again");
             case OUTDATED ->
                 new AdminException(
                         Reason.STALE,

@@ -31,6 +31,9 @@ final class ProposalExecutor {
     /** The expiry of each accepted proposal, by digest. After that time, the expiry alone prevents a replay. */
     private final StoredNumbers accepted = new StoredNumbers("X");
 
+    /** The expiry of each accepted proposal that was dropped while it waited, by digest. */
+    private final StoredNumbers dropped = new StoredNumbers("D");
+
     ProposalExecutor(
             Digest clusterId,
             Registrations registrations,
@@ -50,21 +53,29 @@ final class ProposalExecutor {
         if (verdict == Verdict.FOREIGN_CLUSTER) {
             return verdict;
         }
-        if (accepted.entries().containsKey(proposal.digest().toBytes())) {
+        Bytes digest = proposal.digest().toBytes();
+        boolean wasDropped = dropped.entries().containsKey(digest);
+        if (accepted.entries().containsKey(digest) && !wasDropped) {
             return Verdict.ALREADY_EXECUTED;
         }
         if (timeMillis > proposal.expiresMillis()) {
             return Verdict.TOO_LATE;
         }
         // An expelled organization must not approve anything between the decision and the start of the next era.
-        boolean isReplaced = !reconfiguration.latestCharter().equals(reconfiguration.charter())
+        boolean isReplaced = wasDropped
+                || !reconfiguration.latestCharter().equals(reconfiguration.charter())
                 || reconfiguration.readyPlan().isPresent();
         return isReplaced ? Verdict.STALE : verdict;
     }
 
     private void markAccepted(Proposal proposal, long timeMillis) {
         accepted.removeIf(expiry -> expiry < timeMillis);
+        dropped.removeIf(expiry -> expiry < timeMillis);
         accepted.put(proposal.digest().toBytes(), proposal.expiresMillis());
+    }
+
+    private void markDropped(Proposal.Approved waiting) {
+        dropped.put(waiting.proposal().digest().toBytes(), waiting.proposal().expiresMillis());
     }
 
     /** Executes a proposal that {@link #acceptServiceProposal} has declined. The caller must then {@link #advance}. */
@@ -116,6 +127,7 @@ final class ProposalExecutor {
         if (reusesKey(plan.plan())) {
             return Verdict.KEY_IN_USE;
         }
+        reconfiguration.waitingProposal().ifPresent(this::markDropped);
         reconfiguration.setWaitingPlan(seq, plan);
         return Verdict.DONE;
     }
@@ -131,6 +143,7 @@ final class ProposalExecutor {
         }
         if (timeMillis > waiting.proposal().expiresMillis()) {
             reconfiguration.dropWaitingPlan();
+            markDropped(waiting);
         } else if (reconfiguration.readyPlan().isPresent() && reconfiguration.nextPlan() == null) {
             reconfiguration.dropWaitingPlan();
             Plan.Approved plan = derivePlan(waiting, timeMillis);
@@ -138,6 +151,8 @@ final class ProposalExecutor {
                 reconfiguration.adoptPlan(seq, plan);
                 history.append(new AdminOperation.AdoptPlan(plan).encode());
                 clients.revokeClientsOfExpelled(plan.plan().charter(), timeMillis);
+            } else {
+                markDropped(waiting);
             }
         }
     }
@@ -172,9 +187,11 @@ final class ProposalExecutor {
 
     void drainChanges(Map<Bytes, Optional<Bytes>> changes) {
         accepted.drainChanges(changes);
+        dropped.drainChanges(changes);
     }
 
     void load(List<StateView.Entry> entries) {
         accepted.load(entries);
+        dropped.load(entries);
     }
 }

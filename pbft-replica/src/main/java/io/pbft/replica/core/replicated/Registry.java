@@ -53,6 +53,7 @@ import org.jspecify.annotations.Nullable;
  * 'Q' | id (4)       -&gt; reserved for the client's quota, which the driver stores
  * 'P', 'W', 'Z'      -&gt; see {@link ReconfigurationState}
  * 'X' | digest (32)  -&gt; the expiry of an accepted proposal (8)
+ * 'D' | digest (32)  -&gt; the expiry of an accepted proposal that was dropped while it waited (8)
  * 'Y' | id (8)       -&gt; a quota that a proposal has set and the next batch applies (8)
  * </pre>
  *

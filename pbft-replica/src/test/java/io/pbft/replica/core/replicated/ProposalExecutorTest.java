@@ -233,6 +233,23 @@ class ProposalExecutorTest {
         assertThat(reportReady()).isEqualTo(Verdict.NOT_POSSIBLE);
         assertThat(registry.learnerKeys()).isEmpty();
         assertThat(registry.reconfiguration().nextPlan()).isNull();
+        assertThat(submit(admission(), "abc")).isEqualTo(Verdict.TOO_LATE);
+    }
+
+    @Test
+    void replacedProposalIsStaleAndCannotReturn() {
+        Proposal replaced = admission();
+        Proposal replacement =
+                propose(cluster, descriptor("f").admission(cluster).toArray(Action[]::new));
+        assertThat(submit(replaced, "abc")).isEqualTo(Verdict.DONE);
+        assertThat(submit(replacement, "abc")).isEqualTo(Verdict.DONE);
+
+        assertThat(submit(replaced, "abc")).isEqualTo(Verdict.STALE);
+        assertThat(reportReady()).isEqualTo(Verdict.DONE);
+        crossBoundary();
+        assertThat(cluster.charter().id()).isEqualTo(replacement.digest());
+        assertThat(submit(replaced, "abc")).isEqualTo(Verdict.STALE);
+        assertThat(submit(replacement, "abc")).isEqualTo(Verdict.ALREADY_EXECUTED);
     }
 
     @Test
