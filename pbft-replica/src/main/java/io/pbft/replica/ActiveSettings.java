@@ -42,6 +42,9 @@ final class ActiveSettings {
     private final QuotaTable quotas = new QuotaTable();
     private volatile StoredSettings storedSettings;
 
+    /** Whether checkpoints contain the settings, which they do from the first change of a setting or quota. */
+    private boolean isStored;
+
     ActiveSettings(StateStore store, Digest clusterId) {
         this.store = store;
         this.initialSettings =
@@ -49,7 +52,8 @@ final class ActiveSettings {
         this.storedSettings = store.systemEntry(StoredSettings.KEY)
                 .map(StoredSettings::decode)
                 .orElse(initialSettings);
-        if (get().revision() > 0) {
+        this.isStored = store.systemEntry(StoredSettings.KEY).isPresent();
+        if (isStored) {
             quotas.load(store.systemEntries());
         }
     }
@@ -61,6 +65,7 @@ final class ActiveSettings {
                 .map(entry -> StoredSettings.decode(entry.value()))
                 .findFirst()
                 .orElse(initialSettings);
+        isStored = system.stream().anyMatch(entry -> entry.key().equals(StoredSettings.KEY));
         quotas.load(system);
     }
 
@@ -74,7 +79,7 @@ final class ActiveSettings {
 
     /** Adds the settings to the system changes of a checkpoint, unless administrators have never changed them. */
     Map<Bytes, Optional<Bytes>> addToSystemChanges(Map<Bytes, Optional<Bytes>> systemChanges) {
-        if (get().revision() == 0) {
+        if (!isStored) {
             return systemChanges;
         }
         Map<Bytes, Optional<Bytes>> all = new TreeMap<>(systemChanges);
@@ -94,17 +99,24 @@ final class ActiveSettings {
                         old.revision() + 1, change.limitBytes(), old.stateBytes(), old.measuring(), change.disabled()),
                 storedSettings.nextUnmeasuredKey());
         storedSettings = old.limitBytes() > 0 && change.limitBytes() > 0 ? next : next.withoutSize();
+        isStored = true;
         return new AdminResult.ChangeResult(AdminResult.Verdict.DONE, get().revision());
     }
 
-    /** Applies an approved change of a quota. It starts a new revision, so older releases cannot load the state. */
+    /**
+     * Applies an approved change of a quota. A change that administrators signed starts a new revision, which prevents its
+     * replay. A quota from a proposal does not, because that would invalidate the proposals that name this revision.
+     */
     AdminResult.ChangeResult applyChange(QuotaChange.Approved approved) {
         ClusterSettings old = get();
         if (!approved.appliesTo(old.revision())) {
             return new AdminResult.ChangeResult(AdminResult.Verdict.OUTDATED, old.revision());
         }
         quotas.setLimit(approved.change().client(), approved.change().limitBytes());
-        return applyChange(new SettingsChange(old.revision(), old.limitBytes(), old.disabled(), 0));
+        isStored = true;
+        return approved.isFromProposal()
+                ? new AdminResult.ChangeResult(AdminResult.Verdict.DONE, old.revision())
+                : applyChange(new SettingsChange(old.revision(), old.limitBytes(), old.disabled(), 0));
     }
 
     /** Measures the next part of the state, if any is left. Called once for each batch. */

@@ -16,6 +16,7 @@ import io.pbft.protocol.kv.KvOperation;
 import io.pbft.protocol.membership.AdminOperation;
 import io.pbft.protocol.membership.AdminResult;
 import io.pbft.protocol.membership.ClusterIds;
+import io.pbft.protocol.membership.QuotaChange;
 import io.pbft.protocol.membership.ServiceChange;
 import io.pbft.protocol.membership.SettingsChange;
 import io.pbft.protocol.service.Service;
@@ -87,6 +88,22 @@ class ActiveSettingsTest {
         return store.state().scan(Bytes.EMPTY, Bytes.EMPTY, Integer.MAX_VALUE).stream()
                 .mapToLong(entry -> SizeLimit.sizeOf(entry.key(), entry.value()))
                 .sum();
+    }
+
+    @Test
+    void quotaFromAProposalIsStoredAndKeepsOtherProposalsValid() {
+        administer(QuotaChange.approvedByProposal(0, 100));
+        ActiveSettings lagging = new ActiveSettings(store, Digest.ZERO);
+        store.takeCheckpoint(seq, settings.addToSystemChanges(Map.of()), root -> {});
+        settings = new ActiveSettings(store, Digest.ZERO);
+        lagging.reload(store.systemEntries());
+
+        assertThat(error(put("a", 100))).contains("quota");
+        assertThat(lagging.addToSystemChanges(Map.of())).isNotEmpty();
+        assertThat(settings.addToSystemChanges(Map.of())).isNotEmpty();
+        assertThat(change(0, 1_000)).isEqualTo(new AdminResult.ChangeResult(AdminResult.Verdict.DONE, 1));
+        administer(QuotaChange.approvedByProposal(0, 200));
+        assertThat(change(1, 2_000)).isEqualTo(new AdminResult.ChangeResult(AdminResult.Verdict.DONE, 2));
     }
 
     @Test

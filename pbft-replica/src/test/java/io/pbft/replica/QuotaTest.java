@@ -204,7 +204,7 @@ class QuotaTest {
         administer(new AdminOperation.ChangeQuota(change));
         quota(0, 100);
         assertThat(administer(new AdminOperation.ChangeQuota(change)))
-                .isEqualTo(new AdminResult.ChangeResult(AdminResult.Verdict.OUTDATED, 2));
+                .isEqualTo(new AdminResult.ChangeResult(AdminResult.Verdict.OUTDATED, 1));
         assertThat(error(0, put("a", 101))).isEqualTo(EXCEEDED);
         assertThat(QuotaChange.approvedByProposal(0, 1).change().isSigned(Digest.ZERO, new Ed25519()))
                 .isFalse();

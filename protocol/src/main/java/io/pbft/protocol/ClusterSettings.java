@@ -7,7 +7,7 @@ import java.util.Set;
 /**
  * The limit on the state's size and the disabled services, which administrators can change while the cluster runs.
  *
- * @param revision the number of changes so far
+ * @param revision the number of changes so far, including the quotas that administrators have set
  * @param limitBytes the limit on the state's size, or 0 if there is none
  * @param stateBytes the size of the state, or 0 if there is no limit, because replicas then do not measure it
  * @param measuring whether the replicas are still measuring the existing state, so that {@code stateBytes} is too low

@@ -29,9 +29,14 @@ public record QuotaChange(long revision, int client, long limitBytes, long valid
             return Approvals.areValid(change.signingPayload(clusterId), approvals, scheme);
         }
 
+        /** Returns whether {@link #approvedByProposal} created the change. */
+        public boolean isFromProposal() {
+            return approvals.isEmpty();
+        }
+
         /** Returns whether the change may be applied to this revision of the settings. */
         public boolean appliesTo(long revision) {
-            return approvals.isEmpty() || revision == change.revision();
+            return isFromProposal() || revision == change.revision();
         }
 
         void put(WireWriter out) {
