@@ -96,6 +96,12 @@ final class KeyRotateCommand implements Callable<Integer> {
             throw CliException.usage("--force applies only to a replica");
         }
         if (proposal.isRequested()) {
+            if (kind.equals("replica") && publicKey.isPresent() && !force) {
+                try (AdminSession session = options.connect()) {
+                    new ReplicaKeyRotation(options.clusterDirectory(), session, index, err())
+                            .requireReplicaHasKey(publicKey.get());
+                }
+            }
             return proposal.write(admin -> List.of(action(admin, kind, index)));
         }
         ObjectNode document = Json.object().put("id", index);

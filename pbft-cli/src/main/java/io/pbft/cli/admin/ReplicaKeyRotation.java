@@ -48,11 +48,7 @@ final class ReplicaKeyRotation {
      * @return the number of the resulting configuration, or 0 for a dry run
      */
     long rotate(Optional<PublicKey> suppliedKey, boolean force, boolean dryRun) {
-        ReplicaInfo current = reconfiguration
-                .currentConfig()
-                .replica(replicaId)
-                .orElseThrow(() -> CliException.usage("there is no replica " + replicaId + "; expected "
-                        + ClusterDirectory.formatReplicaIds(reconfiguration.currentConfig())));
+        ReplicaInfo current = requireMember();
         if (suppliedKey.equals(Optional.of(current.publicKey()))) {
             // A repeated command: the earlier attempt took effect.
             return dryRun ? 0 : session.readRegistry().configurationNumber();
@@ -81,6 +77,14 @@ final class ReplicaKeyRotation {
                 replicas, reconfiguration.currentConfig().parameters());
     }
 
+    private ReplicaInfo requireMember() {
+        return reconfiguration
+                .currentConfig()
+                .replica(replicaId)
+                .orElseThrow(() -> CliException.usage("there is no replica " + replicaId + "; expected "
+                        + ClusterDirectory.formatReplicaIds(reconfiguration.currentConfig())));
+    }
+
     /** {@code pbft init} and {@code pbft pack} leave a copy of each replica's directory on the operator's machine. */
     private void requireRunsFromHere(ReplicaFolder local, boolean force) {
         String problem;
@@ -99,7 +103,8 @@ final class ReplicaKeyRotation {
                 + keyGenerateCommandLine() + "' on its machine, then repeat this command with --public-key");
     }
 
-    private void requireReplicaHasKey(PublicKey key) {
+    void requireReplicaHasKey(PublicKey key) {
+        requireMember();
         Optional<HealthReport> status = probeHealth();
         if (status.isEmpty()) {
             throw CliException.failed(
