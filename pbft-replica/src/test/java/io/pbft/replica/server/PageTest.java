@@ -5,7 +5,13 @@ import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.JsonNodeFactory;
+import io.pbft.crypto.Bytes;
+import io.pbft.crypto.Digest;
+import io.pbft.crypto.Ed25519;
+import io.pbft.crypto.PublicKey;
 import io.pbft.protocol.ClusterConfig;
+import io.pbft.protocol.governance.Descriptor;
+import io.pbft.protocol.governance.Genesis;
 import io.pbft.replica.server.admin.AdminEndpoint;
 import io.pbft.replica.server.admin.RecentEvents;
 import io.pbft.replica.server.doctor.ClusterHealth;
@@ -105,7 +111,7 @@ class PageTest {
 
     @Test
     @Timeout(120)
-    void pageShowsFindingsAndEscapesText() throws IOException, InterruptedException {
+    void pageShowsFindingsAndCharterAndEscapesText() throws IOException, InterruptedException {
         ClusterConfig cluster =
                 NewCluster.at(List.of("a:1", "b:2", "c:3", "d:4")).in(folder.resolve("cluster"));
         List<ProbeResult> seen = new ArrayList<>(
@@ -117,8 +123,26 @@ class PageTest {
                 .contains("Replica 3 is unreachable.")
                 .contains("class=\"warn\"><b>Degraded: </b>", "<code>REPLICA_UNREACHABLE</code>")
                 .contains("1,234,567", "1,099.5 GB", "<b id=\"latency\">25</b>", "&lt;b&gt;event&lt;/b&gt; stays text")
-                .contains("&lt;i&gt;text&lt;/i&gt; stays text");
+                .contains("&lt;i&gt;text&lt;/i&gt; stays text", "<div id=\"charter\" hidden");
         seen.set(2, ProbeResult.unreachable(2, "host2:7000", "there is no connection with it"));
-        assertThat(look(seen, cluster)).contains("class=\"bad\"><b>Outage: </b>");
+        List<Descriptor> founders = List.of(founder("acme"), founder("birch"));
+        assertThat(look(seen, Genesis.build(founders, 2, cluster.parameters())))
+                .contains("class=\"bad\"><b>Outage: </b>")
+                .contains("<div id=\"charter\">", "a change needs 2 of 2 approvals")
+                .contains(">acme: replica 0, replica 1</li>", ">birch: replica 2, replica 3</li>");
+    }
+
+    private static Descriptor founder(String name) {
+        return new Descriptor(
+                name,
+                key(name),
+                key(name + " operator"),
+                List.of(
+                        new Descriptor.Replica(name, 1, key(name + 1)),
+                        new Descriptor.Replica(name, 2, key(name + 2))));
+    }
+
+    private static PublicKey key(String name) {
+        return new Ed25519().signer(Digest.of(Bytes.utf8(name)).toBytes()).publicKey();
     }
 }
