@@ -47,6 +47,8 @@
               <includes><include>**/DecodeFuzzTest.java</include><include>**/ConfigFuzzTest.java</include></includes>
               <!-- Jazzer fuzzes one target per JVM and writes its findings to the working directory. -->
               <reuseForks>false</reuseForks>
+              <!-- Surefire fails if two forks try to create the working directory at the same time. -->
+              <forkCount>1</forkCount>
               <argLine>${test.jvm.flags} -Xmx512m</argLine>
               <workingDirectory>${project.build.directory}/fuzz</workingDirectory>
               <environmentVariables>
