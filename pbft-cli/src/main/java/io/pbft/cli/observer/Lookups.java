@@ -11,16 +11,20 @@ import io.pbft.protocol.service.Service;
 import io.pbft.replica.ledger.LedgerSource;
 import io.pbft.replica.ledger.proof.LedgerProof;
 import io.pbft.replica.ledger.proof.LedgerProver;
-import io.pbft.replica.ledger.proof.ProofFile;
-import java.io.IOException;
-import java.io.InputStream;
 import java.time.Instant;
 import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.ExecutionException;
+import java.util.concurrent.Semaphore;
 
 /** Turns the requests for keys and receipts into proofs, and describes those proofs as JSON. Thread-safe. */
 final class Lookups {
+    /** Building a proof can hold a whole batch in memory, so only a few are built at once. */
+    private static final int CONCURRENT_PROOFS_MAX = 4;
+
+    /** Never held while waiting for a client. */
+    private final Semaphore permits = new Semaphore(CONCURRENT_PROOFS_MAX, true);
+
     private final Observer observer;
     private final LedgerSource source;
 
@@ -45,26 +49,30 @@ final class Lookups {
         observer.keyReadProblem().ifPresent(problem -> {
             throw new RequestException(503, problem);
         });
+        permits.acquire();
         try {
             return observer.proveKey(key).get();
         } catch (ExecutionException e) {
             throw e.getCause() instanceof RuntimeException cause ? cause : new IllegalStateException(e);
+        } finally {
+            permits.release();
         }
     }
 
-    /** Proves that the ledger records the operation and the result of the receipt in a request's body. */
-    LedgerProof.Inclusion receipt(InputStream body) throws IOException {
-        byte[] encoding = body.readNBytes(ProofFile.CONTENT_BYTES_MAX + 1);
-        if (encoding.length > ProofFile.CONTENT_BYTES_MAX) {
-            throw new RequestException(413, "the file is too large for a receipt");
-        }
+    /** Proves that the ledger records the operation and the result of a receipt. */
+    LedgerProof.Inclusion receipt(Bytes encoding) throws InterruptedException {
         Receipt receipt;
         try {
-            receipt = Receipt.decode(Bytes.wrap(encoding));
+            receipt = Receipt.decode(encoding);
         } catch (Receipt.MalformedReceipt e) {
             throw new RequestException(400, "the file is not a receipt: " + e.getMessage());
         }
-        return new LedgerProver(source).inclusion(receipt.leaf(), receipt.operation(), receipt.result());
+        permits.acquire();
+        try {
+            return new LedgerProver(source).inclusion(receipt.leaf(), receipt.operation(), receipt.result());
+        } finally {
+            permits.release();
+        }
     }
 
     static ObjectNode describe(LedgerProof.Key proof) {

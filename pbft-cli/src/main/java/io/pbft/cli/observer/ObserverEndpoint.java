@@ -12,6 +12,7 @@ import io.pbft.replica.ledger.LedgerReader;
 import io.pbft.replica.ledger.proof.LedgerProof;
 import io.pbft.replica.ledger.proof.LedgerProver;
 import io.pbft.replica.ledger.proof.ProofException;
+import io.pbft.replica.ledger.proof.ProofFile;
 import io.pbft.replica.server.admin.AdminEndpoint;
 import io.pbft.replica.server.admin.RequestThreads;
 import java.io.IOException;
@@ -47,11 +48,14 @@ final class ObserverEndpoint implements AutoCloseable {
     private static final int CONCURRENT_REQUESTS_MAX = 256;
 
     private static final int DISK_THREADS = 4;
-    private static final int CHUNK_BYTES = 128 << 10;
+
+    /** The amount of data that any request may hold while it waits for its client. */
+    static final int CHUNK_BYTES = 128 << 10;
+
     private static final Duration REQUEST_TIMEOUT = Duration.ofSeconds(30);
 
-    /** Lookups hold a receipt, a value or a batch in memory, so only a few run at once. */
-    private static final int CONCURRENT_LOOKUPS_MAX = 4;
+    /** The number of lookups that may hold a receipt or value above {@link #CHUNK_BYTES}. Further ones get 503. */
+    static final int LARGE_LOOKUPS_MAX = 32;
 
     private static final Pattern RANGE = Pattern.compile("bytes=([0-9]{1,18})-([0-9]{0,18})");
     private static final String BINARY = "application/octet-stream";
@@ -71,6 +75,27 @@ final class ObserverEndpoint implements AutoCloseable {
         }
     }
 
+    /** Counts a lookup as large from the time that it holds much data until its response has been sent. */
+    private final class Reservation implements AutoCloseable {
+        private boolean large;
+
+        void cover(int bytes) {
+            if (bytes > CHUNK_BYTES && !large) {
+                large = largeLookups.tryAcquire();
+                if (!large) {
+                    throw new RejectedExecutionException();
+                }
+            }
+        }
+
+        @Override
+        public void close() {
+            if (large) {
+                largeLookups.release();
+            }
+        }
+    }
+
     private final Observer observer;
     private final LedgerFiles files;
     private final Lookups lookups;
@@ -78,7 +103,7 @@ final class ObserverEndpoint implements AutoCloseable {
     private final RequestThreads requestThreads = new RequestThreads(CONCURRENT_REQUESTS_MAX, REQUEST_TIMEOUT);
     private final ExecutorService diskThreads = new ThreadPoolExecutor(
             DISK_THREADS, DISK_THREADS, 0, TimeUnit.SECONDS, new ArrayBlockingQueue<>(4 * CONCURRENT_REQUESTS_MAX));
-    private final Semaphore lookupPermits = new Semaphore(CONCURRENT_LOOKUPS_MAX, true);
+    private final Semaphore largeLookups = new Semaphore(LARGE_LOOKUPS_MAX);
 
     ObserverEndpoint(InetSocketAddress address, Observer observer, LedgerFiles files) throws IOException {
         this.observer = observer;
@@ -157,18 +182,33 @@ final class ObserverEndpoint implements AutoCloseable {
             String[] parts = pair.split("=", 2);
             query.put(parts[0], parts.length == 2 ? parts[1] : "");
         }
-        lookupPermits.acquire();
-        try {
+        try (Reservation reservation = new Reservation()) {
             switch (name) {
-                case "key" -> sendJson(exchange, Lookups.describe(lookups.key(query)));
-                case "proof/key" -> sendProof(exchange, lookups.key(query), query);
-                case "receipt" -> sendJson(exchange, Lookups.describe(lookups.receipt(exchange.getRequestBody())));
-                case "proof/inclusion" -> sendProof(exchange, lookups.receipt(exchange.getRequestBody()), query);
+                case "key" -> sendJson(exchange, Lookups.describe(key(query, reservation)));
+                case "proof/key" -> sendProof(exchange, key(query, reservation), query);
+                case "receipt" -> sendJson(exchange, Lookups.describe(receipt(exchange, reservation)));
+                case "proof/inclusion" -> sendProof(exchange, receipt(exchange, reservation), query);
                 default -> throw new RequestException(404, "there is no such route");
             }
-        } finally {
-            lookupPermits.release();
         }
+    }
+
+    private LedgerProof.Key key(Map<String, String> query, Reservation reservation) throws InterruptedException {
+        LedgerProof.Key proof = lookups.key(query);
+        proof.path().value().ifPresent(value -> reservation.cover(value.size()));
+        return proof;
+    }
+
+    private LedgerProof.Inclusion receipt(HttpExchange exchange, Reservation reservation)
+            throws IOException, InterruptedException {
+        InputStream body = exchange.getRequestBody();
+        Bytes start = Bytes.wrap(body.readNBytes(CHUNK_BYTES + 1));
+        reservation.cover(start.size());
+        Bytes encoding = start.concat(Bytes.wrap(body.readNBytes(ProofFile.CONTENT_BYTES_MAX - CHUNK_BYTES)));
+        if (encoding.size() > ProofFile.CONTENT_BYTES_MAX) {
+            throw new RequestException(413, "the file is too large for a receipt");
+        }
+        return lookups.receipt(encoding);
     }
 
     private void sendProof(HttpExchange exchange, LedgerProof proof, Map<String, String> query) throws IOException {
@@ -230,6 +270,7 @@ final class ObserverEndpoint implements AutoCloseable {
         exchange.sendResponseHeaders(status, headersOnly ? -1 : body.length);
         if (!headersOnly) {
             exchange.getResponseBody().write(body);
+            exchange.getResponseBody().flush();
         }
     }
 
