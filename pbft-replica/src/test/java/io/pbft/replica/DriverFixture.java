@@ -1,5 +1,6 @@
 package io.pbft.replica;
 
+import io.pbft.checkpoint.store.StateStore;
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Digest;
 import io.pbft.crypto.Ed25519;
@@ -74,7 +75,13 @@ public final class DriverFixture {
 
     public DriverFixture(Function<Input, List<Effect>> script, StateMachine stateMachine) {
         core = new ScriptedCore(script);
-        driver = new ReplicaDriver(CONFIG, core, FOUND, seams(stateMachine));
+        driver = new ReplicaDriver(CONFIG, core, FOUND, seams(stateMachine, store, LedgerSink.NONE));
+    }
+
+    /** Creates a driver with a ledger, which uses {@code ownStore} instead of {@link #store}. */
+    public DriverFixture(Function<Input, List<Effect>> script, StateStore ownStore, LedgerSink ledger) {
+        core = new ScriptedCore(script);
+        driver = new ReplicaDriver(CONFIG, core, FOUND, seams(IDLE, ownStore, ledger));
     }
 
     /** A driver whose core emits {@code effects} at its first input and nothing afterwards. */
@@ -89,7 +96,7 @@ public final class DriverFixture {
                 stateMachine);
     }
 
-    private ReplicaDriver.Dependencies seams(StateMachine stateMachine) {
+    private ReplicaDriver.Dependencies seams(StateMachine stateMachine, StateStore usedStore, LedgerSink ledger) {
         Outbox outbox = new Outbox() {
             @Override
             public void send(NodeId to, Message message) {
@@ -129,7 +136,7 @@ public final class DriverFixture {
             }
         };
         return new ReplicaDriver.Dependencies(
-                sealer(NodeId.replica(0)), journal, store, stateMachine, outbox, listener, Runnable::run);
+                sealer(NodeId.replica(0)), journal, usedStore, stateMachine, outbox, listener, Runnable::run, ledger);
     }
 
     public static StateMachine machine(Apply apply) {

@@ -37,7 +37,7 @@ public final class FakeJournal implements Journal {
         waiting.add(new Append(() -> entries, () -> {}));
     }
 
-    int waiting() {
+    public int waiting() {
         return waiting.size();
     }
 
