@@ -4,6 +4,8 @@ import io.pbft.benchmarks.attack.AttackCommand;
 import io.pbft.benchmarks.attack.RogueCommand;
 import io.pbft.benchmarks.attack.TrialReplicaCommand;
 import io.pbft.benchmarks.compare.CompareCommand;
+import io.pbft.benchmarks.compare.LedgerAuditCommand;
+import io.pbft.benchmarks.compare.LedgerCostCommand;
 import io.pbft.benchmarks.compare.LoadCommand;
 import io.pbft.benchmarks.compare.RecoveryCommand;
 import io.pbft.benchmarks.compare.ServeCommand;
@@ -25,6 +27,8 @@ import picocli.CommandLine.Command;
             CompareCommand.class,
             AttackCommand.class,
             RecoveryCommand.class,
+            LedgerAuditCommand.class,
+            LedgerCostCommand.class,
             ProfileCommand.class,
             LoadCommand.class,
             ServeCommand.class,

@@ -122,8 +122,9 @@ public final class PbftService implements Service {
         this.upProcess = upProcess;
     }
 
-    static PbftService start(Variant variant, Path directory, int clients) throws IOException, InterruptedException {
-        Services.initCluster(directory, variant.replicas(), clients);
+    static PbftService start(Variant variant, Path directory, int clients, String... initOptions)
+            throws IOException, InterruptedException {
+        Services.initCluster(directory, variant.replicas(), clients, initOptions);
         if (variant.events() == Variant.EventMode.NONE) {
             disableEvents(directory.resolve("cluster.json").toFile());
         }
@@ -262,12 +263,10 @@ public final class PbftService implements Service {
     public Optional<Double> measureRestartSeconds() throws IOException, InterruptedException {
         ReplicaStatus first = awaitStatus(0, "report its status", any -> true);
         int id = first.role().equals("primary") ? 1 : 0;
-        ProcessHandle.Info process = ProcessHandle.of(pid(id)).orElseThrow().info();
-        List<String> command = new ArrayList<>(List.of(process.command().orElseThrow()));
-        command.addAll(List.of(process.arguments().orElseThrow()));
+        List<String> command = commandLine(id);
         kill(id);
         long begun = System.nanoTime();
-        restartedReplicas.add(Subprocess.startLogged(command, directory.resolve("restart.log")));
+        restart(command);
         awaitStatus(
                 id,
                 "catch up after its restart",
@@ -275,7 +274,18 @@ public final class PbftService implements Service {
         return Optional.of((System.nanoTime() - begun) / 1e9);
     }
 
-    private ReplicaStatus awaitStatus(int id, String goal, Predicate<ReplicaStatus> reached)
+    List<String> commandLine(int id) throws IOException {
+        ProcessHandle.Info process = ProcessHandle.of(pid(id)).orElseThrow().info();
+        List<String> command = new ArrayList<>(List.of(process.command().orElseThrow()));
+        command.addAll(List.of(process.arguments().orElseThrow()));
+        return command;
+    }
+
+    void restart(List<String> command) throws IOException {
+        restartedReplicas.add(Subprocess.startLogged(command, directory.resolve("restart.log")));
+    }
+
+    ReplicaStatus awaitStatus(int id, String goal, Predicate<ReplicaStatus> reached)
             throws IOException, InterruptedException {
         long deadline = System.nanoTime() + TimeUnit.SECONDS.toNanos(START_SECONDS_MAX);
         while (true) {

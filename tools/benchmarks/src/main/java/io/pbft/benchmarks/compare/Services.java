@@ -8,6 +8,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 import java.util.stream.IntStream;
+import java.util.stream.Stream;
 
 /** Starts the comparison systems with their default settings. */
 public final class Services {
@@ -76,8 +77,8 @@ public final class Services {
     }
 
     /** Generates the keys and {@code cluster.json} for a local cluster. */
-    public static void initCluster(Path directory, int replicas, int clients) {
-        int exit = Main.run(
+    public static void initCluster(Path directory, int replicas, int clients, String... options) {
+        Stream<String> arguments = Stream.of(
                 "init",
                 "--dir",
                 directory.toString(),
@@ -87,7 +88,7 @@ public final class Services {
                 Integer.toString(clients),
                 "--base-port",
                 Integer.toString(Ports.reserveConsecutive(replicas).get(0)));
-        if (exit != 0) {
+        if (Main.run(Stream.concat(arguments, Stream.of(options)).toArray(String[]::new)) != 0) {
             throw new IllegalStateException("Cannot create a cluster in " + directory);
         }
     }
