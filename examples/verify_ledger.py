@@ -195,28 +195,21 @@ def read_inclusion(fields, head):
                 outcome=OUTCOMES[outcome], operationHex=operation.hex(), resultHex=result.hex())
 
 
-def is_prefix(older, newer, path):
-    """Verifies a consistency proof (RFC 9162, section 2.1.4.2)."""
-    if older.size in (0, newer.size):
-        return not path
-    if older.size & (older.size - 1) == 0:
-        path = [older.root] + path
-    if not path:
-        return False
-    node, last, old, new = older.size - 1, newer.size - 1, path[0], path[0]
-    while node & 1:
-        node, last = node >> 1, last >> 1
-    for sibling in path[1:]:
-        if last == 0:
-            return False
+def is_continued(fields, older, newer):
+    """Checks the entry that follows the older head. The left siblings on its path must form the older head's tree."""
+    if not fields.count("entries", 1):
+        return older.size == newer.size
+    entry, index, path = fields.raw(84), fields.number(), fields.hashes()
+    node, last, prefix = index, newer.size - 1, None
+    for sibling in path:
         if node & 1 or node == last:
-            old, new = sha256(b"\1", sibling, old), sha256(b"\1", sibling, new)
+            prefix = sha256(b"\1", sibling, prefix) if prefix else sibling
             while node and not node & 1:
                 node, last = node >> 1, last >> 1
-        else:
-            new = sha256(b"\1", new, sibling)
         node, last = node >> 1, last >> 1
-    return (old, new, last) == (older.root, newer.root, 0)
+    included = index < newer.size and root_of(sha256(b"\0", entry), index, newer.size, path) == newer.root
+    is_later = struct.unpack_from(">q", entry)[0] > older.seq
+    return included and is_later and (index, prefix or sha256(b"")) == (older.size, older.root)
 
 
 def read_count(fields):
@@ -266,7 +259,7 @@ def verify(config, file, own_head=None):
     if kind == 2:
         heads.append(read_head(fields.bytes()))
         older = heads[1][0]
-        require(may_precede(older, head) and is_prefix(older, head, fields.hashes()), "the heads are not consistent")
+        require(may_precede(older, head) and is_continued(fields, older, head), "the heads are not consistent")
         contents = dict(kind="consistency", older=describe(older))
     else:
         require(kind in (1, 3), "only proofs of inclusion, consistency and keys are supported")
@@ -275,7 +268,7 @@ def verify(config, file, own_head=None):
     if own_head is not None:
         own = read_head(own_head)
         require(may_precede(own[0], head), "its head is older than your head, or contradicts it")
-        is_own = any((other.size, other.root) == (own[0].size, own[0].root) for other, _ in heads)
+        is_own = any(other.size == own[0].size and may_precede(own[0], other) for other, _ in heads)
         require(kind != 2 or is_own, "neither of its heads is your head")
         heads.append(own)
     check_heads(config, file, heads)

@@ -161,12 +161,24 @@ final class ProofVectors {
         fork.checkpoint(10);
         invalid("inclusion-other-ledger", withHead(fork.proveInclusion(0), fork.head, five), "not in the ledger");
         invalid("consistency-fork", withHead(ledger.proveConsistency(five), five, fork.head), "does not extend");
-        invalid("consistency-other-size", withHead(ledger.proveConsistency(five), five, eight), "a path has");
+        invalid("consistency-other-size", withHead(ledger.proveConsistency(five), five, eight), "does not follow");
+        CheckpointCertificate omitting = start().checkpoint(five.seq() + 1).head;
+        invalid(
+                "consistency-omitted-batch",
+                withHead(ledger.proveConsistency(five), five, omitting),
+                "does not extend");
+        invalid("consistency-before-own-head", ledger.proveConsistency(five), omitting, "neither of its heads");
+        Bytes withoutEntry = proof(eight, out -> {
+            out.u8(2);
+            out.bytes(HeadFrames.encode(five));
+            out.bool(false);
+        });
+        invalid("consistency-without-entry", withoutEntry, "does not extend");
         invalid("consistency-of-other-heads", ledger.proveConsistency(eight), five, "neither of its heads");
         Bytes reversed = proof(five, out -> {
             out.u8(2);
             out.bytes(HeadFrames.encode(eight));
-            out.u32(0);
+            out.bool(false);
         });
         invalid("consistency-reversed", reversed, "wrong order");
     }

@@ -111,8 +111,10 @@ class ProveCommandTest {
         List<CheckpointCertificate> heads = new ArrayList<>(List.of(growing.head));
         for (int size = 1; size <= 20; size++) {
             heads.add(growing.put("a", "1").checkpoint(2L * size + 1).head);
-            heads.forEach(older ->
-                    assertThat(growing.prover.consistency(older).hashes()).hasSizeLessThanOrEqualTo(6));
+            heads.forEach(older -> growing.prover
+                    .consistency(older)
+                    .next()
+                    .ifPresent(next -> assertThat(next.hashes()).hasSizeLessThanOrEqualTo(6)));
             for (int entry = 0; entry < size; entry++) {
                 growing.proveInclusion(entry);
             }

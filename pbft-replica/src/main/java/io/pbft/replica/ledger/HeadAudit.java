@@ -8,12 +8,11 @@ import io.pbft.protocol.ledger.LedgerHead;
 import io.pbft.protocol.message.CheckpointCertificate;
 import java.util.ArrayDeque;
 import java.util.Deque;
-import java.util.Optional;
 import java.util.function.Consumer;
 
 /**
- * Compares the tree that {@link LedgerVerifier} rebuilds with every signed root: the stored heads, the era boundaries,
- * the newest head and the auditor's own head. The heads locate a forgery whose hashes were all recomputed.
+ * Compares the tree that {@link LedgerVerifier} rebuilds with every signed root: the stored heads, the era boundaries
+ * and the newest head. The heads locate a forgery whose hashes were all recomputed.
  */
 public final class HeadAudit {
     /** The name of the auditor's head in a problem. */
@@ -24,7 +23,6 @@ public final class HeadAudit {
     private final LedgerReader reader;
     private final SignatureScheme scheme;
     private final CheckpointCertificate newest;
-    private final Optional<CheckpointCertificate> known;
     private final Consumer<Runnable> report;
 
     private ClusterConfig era;
@@ -39,19 +37,19 @@ public final class HeadAudit {
 
     private boolean differs;
 
+    private long matchedSeq;
+
     /** Creates an audit that runs each independent check through {@code report}. */
     HeadAudit(
             LedgerReader reader,
             ClusterConfig genesis,
             SignatureScheme scheme,
             CheckpointCertificate newest,
-            Optional<CheckpointCertificate> known,
             Consumer<Runnable> report) {
         this.reader = reader;
         this.era = genesis;
         this.scheme = scheme;
         this.newest = newest;
-        this.known = known;
         this.report = report;
     }
 
@@ -61,22 +59,6 @@ public final class HeadAudit {
      * @throws LedgerException if it does not
      */
     public static void checkExtends(
-            LedgerReader reader,
-            ClusterConfig genesis,
-            SignatureScheme scheme,
-            CheckpointCertificate newest,
-            CheckpointCertificate known) {
-        checkNotOlder(reader, genesis, scheme, newest, known);
-        LedgerHead tree = HeadFrames.tree(known);
-        if (!LedgerReader.await(reader.verifiedFrontier(tree.size(), HeadFrames.tree(newest)))
-                .head()
-                .equals(tree)) {
-            throw new LedgerException(KNOWN_HEAD, 0, -1, known.seq(), "the copy has a different history");
-        }
-    }
-
-    /** Rejects a truncated copy, and one that continues the auditor's head with the keys of a different era chain. */
-    static void checkNotOlder(
             LedgerReader reader,
             ClusterConfig genesis,
             SignatureScheme scheme,
@@ -92,6 +74,7 @@ public final class HeadAudit {
                             + ", and it lacks " + new EntryRanges.Range(size, knownSize) + " of the head at "
                             + known.seq());
         }
+        // Retired keys can sign a continuation of an earlier era.
         if (size > knownSize && (newest.seq() <= known.seq() || HeadFrames.era(newest) < HeadFrames.era(known))) {
             throw new LedgerException(
                     LedgerLayout.HEAD,
@@ -104,6 +87,11 @@ public final class HeadAudit {
         if (knownEra >= genesis.era().number() && knownEra <= HeadFrames.era(newest)) {
             ClusterConfig signers = LedgerReader.await(reader.newestEra(genesis, scheme, knownEra));
             HeadFrames.verify(known, signers, scheme, KNOWN_HEAD, 0);
+        }
+        if (!LedgerReader.await(reader.continues(known, newest))
+                || (known.seq() == newest.seq() && !known.state().equals(newest.state()))) {
+            throw new LedgerException(
+                    KNOWN_HEAD, 0, knownSize, known.seq(), "the copy has a different history at or before this entry");
         }
     }
 
@@ -128,7 +116,11 @@ public final class HeadAudit {
         }
         crossBoundaries(frontier, HeadFrames.era(newest));
         compare(newest, frontier, LedgerLayout.HEAD);
-        known.ifPresent(head -> compare(head, frontier, KNOWN_HEAD));
+    }
+
+    /** Returns the highest sequence number of a head that matched. All further entries must come after it. */
+    long matchedSeq() {
+        return matchedSeq;
     }
 
     /** Reports the rest of the file, unless it follows the newest head, where a live copy may be appending. */
@@ -184,10 +176,10 @@ public final class HeadAudit {
         differs = !tree.equals(frontier.head());
         if (!differs) {
             matched = tree.size();
+            matchedSeq = Math.max(matchedSeq, head.seq());
             return;
         }
-        // The auditor's head may disagree with heads that matched, which is a fork at an unknown earlier entry.
-        long from = place.equals(KNOWN_HEAD) || matched == tree.size() ? 0 : matched;
+        long from = matched == tree.size() ? 0 : matched;
         report.accept(() -> {
             throw LedgerException.inIndex(
                     from,

@@ -157,23 +157,15 @@ public final class LedgerCopier {
                 return NO_PROGRESS;
             }
             HeadFrames.verify(head, known, scheme, LedgerLayout.HEAD, 0);
-            LedgerHead ours = HeadFrames.tree(own);
-            LedgerHead theirs = HeadFrames.tree(head);
-            if (head.seq() == own.seq()
-                    ? !theirs.equals(ours)
-                    : head.seq() > own.seq() && theirs.size() < ours.size()) {
-                throw saveConflict(own, head);
-            }
-            if (head.seq() <= own.seq()) {
+            if (head.seq() < own.seq()) {
                 return NO_PROGRESS;
             }
-            // The source's prefix is proven against its own head first, so corrupt hashes are not mistaken for a fork.
-            return source.verifiedFrontier(ours.size(), theirs).thenApply(prefix -> {
-                if (!prefix.head().equals(ours)) {
+            return source.continues(own, head).thenApply(continues -> {
+                if (!continues || (head.seq() == own.seq() && !head.state().equals(own.state()))) {
                     throw saveConflict(own, head);
                 }
                 directory.certify(head);
-                return true;
+                return head.seq() > own.seq();
             });
         });
     }

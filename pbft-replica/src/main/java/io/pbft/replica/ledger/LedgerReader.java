@@ -191,6 +191,23 @@ public final class LedgerReader {
         });
     }
 
+    /**
+     * Returns whether the history of {@code newer} includes {@code older}. Besides the prefix, this depends on the next
+     * entry, which is a batch that {@code older} omits unless it has a later sequence number.
+     */
+    CompletableFuture<Boolean> continues(CheckpointCertificate older, CheckpointCertificate newer) {
+        LedgerHead prefix = HeadFrames.tree(older);
+        if (older.seq() == 0) {
+            return CompletableFuture.completedFuture(true);
+        } else if (prefix.size() >= HeadFrames.tree(newer).size()) {
+            return CompletableFuture.completedFuture(prefix.equals(HeadFrames.tree(newer)));
+        }
+        // The hashes are proven against the newer head first, so corrupt ones are not mistaken for a fork.
+        return provenRecords(prefix.size(), prefix.size() + 1, HeadFrames.tree(newer))
+                .thenApply(next -> next.before().head().equals(prefix)
+                        && next.records().get(0).entry().seq() > older.seq());
+    }
+
     /** Reads records of one segment without verifying them. */
     public CompletableFuture<List<IndexRecord>> records(long from, long to) {
         return index(from, to).thenApply(stored -> {

@@ -64,6 +64,9 @@ public final class LedgerVerifier {
     private Optional<LedgerEntry> lastEntry = Optional.empty();
     private long bytes;
 
+    /** The last head that omitted an entry. Only the first omission of each head is reported. */
+    private long omittingSeq;
+
     public LedgerVerifier(LedgerSource source, ClusterConfig genesis, SignatureScheme scheme) {
         this.reader = new LedgerReader(source);
         this.genesis = genesis;
@@ -76,11 +79,9 @@ public final class LedgerVerifier {
         try {
             head = Optional.of(LedgerReader.await(reader.verifiedHead(genesis, scheme)));
             CheckpointCertificate newest = head.get().certificate();
-            knownHead.ifPresent(known -> report(() -> HeadAudit.checkNotOlder(reader, genesis, scheme, newest, known)));
+            knownHead.ifPresent(known -> report(() -> HeadAudit.checkExtends(reader, genesis, scheme, newest, known)));
             verifyEntries(
-                    head.get().tree().size(),
-                    new HeadAudit(reader, genesis, scheme, newest, knownHead, this::report),
-                    progress);
+                    head.get().tree().size(), new HeadAudit(reader, genesis, scheme, newest, this::report), progress);
         } catch (LedgerException e) {
             problems.add(e.problem());
         }
@@ -118,7 +119,7 @@ public final class LedgerVerifier {
                 heads.startSegment(frontier, LedgerReader.await(files.heads()));
                 while (frontier.size() < to) {
                     frontier = LedgerReader.checkRecord(index, from, frontier, records::add);
-                    checkOrder(records.get(records.size() - 1));
+                    checkOrder(records.get(records.size() - 1), heads.matchedSeq());
                     heads.onEntry(frontier);
                 }
                 heads.endSegment();
@@ -135,12 +136,19 @@ public final class LedgerVerifier {
                 reader.index(from, Math.min(size, LedgerLayout.segmentEnd(from))), reader.headsFile(from));
     }
 
-    private void checkOrder(IndexRecord record) {
+    private void checkOrder(IndexRecord record, long certifiedSeq) {
         LedgerEntry entry = record.entry();
         if (lastEntry
                 .filter(last -> last.seq() >= entry.seq() || last.timeMillis() > entry.timeMillis())
                 .isPresent()) {
             problems.add(LedgerException.inIndex(record.index(), entry.seq(), "the entry is out of order")
+                    .problem());
+        } else if (entry.seq() <= certifiedSeq && omittingSeq != certifiedSeq) {
+            omittingSeq = certifiedSeq;
+            problems.add(LedgerException.inIndex(
+                            record.index(),
+                            entry.seq(),
+                            "the head at sequence number " + certifiedSeq + " omits this entry")
                     .problem());
         }
         lastEntry = Optional.of(entry);

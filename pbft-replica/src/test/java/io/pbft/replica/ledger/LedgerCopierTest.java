@@ -143,6 +143,15 @@ class LedgerCopierTest {
     }
 
     @Test
+    void headWithABatchThatTheOwnHeadOmitsIsAFork() {
+        run(copier::follow, complete(new SignedHistory().execute(5, "a").skip(3).checkpoint()));
+
+        run(copier::follow, complete(history));
+
+        assertThat(copier.conflict()).isPresent();
+    }
+
+    @Test
     void prunedEntriesAreNoGap() {
         directory.resume(history.frontier(20));
         directory.certify(history.head());

@@ -1,6 +1,7 @@
 package io.pbft.replica.ledger;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.PublicKey;
@@ -217,6 +218,28 @@ class LedgerVerifierTest {
         assertThat(audit(fork.write(new MemoryLedgerFiles()).source(), history.head())
                         .problems())
                 .hasSize(1);
+    }
+
+    @Test
+    void batchThatTheKnownHeadOmitsIsAFork() {
+        CheckpointCertificate known = start().skip(5).checkpoint().head();
+        LedgerReader reader = new LedgerReader(LedgerSource.of(files));
+
+        assertThat(audit(LedgerSource.of(files), known).problems())
+                .singleElement()
+                .satisfies(problem -> assertThat(problem.entry()).isEqualTo(2));
+        assertThatThrownBy(() -> HeadAudit.checkExtends(reader, history.genesis, scheme, history.head(), known))
+                .hasMessageContaining("different history");
+    }
+
+    @Test
+    void batchThatAStoredHeadOmitsIsReported() {
+        MemoryLedgerFiles other = new MemoryLedgerFiles();
+        new SignedHistory().execute(2, "a").skip(5).checkpoint().write(other);
+
+        assertThat(problemsWith("heads/0/0", other.read("heads/0/0", 0, 10_000)))
+                .singleElement()
+                .satisfies(problem -> assertThat(problem.entry()).isEqualTo(2));
     }
 
     @Test

@@ -105,6 +105,12 @@ final class SignedHistory {
         return this;
     }
 
+    /** Orders null requests. */
+    SignedHistory skip(int count) {
+        seq += count;
+        return this;
+    }
+
     SignedHistory checkpoint() {
         sign(Optional.empty());
         return this;

@@ -60,28 +60,19 @@ public sealed interface LedgerProof {
         }
     }
 
-    /** Proves that the entries of {@code older} are a prefix of those of {@code head} (RFC 9162, section 2.1.4). */
-    record Consistency(CheckpointCertificate head, CheckpointCertificate older, List<Digest> hashes)
+    /**
+     * Proves that the history of {@code head} includes {@code older}. This is the opposite of a {@link Fork}, and has the
+     * same evidence. A consistency proof of RFC 9162 would accept an older head that omits a batch.
+     */
+    record Consistency(CheckpointCertificate head, CheckpointCertificate older, Optional<EntryPath> next)
             implements LedgerProof {
         public Consistency {
-            hashes = List.copyOf(hashes);
             require(older.seq() <= head.seq(), "the heads are in the wrong order");
             require(
-                    !Fork.contradict(older, head) && isPrefix(HeadFrames.tree(older), HeadFrames.tree(head), hashes),
+                    !Fork.contradict(head, older)
+                            && next.isPresent() != head.ledger().equals(older.ledger())
+                            && !Fork.isFork(head, older, next),
                     "the newer head does not extend the older head");
-        }
-
-        private static boolean isPrefix(LedgerHead older, LedgerHead newer, List<Digest> hashes) {
-            if (older.size() == 0) {
-                return hashes.isEmpty();
-            }
-            MerklePath path = MerklePath.ofPrefix(older.size(), newer.size());
-            // The proof omits the node if it is the root of the older tree.
-            boolean omitted = path.node().from() == 0 || hashes.isEmpty();
-            Digest node = omitted ? older.root() : hashes.get(0);
-            List<Digest> siblings = hashes.subList(omitted ? 0 : 1, hashes.size());
-            return path.prefixRoot(node, siblings).equals(older.root())
-                    && path.root(node, siblings).equals(newer.root());
         }
     }
 
@@ -121,8 +112,7 @@ public sealed interface LedgerProof {
             }
             LedgerHead prefix = HeadFrames.tree(shorter);
             require(next.get().index() == prefix.size(), "the entry does not follow the shorter ledger");
-            Digest expected =
-                    next.get().requireIn(head).prefixRoot(null, next.get().hashes());
+            Digest expected = next.get().requireIn(head).prefixRoot(next.get().hashes());
             return !expected.equals(prefix.root()) || next.get().entry().seq() <= shorter.seq();
         }
     }

@@ -22,7 +22,6 @@ import io.pbft.replica.ledger.proof.LedgerProof.EntryPath;
 import io.pbft.replica.ledger.proof.MerklePath.Range;
 import java.io.IOException;
 import java.io.OutputStream;
-import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 import java.util.function.Function;
@@ -84,15 +83,10 @@ public final class LedgerProver {
         CheckpointCertificate head = head();
         require(older.seq() <= head.seq(), "the ledger ends at sequence number " + head.seq() + ", before that head");
         long oldSize = HeadFrames.tree(older).size();
-        List<Range> ranges = new ArrayList<>();
-        if (oldSize > 0 && oldSize < HeadFrames.tree(head).size()) {
-            MerklePath path = MerklePath.ofPrefix(oldSize, HeadFrames.tree(head).size());
-            ranges.addAll(path.siblings());
-            if (path.node().from() > 0) {
-                ranges.add(0, path.node());
-            }
-        }
-        return new LedgerProof.Consistency(head, older, hashes(ranges));
+        return new LedgerProof.Consistency(
+                head,
+                older,
+                oldSize < HeadFrames.tree(head).size() ? Optional.of(entryPath(oldSize, head)) : Optional.empty());
     }
 
     /**

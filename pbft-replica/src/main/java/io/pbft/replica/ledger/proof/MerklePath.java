@@ -4,16 +4,15 @@ import io.pbft.crypto.Digest;
 import io.pbft.crypto.MerkleTree;
 import java.util.ArrayList;
 import java.util.List;
-import org.jspecify.annotations.Nullable;
 
 /**
- * The position of a node in a Merkle tree of RFC 9162, and of the siblings that lead from it to the root. The positions
+ * The position of a leaf in a Merkle tree of RFC 9162, and of the siblings that lead from it to the root. The positions
  * depend only on the index and the tree's size, so the prover and the verifier derive the same ones. Unlike {@link
  * MerkleTree}, this class needs no tree in memory and supports more than 2^31 leaves.
  *
- * @param siblings the siblings from the node upwards
+ * @param siblings the siblings from the leaf upwards
  */
-record MerklePath(Range node, List<Range> siblings) {
+record MerklePath(long index, List<Range> siblings) {
     private static final byte NODE_TAG = 0x01;
 
     /** The subtree over the leaves from {@code from}, inclusive, to {@code to}, exclusive. */
@@ -21,20 +20,11 @@ record MerklePath(Range node, List<Range> siblings) {
 
     /** Returns the path of a leaf (RFC 9162, section 2.1.3.1). */
     static MerklePath ofLeaf(long index, long size) {
-        return descend(index, size, true);
-    }
-
-    /** Returns the path of the largest subtree that ends a non-empty prefix (RFC 9162, section 2.1.4.1). */
-    static MerklePath ofPrefix(long prefixSize, long size) {
-        return descend(prefixSize - 1, size, false);
-    }
-
-    private static MerklePath descend(long index, long size, boolean toLeaf) {
         ProofException.require(index >= 0 && index < size, "a tree of " + size + " leaves has no leaf " + index);
         List<Range> siblings = new ArrayList<>();
         long from = 0;
         long to = size;
-        while (to > index + 1 || (toLeaf && from < index)) {
+        while (to - from > 1) {
             long split = from + Long.highestOneBit(to - from - 1);
             if (index < split) {
                 siblings.add(0, new Range(split, to));
@@ -44,13 +34,13 @@ record MerklePath(Range node, List<Range> siblings) {
                 from = split;
             }
         }
-        return new MerklePath(new Range(from, to), siblings);
+        return new MerklePath(index, siblings);
     }
 
-    /** Computes the tree's root from the hashes of the node and its siblings. */
-    Digest root(Digest nodeHash, List<Digest> hashes) {
+    /** Computes the tree's root from the hashes of the leaf and its siblings. */
+    Digest root(Digest leafHash, List<Digest> hashes) {
         requireOneHashPerSibling(hashes);
-        Digest root = nodeHash;
+        Digest root = leafHash;
         for (int i = 0; i < hashes.size(); i++) {
             root = isLeft(i)
                     ? Digest.ofNode(NODE_TAG, hashes.get(i), root)
@@ -59,10 +49,10 @@ record MerklePath(Range node, List<Range> siblings) {
         return root;
     }
 
-    /** Computes the root of the prefix that ends with the node or, if {@code nodeHash} is null, just before it. */
-    Digest prefixRoot(@Nullable Digest nodeHash, List<Digest> hashes) {
+    /** Computes the root of the leaves before this one. */
+    Digest prefixRoot(List<Digest> hashes) {
         requireOneHashPerSibling(hashes);
-        Digest root = nodeHash;
+        Digest root = null;
         for (int i = 0; i < hashes.size(); i++) {
             if (isLeft(i)) {
                 root = root == null ? hashes.get(i) : Digest.ofNode(NODE_TAG, hashes.get(i), root);
@@ -72,7 +62,7 @@ record MerklePath(Range node, List<Range> siblings) {
     }
 
     private boolean isLeft(int sibling) {
-        return siblings.get(sibling).from() < node.from();
+        return siblings.get(sibling).from() < index;
     }
 
     private void requireOneHashPerSibling(List<Digest> hashes) {

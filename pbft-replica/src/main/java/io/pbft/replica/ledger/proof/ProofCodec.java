@@ -42,17 +42,21 @@ final class ProofCodec {
         } else if (proof instanceof Consistency consistency) {
             out.u8(CONSISTENCY);
             out.bytes(HeadFrames.encode(consistency.older()));
-            putHashes(out, consistency.hashes());
+            putNextEntry(out, consistency.next());
         } else if (proof instanceof LedgerProof.Key key) {
             out.u8(KEY);
             key.path().put(out);
         } else if (proof instanceof Fork fork) {
             out.u8(FORK);
             out.bytes(HeadFrames.encode(fork.shorter()));
-            out.bool(fork.next().isPresent());
-            fork.next().ifPresent(next -> putEntryPath(out, next));
+            putNextEntry(out, fork.next());
         }
         return out.toBytes();
+    }
+
+    private static void putNextEntry(WireWriter out, Optional<EntryPath> next) {
+        out.bool(next.isPresent());
+        next.ifPresent(path -> putEntryPath(out, path));
     }
 
     private static void putEntryPath(WireWriter out, EntryPath path) {
@@ -80,10 +84,9 @@ final class ProofCodec {
                         in.u32("leaf index", Limits.REPLY_LEAVES_MAX),
                         readHashes(in),
                         readEntryPath(in));
-            case CONSISTENCY -> new Consistency(head, readHead(in), readHashes(in));
+            case CONSISTENCY -> new Consistency(head, readHead(in), readNextEntry(in));
             case KEY -> new LedgerProof.Key(head, KeyPath.read(in));
-            case FORK ->
-                new Fork(head, readHead(in), in.bool("has entry") ? Optional.of(readEntryPath(in)) : Optional.empty());
+            case FORK -> new Fork(head, readHead(in), readNextEntry(in));
             default -> throw in.malformed(Reason.UNKNOWN_CODE, "kind", INCLUSION + " to " + FORK, kind);
         };
         in.requireEnd();
@@ -93,6 +96,10 @@ final class ProofCodec {
     private static CheckpointCertificate readHead(WireReader in) {
         return HeadFrames.decode(in.bytes("head", HeadFrames.BYTES_MAX))
                 .orElseThrow(() -> new ProofException("a head is malformed"));
+    }
+
+    private static Optional<EntryPath> readNextEntry(WireReader in) {
+        return in.bool("has entry") ? Optional.of(readEntryPath(in)) : Optional.empty();
     }
 
     private static EntryPath readEntryPath(WireReader in) {

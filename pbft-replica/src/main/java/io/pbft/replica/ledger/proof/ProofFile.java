@@ -123,7 +123,8 @@ public final class ProofFile {
         // Otherwise, a proof about two unrelated heads would seem to confirm the caller's head.
         require(
                 !(proof instanceof LedgerProof.Consistency consistency)
-                        || HeadFrames.tree(own).equals(HeadFrames.tree(consistency.older()))
+                        || (HeadFrames.tree(own).equals(HeadFrames.tree(consistency.older()))
+                                && own.seq() <= consistency.older().seq())
                         || HeadFrames.tree(own).equals(HeadFrames.tree(head)),
                 "neither of its heads is your head");
     }
