@@ -76,8 +76,8 @@ final class Observer implements AutoCloseable {
 
     private void copy() {
         try {
-            LedgerScrubber scrubber =
-                    new LedgerScrubber(directory, problem -> LOG.warn("Fetching corrupt entries again: {}", problem));
+            LedgerScrubber scrubber = new LedgerScrubber(
+                    directory, copier, problem -> LOG.warn("Fetching corrupt data again: {}", problem.getMessage()));
             boolean scrubbing = true;
             long idlePolls = 0;
             while (!ended.isDone()) {

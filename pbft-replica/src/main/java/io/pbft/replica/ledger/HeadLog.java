@@ -4,6 +4,7 @@ import io.pbft.protocol.message.CheckpointCertificate;
 import io.pbft.protocol.wire.WireWriter;
 import java.util.List;
 import java.util.NavigableMap;
+import java.util.Optional;
 import java.util.TreeMap;
 
 /**
@@ -31,7 +32,7 @@ final class HeadLog {
     /** Durably adds the head that is about to be published. A crash may leave a part of it; see {@link #recover}. */
     void append(CheckpointCertificate head) {
         if (!fileOf(head).equals(lastFile) || head.seq() < lastSeq) {
-            merge(List.of(head));
+            merge(List.of(head), Optional.empty());
         } else if (head.seq() > lastSeq && lastBytes < FULL_BYTES) {
             WireWriter out = new WireWriter();
             out.bytes(HeadFrames.encode(head));
@@ -50,9 +51,10 @@ final class HeadLog {
     }
 
     /** Atomically adds heads whose last entries are in one segment. */
-    void merge(List<CheckpointCertificate> heads) {
+    void merge(List<CheckpointCertificate> heads, Optional<CheckpointCertificate> corrupt) {
         if (!heads.isEmpty()) {
             NavigableMap<Long, CheckpointCertificate> merged = read(fileOf(heads.get(0)));
+            corrupt.ifPresent(head -> merged.remove(head.seq(), head));
             heads.forEach(head -> merged.put(head.seq(), head));
             rewrite(fileOf(heads.get(0)), merged);
         }
@@ -64,7 +66,7 @@ final class HeadLog {
 
     private NavigableMap<Long, CheckpointCertificate> read(String file) {
         NavigableMap<Long, CheckpointCertificate> heads = new TreeMap<>();
-        HeadFrames.decodeAll(files.read(file, 0, FILE_BYTES_MAX))
+        HeadFrames.decodeAll(files.readOrEmpty(file, 0, FILE_BYTES_MAX))
                 .forEach(stored -> heads.putIfAbsent(stored.certificate().seq(), stored.certificate()));
         return heads;
     }

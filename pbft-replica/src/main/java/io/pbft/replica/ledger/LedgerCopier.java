@@ -18,6 +18,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.Executor;
 import java.util.concurrent.atomic.AtomicInteger;
+import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.Function;
 import java.util.function.Supplier;
 import java.util.stream.Stream;
@@ -52,6 +53,10 @@ public final class LedgerCopier {
     private volatile Optional<String> lastFailure = Optional.empty();
     private volatile Optional<String> conflict = Optional.empty();
 
+    /** The repair that the next step tries with each source. The scrubber requests it again if it fails. */
+    private final AtomicReference<@Nullable Function<LedgerReader, CompletableFuture<Boolean>>> repair =
+            new AtomicReference<>();
+
     /** Creates a copier that verifies and writes on {@code executor}, which must run one task at a time. */
     public LedgerCopier(LedgerDirectory directory, SignatureScheme scheme, Executor executor) {
         this.directory = directory;
@@ -83,7 +88,30 @@ public final class LedgerCopier {
                 .thenCompose(known -> known.isEmpty() || known.get().era().number() >= era
                         ? NO_PROGRESS
                         : localOrAny(sources, source -> copyEras(source, known.get(), era)));
-        return orElse(eras, () -> copyEntries(sources));
+        Function<LedgerReader, CompletableFuture<Boolean>> requested = repair.getAndSet(null);
+        return orElse(
+                requested == null ? eras : eras.thenCompose(progress -> any(sources, 0, requested)),
+                () -> copyEntries(sources));
+    }
+
+    /** Makes the next step fetch the transition proof that follows an era again. */
+    void replaceEraAfter(ClusterConfig before) {
+        long era = before.era().number() + 1;
+        repair.set(source -> source.nextEras(before, scheme, era, (next, proof) -> directory.putEra(era, proof))
+                .thenApply(next -> true));
+    }
+
+    /** Makes the next step merge the heads that all sources have for the segment of an entry, and drop a corrupt one. */
+    void replaceHeads(long entry, Optional<CheckpointCertificate> corrupt) {
+        long from = LedgerLayout.segmentOf(entry) * LedgerLayout.SEGMENT_ENTRIES;
+        LedgerHead tree = HeadFrames.tree(directory.head().orElseThrow());
+        repair.set(source -> local.provenRecords(from, Math.min(tree.size(), LedgerLayout.segmentEnd(from)), tree)
+                .thenCompose(proven -> source.heads(LedgerLayout.segmentOf(from))
+                        .thenCompose(offered -> verifiedHeads(offered, proven.before(), proven.records())))
+                .thenApply(verified -> {
+                    directory.addHeads(verified, corrupt);
+                    return false;
+                }));
     }
 
     /**
@@ -105,9 +133,7 @@ public final class LedgerCopier {
         return orElse(
                 loadConfig().thenApply(Optional::isPresent),
                 () -> LedgerReader.all(sources.stream()
-                                .map(source -> reader(source)
-                                        .file(LedgerLayout.GENESIS, CONFIG_BYTES_MAX)
-                                        .exceptionally(failure -> Bytes.EMPTY))
+                                .map(source -> configFile(reader(source), LedgerLayout.GENESIS))
                                 .toList())
                         .thenApply(offered -> {
                             Optional<Bytes> agreed = offered.stream()
@@ -118,12 +144,16 @@ public final class LedgerCopier {
                         }));
     }
 
+    private static CompletableFuture<Bytes> configFile(LedgerReader copy, String name) {
+        return copy.file(name, CONFIG_BYTES_MAX).exceptionally(failure -> Bytes.EMPTY);
+    }
+
     private CompletableFuture<Optional<ClusterConfig>> loadConfig() {
         if (config != null) {
             return CompletableFuture.completedFuture(config());
         }
-        return local.file(LedgerLayout.NEWEST_ERA, CONFIG_BYTES_MAX)
-                .thenCombine(local.file(LedgerLayout.GENESIS, CONFIG_BYTES_MAX), (newest, genesis) -> {
+        return configFile(local, LedgerLayout.NEWEST_ERA)
+                .thenCombine(configFile(local, LedgerLayout.GENESIS), (newest, genesis) -> {
                     Bytes json = newest.isEmpty() ? genesis : newest;
                     String file = local + "/" + (newest.isEmpty() ? LedgerLayout.GENESIS : LedgerLayout.NEWEST_ERA);
                     config = json.isEmpty() ? null : ClusterConfig.parse(file, json.toByteArray(), scheme);
@@ -232,7 +262,7 @@ public final class LedgerCopier {
                 return heads.thenCompose(offered -> verifiedHeads(offered, proven.before(), valid))
                         .exceptionally(failure -> List.of())
                         .thenApply(verified -> {
-                            directory.addHeads(verified);
+                            directory.addHeads(verified, Optional.empty());
                             directory.store(proven.before(), valid, bodies.subList(0, valid.size()));
                             return true;
                         });
@@ -274,8 +304,16 @@ public final class LedgerCopier {
                 .filter(known -> known != null && known.era().number() <= era)
                 .findFirst()
                 .map(CompletableFuture::completedFuture)
-                .orElseGet(() -> local.file(LedgerLayout.GENESIS, CONFIG_BYTES_MAX)
-                        .thenApply(json -> ClusterConfig.parse(LedgerLayout.GENESIS, json.toByteArray(), scheme)));
+                .orElseGet(() -> genesis(local));
+    }
+
+    CompletableFuture<ClusterConfig> genesis(LedgerReader own) {
+        return own.file(LedgerLayout.GENESIS, CONFIG_BYTES_MAX)
+                .thenApply(json -> ClusterConfig.parse(LedgerLayout.GENESIS, json.toByteArray(), scheme));
+    }
+
+    SignatureScheme scheme() {
+        return scheme;
     }
 
     /** Counts the leading bodies that match their entries, because the next one may be intact only elsewhere. */

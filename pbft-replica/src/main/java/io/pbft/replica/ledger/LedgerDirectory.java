@@ -73,9 +73,9 @@ public final class LedgerDirectory implements AutoCloseable {
     /** Opens a copy, which may be empty. If its inventory is lost, the copier verifies the entries again. */
     public LedgerDirectory(LedgerFiles files) {
         this.files = files;
-        publishedHead = HeadFrames.decode(files.read(LedgerLayout.HEAD, 0, HeadFrames.BYTES_MAX));
+        publishedHead = HeadFrames.decode(files.readOrEmpty(LedgerLayout.HEAD, 0, HeadFrames.BYTES_MAX));
         CheckpointCertificate head = publishedHead.orElse(CheckpointCertificate.GENESIS);
-        inventory = Inventory.decode(files.read(LedgerLayout.RANGES, 0, LedgerSource.READ_BYTES_MAX))
+        inventory = Inventory.decode(files.readOrEmpty(LedgerLayout.RANGES, 0, LedgerSource.READ_BYTES_MAX))
                 .orElse(new Inventory(
                         EntryRanges.NONE.with(0, HeadFrames.tree(head).size()), EntryRanges.NONE, head));
         durableInventory = Inventory.EMPTY;
@@ -195,7 +195,7 @@ public final class LedgerDirectory implements AutoCloseable {
 
     /** Reads the number of pruned entries, which a different process may change at any time. */
     long pruned() {
-        return LedgerReader.decodePruned(files.read(LedgerLayout.PRUNED, 0, Long.BYTES));
+        return LedgerReader.decodePruned(files.readOrEmpty(LedgerLayout.PRUNED, 0, Long.BYTES));
     }
 
     public LedgerSource source() {
@@ -223,10 +223,17 @@ public final class LedgerDirectory implements AutoCloseable {
         return size == newest.size() ? newest : storedTree(size);
     }
 
-    /** Keeps verified heads whose last entries are in one segment. */
-    void addHeads(List<CheckpointCertificate> heads) {
+    /** Keeps verified heads whose last entries are in one segment. If there are any, removes {@code corrupt}. */
+    void addHeads(List<CheckpointCertificate> heads, Optional<CheckpointCertificate> corrupt) {
         synchronized (syncLock) {
-            headLog.merge(heads);
+            headLog.merge(heads, corrupt);
+        }
+    }
+
+    /** Reads the heads of an entry's segment while none is being appended. */
+    Bytes readHeads(long entry) {
+        synchronized (syncLock) {
+            return files.read(LedgerLayout.headsFile(entry), 0, HeadLog.FILE_BYTES_MAX);
         }
     }
 
@@ -280,7 +287,7 @@ public final class LedgerDirectory implements AutoCloseable {
     private LedgerHead storedTree(long size) {
         List<Digest> hashes = new ArrayList<>();
         for (Subtree subtree : Subtree.covering(0, size)) {
-            Bytes hash = files.read(
+            Bytes hash = files.readOrEmpty(
                     LedgerLayout.indexFile(subtree.end() - 1), LedgerLayout.hashOffset(subtree), Digest.SIZE);
             hashes.add(hash.size() == Digest.SIZE ? Digest.copyOf(hash, 0) : Digest.ZERO);
         }
@@ -294,7 +301,7 @@ public final class LedgerDirectory implements AutoCloseable {
             String file = LedgerLayout.indexFile(subtrees.get(i).end() - 1);
             long offset = LedgerLayout.hashOffset(subtrees.get(i));
             Bytes hash = left.subtrees().get(i).toBytes();
-            if (!files.read(file, offset, Digest.SIZE).equals(hash)) {
+            if (!files.readOrEmpty(file, offset, Digest.SIZE).equals(hash)) {
                 files.write(file, offset, hash);
             }
             unsyncedFiles.add(file);
@@ -333,12 +340,13 @@ public final class LedgerDirectory implements AutoCloseable {
      * therefore takes no space, and a second crash cannot destroy its synced record.
      */
     private long findBody(Segment current, long index, List<Bytes> body) {
-        Bytes stored = files.read(current.indexFile, LedgerLayout.recordOffset(index), LedgerLayout.RECORD_BYTES);
+        Bytes stored =
+                files.readOrEmpty(current.indexFile, LedgerLayout.recordOffset(index), LedgerLayout.RECORD_BYTES);
         try {
             long offset = IndexRecord.read(index, new WireReader(stored)).offset();
             long next = offset;
             for (Bytes part : body) {
-                if (!files.read(current.bodiesFile, next, part.size()).equals(part)) {
+                if (!files.readOrEmpty(current.bodiesFile, next, part.size()).equals(part)) {
                     return -1;
                 }
                 next += part.size();

@@ -11,6 +11,15 @@ public interface LedgerFiles extends AutoCloseable {
     /** Reads {@code length} bytes, or fewer if the file ends. */
     Bytes read(String file, long offset, int length);
 
+    /** Reads data that the caller can write or fetch again, so that an unreadable block counts as missing. */
+    default Bytes readOrEmpty(String file, long offset, int length) {
+        try {
+            return read(file, offset, length);
+        } catch (StorageFailure e) {
+            return Bytes.EMPTY;
+        }
+    }
+
     long size(String file);
 
     /** Writes without an fsync. A hole before {@code offset} reads as zeros. */

@@ -46,7 +46,7 @@ final class LedgerRepair {
         this.superseded = superseded;
         this.peers = peers;
         this.copier = new LedgerCopier(directory, environment.scheme(), environment.executor());
-        this.scrubber = new LedgerScrubber(directory, this::reportCorruption);
+        this.scrubber = new LedgerScrubber(directory, copier, this::reportCorruption);
         // Start anywhere, so that a replica with frequent era changes does not check only its oldest entries.
         scrubber.skipTo(Math.floorMod(
                 environment.nanoClock().getAsLong(),
@@ -87,7 +87,7 @@ final class LedgerRepair {
                 .transitionProofs()
                 .apply(era)
                 .map(link -> EraProofChain.encode(new EraProofChain.ProofResponse(List.of(link), successions)))
-                .filter(proof -> !proof.equals(environment.files().read(file, 0, proof.size() + 1)))
+                .filter(proof -> !proof.equals(environment.files().readOrEmpty(file, 0, proof.size() + 1)))
                 .ifPresent(proof -> directory.putFile(file, proof));
     }
 
@@ -132,7 +132,7 @@ final class LedgerRepair {
         return false;
     }
 
-    /** Verifies the next group of entries. It must not overlap with {@link #fill}. */
+    /** Verifies the next group of entries and heads. It must not overlap with {@link #fill}. */
     void scrub() {
         scrubber.step();
     }

@@ -1,32 +1,44 @@
 package io.pbft.replica.ledger;
 
+import io.pbft.checkpoint.StorageFailure;
 import io.pbft.crypto.Bytes;
 import io.pbft.protocol.ledger.LedgerHead;
 import java.util.List;
 import java.util.function.Consumer;
 
 /**
- * Verifies the confirmed entries of the local copy again, and turns corrupt ones into gaps, which {@link LedgerCopier}
- * then fills. It reads on the calling thread, and must not run during a step of the copier. Not thread-safe.
+ * Verifies the local copy again, and turns corrupt or unreadable entries into gaps, which {@link LedgerCopier} then
+ * fills. It reads on the calling thread, and must not run during a step of the copier. Not thread-safe.
  */
 public final class LedgerScrubber {
     private final LedgerDirectory directory;
     private final LedgerReader reader;
-    private final Consumer<LedgerException> onCorruption;
+    private final CertificateScrubber certificates;
+    private final Consumer<RuntimeException> onCorruption;
     private long next;
+    private boolean entriesChecked;
+    private boolean certificatesChecked;
 
-    public LedgerScrubber(LedgerDirectory directory, Consumer<LedgerException> onCorruption) {
+    public LedgerScrubber(LedgerDirectory directory, LedgerCopier copier, Consumer<RuntimeException> onCorruption) {
         this.directory = directory;
         this.reader = new LedgerReader(directory.source());
+        this.certificates = new CertificateScrubber(directory, copier, onCorruption);
         this.onCorruption = onCorruption;
     }
 
     void skipTo(long entry) {
         next = entry;
+        certificates.skipTo(entry);
     }
 
-    /** Verifies the next 8 MiB or so. Returns false at the end of a pass, and starts the next pass with the next call. */
+    /** Verifies the next 8 MiB or so, and a few signatures. Returns false once everything has been verified. */
     public boolean step() {
+        entriesChecked |= !verifyNextEntries();
+        certificatesChecked |= !certificates.step();
+        return !entriesChecked || !certificatesChecked;
+    }
+
+    private boolean verifyNextEntries() {
         Inventory known = directory.inventory();
         long start = Math.max(next, directory.pruned());
         for (EntryRanges.Range range : known.confirmed().ranges()) {
@@ -44,7 +56,7 @@ public final class LedgerScrubber {
         List<IndexRecord> group;
         try {
             group = LedgerReader.firstGroup(LedgerReader.await(reader.verifiedRecords(from, next, rangeEnd)));
-        } catch (LedgerException e) {
+        } catch (LedgerException | StorageFailure e) {
             // Any hash may be the corrupt one, so the gap must end at a root that does not depend on them.
             next = HeadFrames.tree(directory.inventory().newestHead()).size();
             directory.discard(from, next);
@@ -52,16 +64,16 @@ public final class LedgerScrubber {
             return;
         }
         next = from + group.size();
-        List<Bytes> bodies = LedgerReader.await(reader.storedBodies(group));
-        for (int i = 0; i < group.size(); i++) {
-            try {
-                LedgerBody.decode(group.get(i), bodies.get(i));
-            } catch (LedgerException e) {
-                if (from + i >= directory.pruned()) {
-                    directory.discard(from + i, next);
-                    onCorruption.accept(e);
-                }
-                return;
+        int intact = 0;
+        try {
+            for (Bytes body : LedgerReader.await(reader.storedBodies(group))) {
+                LedgerBody.decode(group.get(intact), body);
+                intact++;
+            }
+        } catch (LedgerException | StorageFailure e) {
+            if (from + intact >= directory.pruned()) {
+                directory.discard(from + intact, next);
+                onCorruption.accept(e);
             }
         }
     }

@@ -124,7 +124,7 @@ public final class VoterLedger implements LedgerSink {
 
     /** Keeps only the hint of which entries are stored, so that the copier verifies all of them again. */
     private static void adoptUntrustedRanges(LedgerFiles files) {
-        Bytes untrusted = files.read(UNTRUSTED_RANGES, 0, LedgerSource.READ_BYTES_MAX);
+        Bytes untrusted = files.readOrEmpty(UNTRUSTED_RANGES, 0, LedgerSource.READ_BYTES_MAX);
         if (!untrusted.isEmpty()) {
             EntryRanges stored =
                     Inventory.decode(untrusted).map(Inventory::stored).orElse(EntryRanges.NONE);

@@ -182,8 +182,8 @@ class LedgerCopierTest {
                 disk.write(file, offset, Bytes.wrap(new byte[] {
                     (byte) ~disk.read(file, offset, 1).get(0)
                 }));
-                List<LedgerException> found = new ArrayList<>();
-                LedgerScrubber scrubber = new LedgerScrubber(copy, found::add);
+                List<RuntimeException> found = new ArrayList<>();
+                LedgerScrubber scrubber = new LedgerScrubber(copy, copier, found::add);
 
                 scrubber.step();
                 // Without the heads, the copier verifies no signatures, which keeps this test fast.

@@ -2,6 +2,7 @@ package io.pbft.replica.ledger;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.pbft.checkpoint.StorageFailure;
 import io.pbft.checkpoint.store.MemoryStateStore;
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Digest;
@@ -15,14 +16,19 @@ import io.pbft.replica.core.Effect;
 import java.nio.ByteBuffer;
 import java.util.ArrayDeque;
 import java.util.Deque;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.Random;
+import java.util.Set;
 import java.util.TreeMap;
 import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /** Runs the ledgers of four voters on one manual executor. A voter without an instance is unreachable. */
 class VoterLedgerTest {
@@ -119,6 +125,81 @@ class VoterLedgerTest {
         startWithWholeHistory(1, new MemoryLedgerFiles());
         runSeconds(1);
         assertComplete(voter);
+    }
+
+    @ParameterizedTest
+    @CsvSource({"heads/0/0, 2", "heads/0/0, 12", "heads/0/0, 900", "eras/0/1, 0", "eras/0/2, 900"})
+    void corruptHeadOrTransitionProofIsReportedAndFetchedAgain(String file, int offset) {
+        history.reconfigure().execute(1, "put").reconfigure().checkpoint();
+        startWithWholeHistory(0, files);
+        startWithWholeHistory(1, new MemoryLedgerFiles());
+        runSeconds(1);
+        Bytes intact = files.read(file, 0, 1 << 20);
+        files.write(file, offset, Bytes.utf8("x"));
+
+        runSeconds(25);
+
+        assertThat(Objects.requireNonNull(voters.get(0)).status().corruptions()).isOne();
+        assertThat(Objects.requireNonNull(voters.get(1)).status().corruptions()).isZero();
+        assertThat(files.read(file, 0, 1 << 20)).isEqualTo(intact);
+    }
+
+    @ParameterizedTest
+    @ValueSource(strings = {"bodies/0/0", "index/0/0", "heads/0/0", "eras/0/1", "pruned", "newest-era.json"})
+    void unreadableBlockDoesNotHaltTheReplica(String unreadable) {
+        history.reconfigure().checkpoint().write(files);
+        startWithWholeHistory(1, new MemoryLedgerFiles());
+        VoterLedger voter = start(0, new BadBlock(files, unreadable));
+
+        runSeconds(25);
+
+        assertThat(voter.status().corruptions())
+                .isEqualTo(unreadable.contains("/") && !unreadable.startsWith("eras") ? 1 : 0);
+        assertComplete(voter);
+    }
+
+    /** Fails to read the first byte of one file until that byte is written again. */
+    private static final class BadBlock implements LedgerFiles {
+        private final LedgerFiles disk;
+        private final Set<String> unreadable;
+
+        BadBlock(LedgerFiles disk, String file) {
+            this.disk = disk;
+            this.unreadable = new HashSet<>(Set.of(file));
+        }
+
+        @Override
+        public Bytes read(String file, long offset, int length) {
+            if (offset == 0 && unreadable.contains(file)) {
+                throw new StorageFailure("cannot read " + file);
+            }
+            return disk.read(file, offset, length);
+        }
+
+        @Override
+        public long size(String file) {
+            return disk.size(file);
+        }
+
+        @Override
+        public void write(String file, long offset, Bytes content) {
+            if (offset == 0) {
+                unreadable.remove(file);
+            }
+            disk.write(file, offset, content);
+        }
+
+        @Override
+        public void sync(String file) {}
+
+        @Override
+        public void replace(String file, Bytes content) {
+            unreadable.remove(file);
+            disk.replace(file, content);
+        }
+
+        @Override
+        public void close() {}
     }
 
     @Test
