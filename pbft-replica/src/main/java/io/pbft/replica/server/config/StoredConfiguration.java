@@ -85,6 +85,13 @@ public final class StoredConfiguration {
         requireSameReplicas(eraStartConfig);
         requireSameParameter(
                 "checkpointInterval", eraStartConfig.parameters().checkpointInterval(), cluster.parameters());
+        // Without administrators, the clients and execution parameters change in local files, which no replay can know.
+        if (cluster.parameters().hasLedger() && !cluster.administrators().exist()) {
+            throw changedFieldException(
+                    "parameters.ledger",
+                    "a ledger needs a cluster with administrators. Remove the field and run pbft upgrade activate."
+                            + " Then enable the ledger with: pbft params set --dir D ledger=1");
+        }
         if (eraStartConfig.parameters().ledger() != cluster.parameters().ledger()) {
             throw changedFieldException(
                     "parameters.ledger",

@@ -366,4 +366,14 @@ class StoredConfigurationTest {
         neighbours.onGreeting(3, Bytes.utf8("replica.2=\u001b[2J\nno line\nclients=x"));
         assertThat(neighbours.differences().get(3)).containsExactly("replica.2 is ?[2J there, 127.0.0.1:7002 here");
     }
+
+    @Test
+    void ledgerWithoutAdministratorsIsRejectedBecauseItWouldMissOfflineChanges() {
+        ClusterConfig edited =
+                config(4, 2, 0, ProtocolParameters.DEFAULT.toBuilder().ledger(1).build());
+
+        assertThatThrownBy(() -> new StoredConfiguration(folder, edited))
+                .isInstanceOf(ConfigException.class)
+                .hasMessageContainingAll("parameters.ledger", "pbft upgrade activate");
+    }
 }
