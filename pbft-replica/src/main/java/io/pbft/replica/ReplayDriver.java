@@ -64,6 +64,16 @@ public final class ReplayDriver {
                 execution.onExecuted(new Input.Executed(call.seq(), operationRunner.run(call)), effects);
             }
         }
+        return applyEffects();
+    }
+
+    /** Takes a checkpoint at the last executed sequence number, as replicas do while they recover from a divergence. */
+    public void takeExtraCheckpoint() {
+        execution.takeExtraSnapshot(effects);
+        applyEffects();
+    }
+
+    private Optional<LedgerEntry> applyEffects() {
         Optional<LedgerEntry> entry = Optional.empty();
         for (Effect effect : effects.drain()) {
             if (effect instanceof Effect.AppendLedger append) {

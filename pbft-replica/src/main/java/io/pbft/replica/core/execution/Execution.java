@@ -305,8 +305,13 @@ public final class Execution {
             state.queue.dropSettled(state.clientTable);
             takeSnapshot(done.seq(), changes, out);
         } else if (state.statesDiffer() && DivergenceRecovery.isExtraCheckpoint(state, done.seq(), done.batch())) {
-            takeSnapshot(done.seq(), state.clientTable.drainChanges(), out);
+            takeExtraSnapshot(out);
         }
+    }
+
+    /** Takes a checkpoint between the regular ones. It evicts nothing, so it has no effect on later states. */
+    public void takeExtraSnapshot(Effects out) {
+        takeSnapshot(state.lastExecuted(), state.clientTable.drainChanges(), out);
     }
 
     /** Adds the outcomes of a batch to the ledger, if there is one, and sends them to the clients. */

@@ -109,8 +109,7 @@ public final class LedgerReplay implements AutoCloseable {
     }
 
     /**
-     * Executes everything up to a verified head. The state root of a head from divergence recovery is not compared,
-     * because that head is not at a regular checkpoint.
+     * Executes everything up to a verified head, and compares its state root.
      *
      * @param progress receives each entry after its execution
      * @throws ReplayException if a result differs from the ledger. The replay must then not continue
@@ -135,10 +134,12 @@ public final class LedgerReplay implements AutoCloseable {
         });
         executeNullRequests(head.seq(), lastEra);
         awaitCheckpoints(0);
-        if (store.durableSeq() == head.seq()) {
-            requireRoot(head);
-            reproducedHead = Optional.of(head);
+        if (driver != null && store.durableSeq() < head.seq()) {
+            driver.takeExtraCheckpoint();
+            awaitCheckpoints(0);
         }
+        requireRoot(head);
+        reproducedHead = Optional.of(head);
     }
 
     private void executeNullRequests(long lastSeq, long lastEra) {
