@@ -117,7 +117,8 @@ final class BlameCommand implements Callable<Integer> {
             }
         }
         if (analysis.evidence().isEmpty()) {
-            lines.add("No replica can be named, because the copies have no two heads for one checkpoint of one era.");
+            lines.add(
+                    "No replica can be named, because the copies have no two certificates for one checkpoint of one era.");
         }
     }
 
@@ -133,6 +134,10 @@ final class BlameCommand implements Callable<Integer> {
             }
             named.addObject().put("replica", replica).put("era", era).put("file", file.toString());
             lines.add("The key of replica " + replica + " in era " + era + " signed both branches. Evidence: " + file);
+        }
+        if (!analysis.evidence().isEmpty()) {
+            lines.add("Evidence identifies keys, not intent. A key may have been stolen, or its replica may have"
+                    + " rejoined after losing its journal.");
         }
     }
 }

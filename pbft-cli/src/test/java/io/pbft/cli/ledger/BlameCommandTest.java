@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.pbft.cli.CommandRun;
 import io.pbft.cli.support.Exit;
 import io.pbft.crypto.Bytes;
+import io.pbft.protocol.wire.WireWriter;
 import io.pbft.replica.ledger.DiskLedgerFiles;
 import io.pbft.replica.ledger.HeadFrames;
 import java.io.IOException;
@@ -149,6 +150,28 @@ class BlameCommandTest {
         theirs.put("a", "forged").checkpoint(30).renewKey(45).put("a", "5").checkpoint(50);
 
         assertForkNames(blame(), 0, 1, 2);
+    }
+
+    @Test
+    void eraBoundariesNameReplicasIfACopyWithholdsItsHeads() throws IOException {
+        ours.put("a", "4").addReplica(20, "administrator").signers = List.of();
+        theirs.put("a", "forged").addReplica(20, "administrator").signers = List.of();
+        ours.checkpoint(30);
+        theirs.checkpoint(40);
+        Files.delete(temp.resolve("theirs/heads/0/0"));
+
+        assertForkNames(blame(), 0, 1);
+    }
+
+    @Test
+    void storedHeadThatIsOutOfOrderDoesNotHideTheNewestHead() throws IOException {
+        ours.put("a", "4").checkpoint(20).checkpoint(30);
+        theirs.put("a", "forged").checkpoint(20);
+        WireWriter heads = new WireWriter();
+        heads.bytes(HeadFrames.encode(new ExampleLedger().checkpoint(99).head));
+        Files.write(temp.resolve("theirs/heads/0/0"), heads.toBytes().toByteArray());
+
+        assertForkNames(blame(), 0, 1);
     }
 
     @Test

@@ -13,10 +13,12 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 import org.slf4j.LoggerFactory;
 
-/** Runs {@code blame} after more than f replicas have forked the ledger. {@code -Dfork.seeds} sets the number of runs. */
+/** Runs {@code blame} after more than f replicas have forked the ledger. {@code -Dfork.seeds} sets the fewest runs. */
 @Tag("slow")
 class ForkCheckTest {
     private static final String TWO_TWINS = "--byzantine 0=twin=300ms --byzantine 1=twin";
+    private static final String CULPRITS = "blame: two copies, fork and culprits";
+    private static final int SEEDS_MAX = 30;
 
     @ParameterizedTest
     @ValueSource(
@@ -29,7 +31,9 @@ class ForkCheckTest {
             })
     void forksAreProvenAndOnlyFaultyReplicasAreNamed(String faults) {
         Map<String, Long> outcomes = new TreeMap<>();
-        for (int seed = 1; seed <= Integer.getInteger("fork.seeds", 2); seed++) {
+        int seeds = Integer.getInteger("fork.seeds", 2);
+        // Only some runs fork, and any change to the protocol changes which ones do.
+        for (int seed = 1; seed <= seeds || (seed <= SEEDS_MAX && !outcomes.containsKey(CULPRITS)); seed++) {
             String words = "--seed " + seed + " --ops 600 --clients 2 --parameters ledger=1 " + faults;
             SimResult result = Simulation.run(SimOptions.parse(List.of(words.split(" "))), false);
             assertThat(result.violations()).as(words).isEmpty();
@@ -37,6 +41,6 @@ class ForkCheckTest {
         }
         outcomes.keySet().removeIf(name -> !name.startsWith("blame"));
         LoggerFactory.getLogger(ForkCheckTest.class).warn("{}: {}", faults, outcomes);
-        assertThat(outcomes).containsKey("blame: two copies, fork and culprits");
+        assertThat(outcomes).containsKey(CULPRITS);
     }
 }

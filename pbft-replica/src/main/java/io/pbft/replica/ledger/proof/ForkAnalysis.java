@@ -20,11 +20,12 @@ import io.pbft.replica.ledger.proof.LedgerProof.EntryPath;
 import io.pbft.replica.ledger.proof.LedgerProof.Fork;
 import java.io.IOException;
 import java.io.OutputStream;
-import java.util.ArrayDeque;
+import java.util.Iterator;
 import java.util.List;
 import java.util.Optional;
 import java.util.SortedMap;
 import java.util.TreeMap;
+import java.util.stream.LongStream;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -153,20 +154,60 @@ public final class ForkAnalysis {
                 : Optional.empty();
     }
 
-    /** Merges the heads of both branches by sequence number, with one segment of each in memory. */
+    /**
+     * Compares all certificates of one branch with all of the other. The stored heads are merged separately, because they
+     * are unverified, and one that is out of order could hide the certificates that a copy cannot withhold.
+     */
     private void compareHeads(Branch a, Branch b) {
-        HeadCursor left = new HeadCursor(a, b.head().seq());
-        HeadCursor right = new HeadCursor(b, a.head().seq());
-        CheckpointCertificate x = left.next();
-        CheckpointCertificate y = right.next();
+        for (Iterable<CheckpointCertificate> left : List.of(storedHeads(a, b), boundariesAndHead(a))) {
+            for (Iterable<CheckpointCertificate> right : List.of(storedHeads(b, a), boundariesAndHead(b))) {
+                config = genesis;
+                merge(a, left.iterator(), b, right.iterator());
+            }
+        }
+    }
+
+    private void merge(
+            Branch a, Iterator<CheckpointCertificate> left, Branch b, Iterator<CheckpointCertificate> right) {
+        CheckpointCertificate x = next(left);
+        CheckpointCertificate y = next(right);
         while (x != null && y != null) {
             long order = x.seq() - y.seq();
             if (order == 0 && Fork.contradict(x, y) && HeadFrames.era(x) <= HeadFrames.era(a.head())) {
                 onConflict(a.at(x), b.at(y));
             }
-            x = order <= 0 ? left.next() : x;
-            y = order >= 0 ? right.next() : y;
+            x = order <= 0 ? next(left) : x;
+            y = order >= 0 ? next(right) : y;
         }
+    }
+
+    private static @Nullable CheckpointCertificate next(Iterator<CheckpointCertificate> heads) {
+        return heads.hasNext() ? heads.next() : null;
+    }
+
+    /** Reads one segment at a time. A forged head may claim any size, but no head has more entries than its number. */
+    private static Iterable<CheckpointCertificate> storedHeads(Branch branch, Branch other) {
+        long entries =
+                branch.hasEntries() ? Math.min(branch.size(), other.head().seq()) : -1;
+        return () -> LongStream.iterate(0, first -> first <= entries, LedgerLayout::segmentEnd)
+                .boxed()
+                .flatMap(
+                        first -> await(new LedgerReader(branch.source()).heads(LedgerLayout.segmentOf(first))).stream())
+                .iterator();
+    }
+
+    private Iterable<CheckpointCertificate> boundariesAndHead(Branch branch) {
+        long last = branch.hasEntries()
+                ? HeadFrames.era(branch.head())
+                : genesis.era().number();
+        return () -> LongStream.rangeClosed(genesis.era().number(), last)
+                .mapToObj(era -> era == last
+                        ? branch.head()
+                        : await(new LedgerReader(branch.source()).era(era + 1))
+                                .proofs()
+                                .get(0)
+                                .border())
+                .iterator();
     }
 
     /** Stored heads are unverified, so every signature that the result relies on is checked here. */
@@ -177,7 +218,10 @@ public final class ForkAnalysis {
         }
         config = eraOf(a, config);
         Verifier verifier = new Verifier(config, scheme, 0);
+        // A boundary from before the ledger began is evidence, but it is not a head.
         if (forked.isEmpty()
+                && a.head().ledger().isPresent()
+                && b.head().ledger().isPresent()
                 && verifier.verify(a.head()).isEmpty()
                 && verifier.verify(b.head()).isEmpty()) {
             forked = longerFirst(a, b);
@@ -191,31 +235,6 @@ public final class ForkAnalysis {
                             .ifPresent(pair -> evidence.put(replica, pair));
                 }
             }
-        }
-    }
-
-    /** Iterates over the stored heads of a branch, followed by its newest head. */
-    private static final class HeadCursor {
-        private final Branch branch;
-        private final ArrayDeque<CheckpointCertificate> buffer = new ArrayDeque<>();
-        private final long segments;
-        private long segment;
-
-        /** A forged head may claim any size, but a head up to {@code seqMax} has at most that many entries. */
-        HeadCursor(Branch branch, long seqMax) {
-            this.branch = branch;
-            this.segments = branch.hasEntries() ? LedgerLayout.segmentOf(Math.min(branch.size(), seqMax) - 1) + 1 : 0;
-        }
-
-        @Nullable
-        CheckpointCertificate next() {
-            for (; buffer.isEmpty() && segment <= segments; segment++) {
-                buffer.addAll(
-                        segment < segments
-                                ? await(new LedgerReader(branch.source()).heads(segment))
-                                : List.of(branch.head()));
-            }
-            return buffer.poll();
         }
     }
 }
