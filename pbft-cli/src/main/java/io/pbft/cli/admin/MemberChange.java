@@ -3,6 +3,7 @@ package io.pbft.cli.admin;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.pbft.cli.cluster.ClusterDirectory;
 import io.pbft.cli.cluster.PublicPack;
+import io.pbft.cli.probe.LedgerGapWarning;
 import io.pbft.cli.support.CliException;
 import io.pbft.cli.support.Exit;
 import io.pbft.cli.support.Failures;
@@ -10,14 +11,11 @@ import io.pbft.cli.support.Json;
 import io.pbft.client.admin.AdminException;
 import io.pbft.client.admin.internal.Reconfiguration;
 import io.pbft.crypto.PublicKey;
-import io.pbft.protocol.ClusterConfig;
 import io.pbft.protocol.ClusterConfig.ReplicaInfo;
 import io.pbft.protocol.Limits;
 import io.pbft.protocol.Quorum;
 import io.pbft.protocol.wire.Addresses;
-import io.pbft.replica.LedgerStatus;
 import io.pbft.replica.server.ReplicaFolder;
-import io.pbft.replica.server.status.ProbeResult;
 import java.io.IOException;
 import java.nio.file.DirectoryStream;
 import java.nio.file.Files;
@@ -143,24 +141,12 @@ final class MemberChange {
                         .collect(Collectors.joining()));
     }
 
-    /** The departing replica may have the only copy of entries that the others lack. */
     void warnOfLedgerGaps(int leavingId) {
-        ClusterConfig current = reconfiguration.currentConfig();
-        if (!current.parameters().hasLedger() || current.replica(leavingId).isEmpty()) {
-            return;
-        }
-        for (ProbeResult seen : session.probe(current)) {
-            LedgerStatus ledger =
-                    seen.news() == null ? null : seen.news().status().ledger();
-            if (seen.id() != leavingId && (ledger == null || ledger.hasGaps())) {
-                spec.commandLine()
-                        .getErr()
-                        .println("Warning: replica " + seen.id()
-                                + (ledger == null ? " does not report its ledger" : " lacks " + ledger.describeGaps())
-                                + ". Keep the data directory of replica " + leavingId
-                                + " until 'pbft doctor' reports no gaps.");
-            }
-        }
+        LedgerGapWarning.print(
+                reconfiguration.currentConfig(),
+                List.of(leavingId),
+                session::probe,
+                spec.commandLine().getErr());
     }
 
     void move(int id, String host, int port) {

@@ -60,7 +60,7 @@ public final class StatusCollector {
     }
 
     /** Queries the replicas over the network. Returns an empty list if no client or administrator key is available. */
-    static List<ProbeResult> probeOverNetwork(ClusterDirectory folder, ClusterConfig cluster, Duration timeout) {
+    public static List<ProbeResult> probeOverNetwork(ClusterDirectory folder, ClusterConfig cluster, Duration timeout) {
         return findClientKey(folder, cluster)
                 .or(() -> findAdminKey(folder, cluster))
                 .map(client -> ClusterProbe.queryAll(client, cluster, timeout))

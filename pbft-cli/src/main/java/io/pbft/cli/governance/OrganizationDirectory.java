@@ -8,21 +8,29 @@ import io.pbft.checkpoint.StorageFailure;
 import io.pbft.cli.cluster.ClusterDirectory;
 import io.pbft.cli.cluster.PublicPack;
 import io.pbft.cli.cluster.ReplicaPack;
+import io.pbft.cli.cluster.StatusCollector;
 import io.pbft.cli.cluster.UnassignedKeyStore;
+import io.pbft.cli.probe.LedgerGapWarning;
 import io.pbft.cli.support.CliException;
 import io.pbft.client.ClientConfig;
 import io.pbft.client.admin.AdminClient;
 import io.pbft.crypto.KeyFiles;
 import io.pbft.protocol.ClusterConfig;
 import io.pbft.protocol.ClusterConfig.ReplicaInfo;
+import io.pbft.protocol.governance.Action;
 import io.pbft.protocol.governance.Charter;
 import io.pbft.protocol.governance.Descriptor;
 import io.pbft.protocol.governance.Organization;
+import io.pbft.protocol.governance.Proposal;
 import io.pbft.replica.server.DurableFile;
 import java.io.IOException;
+import java.io.PrintWriter;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
 import java.util.Optional;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -39,6 +47,7 @@ import org.slf4j.LoggerFactory;
  */
 public record OrganizationDirectory(ClusterDirectory directory) {
     private static final Logger LOG = LoggerFactory.getLogger(OrganizationDirectory.class);
+    private static final Duration PROBE_TIMEOUT = Duration.ofSeconds(5);
 
     Path approvalKeyFile() {
         return directory.approvalDirectory().resolve(ClientConfig.KEY_FILE);
@@ -90,6 +99,19 @@ public record OrganizationDirectory(ClusterDirectory directory) {
             admin.close();
             throw e;
         }
+    }
+
+    void warnOfLedgerGaps(ClusterConfig cluster, Proposal proposal, PrintWriter err) {
+        List<Integer> leaving = new ArrayList<>();
+        for (Action action : proposal.actions()) {
+            if (action instanceof Action.RemoveReplica removal) {
+                leaving.add(removal.id());
+            } else if (action instanceof Action.Expel expulsion) {
+                cluster.charter().organization(expulsion.name()).ifPresent(owner -> leaving.addAll(owner.replicas()));
+            }
+        }
+        LedgerGapWarning.print(
+                cluster, leaving, active -> StatusCollector.probeOverNetwork(directory, active, PROBE_TIMEOUT), err);
     }
 
     /** Returns the organization with the given name, or by default the owner of the operator key in this directory. */

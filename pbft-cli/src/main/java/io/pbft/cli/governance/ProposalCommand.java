@@ -169,7 +169,10 @@ public final class ProposalCommand extends CommandGroup {
             List<Approval> approvals = approvalFiles.stream()
                     .map(each -> Documents.approval(each, file, proposal.signingPayload()))
                     .toList();
-            try (AdminClient admin = new OrganizationDirectory(dir.clusterDirectory()).connect()) {
+            OrganizationDirectory own = new OrganizationDirectory(dir.clusterDirectory());
+            try (AdminClient admin = own.connect()) {
+                own.warnOfLedgerGaps(
+                        admin.config(), proposal, spec.commandLine().getErr());
                 ProposalResult result = admin.submit(proposal, approvals);
                 if (!result.pending()) {
                     dir.clusterDirectory().saveIfLaterEra(admin.config());

@@ -2,6 +2,7 @@ package io.pbft.cli.governance;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.pbft.cli.CommandRun;
 import io.pbft.cli.PbftProcess;
 import io.pbft.cli.cluster.ClusterDirectory;
 import io.pbft.cli.cluster.ReplicaPack;
@@ -36,8 +37,10 @@ class ProposingCommandsTest {
         for (int port : PORTS.subList(0, 4)) {
             create.append(" --replica 127.0.0.1:" + port + " --public-key " + orgs.run("machine", "key generate"));
         }
-        Path genesis = orgs.mail(
-                orgs.run("acme", "genesis build --threshold 1", orgs.mail(orgs.run("acme", create.toString()))));
+        Path genesis = orgs.mail(orgs.run(
+                "acme",
+                "genesis build --threshold 1 --parameter ledger=1",
+                orgs.mail(orgs.run("acme", create.toString()))));
         orgs.run("acme", "genesis install", genesis, orgs.approve("genesis", genesis, "acme"));
         for (int id = 0; id < 4; id++) {
             Path pack = new ClusterDirectory(orgs.dir("acme")).publicPackFile(id);
@@ -103,6 +106,9 @@ class ProposingCommandsTest {
         orgs.run("acme", "org join", addition);
         start("acme", 4);
         assertThat(orgs.run("acme", "member wait")).contains("[0, 1, 2, 3, 4]");
+
+        SERVERS.remove(4).close();
+        assertThat(removalWarning()).contains("replica 4 does not report its ledger", "data directory of replica 1");
         pass("member remove 4");
         assertThat(orgs.run("acme", "config")).doesNotContain("replica-4");
     }
@@ -113,5 +119,11 @@ class ProposingCommandsTest {
         assertThat(pass("org rotate acme --operator-key " + key)).contains("pbft key install operator");
         assertThat(orgs.run("acme", "key install operator")).isEqualTo("operator");
         assertThat(orgs.run("acme", "config")).containsPattern("operator key +" + key);
+    }
+
+    private static String removalWarning() throws Exception {
+        CommandRun run = orgs.attempt("acme", "member remove 1 --dry-run --propose", orgs.newMail());
+        assertThat(run.exit()).as(run.err()).isZero();
+        return run.err();
     }
 }
