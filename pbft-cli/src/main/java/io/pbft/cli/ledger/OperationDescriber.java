@@ -185,6 +185,9 @@ final class OperationDescriber {
 
     /** Describes an operation. The text is not escaped for a terminal. */
     static String text(LedgerBody.Operation operation) {
+        if (operation.bytes().isEmpty() && operation.leaf().outcome() == Outcome.OUT_OF_WINDOW) {
+            return "(session probe, which is always rejected)";
+        }
         return administrative(operation)
                 .map(admin -> changeText(admin).orElseGet(admin::toString))
                 .orElseGet(() -> parts(operation).stream()
