@@ -366,7 +366,7 @@ public final class SwarmGenerator {
         int interval = (int) randomBetween(3, 16);
         int window = (int) randomBetween(2L * interval, 4L * interval);
         int request = (int) randomBetween(15, 40) * 10;
-        // Java evaluates arguments from left to right, so reordering these entries changes what each seed generates.
+        // Java evaluates arguments from left to right, so reordering these entries changes the options of each seed.
         options.parameters = ParameterFields.withOverrides(
                 baseOptions.parameters(),
                 Map.ofEntries(

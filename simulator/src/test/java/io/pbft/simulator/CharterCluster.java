@@ -187,7 +187,7 @@ final class CharterCluster {
         return Set.copyOf(acceptedKeys.get(lastReplier).values());
     }
 
-    /** Returns what a client that has only the genesis learns from the transition proofs, followed by {@code more}. */
+    /** Returns the configuration that follows from the genesis, the transition proofs and then {@code more}. */
     ClusterConfig proven(Link... more) {
         List<Link> chain =
                 Stream.concat(links.values().stream(), Stream.of(more)).toList();
@@ -251,7 +251,7 @@ final class CharterCluster {
         }
     }
 
-    /** Sends an operation in a session of its own. */
+    /** Sends an operation in a separate session. */
     Submission submit(int client, Signer key, Bytes operation) {
         crashAtRandom();
         Request request = new Request(client, nowMillis() << 20 | ++sessionCount, 1, 1, -1, List.of(operation));
@@ -313,7 +313,7 @@ final class CharterCluster {
         }
     }
 
-    /** An application with timers that only records what it executes. */
+    /** An application with timers that only records the operations that it executes. */
     private final class Recorder implements Application {
         @Override
         public StateMachine newMachine(String node, boolean correct) {

@@ -17,7 +17,7 @@ import java.util.Set;
 import java.util.TreeMap;
 import java.util.stream.Collectors;
 
-/** Predicts which proposals a cluster accepts and what they change. It calls none of the product's rules. */
+/** Predicts the verdict and the effects of each proposal. It calls none of the product's rules. */
 final class CharterModel {
     /** The approval key and the operator key of an organization. */
     record Keys(PublicKey approval, PublicKey operator) {}

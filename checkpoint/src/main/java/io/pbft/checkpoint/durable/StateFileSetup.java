@@ -115,7 +115,7 @@ final class StateFileSetup {
             }
             throw failure;
         }
-        // Deleting a table closes its handle even if the transaction fails, so this one must not be repeated.
+        // Deleting a table closes its handle even if the transaction fails, so this transaction must not be repeated.
         env.ensureMapCapacity(2, Runnable::run);
         env.write(txn -> {
             tables.putCheckpoints(txn, versions);

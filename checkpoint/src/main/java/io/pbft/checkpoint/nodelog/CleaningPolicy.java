@@ -3,7 +3,7 @@ package io.pbft.checkpoint.nodelog;
 /**
  * The policy for reclaiming log space. Once the log is too large for the live data, each checkpoint moves the records
  * that it still needs out of the oldest blocks. Every link states the oldest block of its subtree, so these records are
- * found without reading the others. The blocks are deleted when no retained checkpoint needs them.
+ * found without reading any other records. The blocks are deleted when no retained checkpoint needs them.
  *
  * <p>The work of one checkpoint is proportional to its own changes, so there is no compaction pause. Addresses are not
  * hashed, so replicas may clean differently.

@@ -33,7 +33,7 @@ import picocli.CommandLine.Spec;
 @Command(
         name = "show",
         description = {
-            "List who did what and when, in the order of execution.",
+            "List the operations with their clients and times, in execution order.",
             "Each operation is verified against the certified head before it is printed. Requests that the replicas"
                     + " ordered but skipped, such as duplicates, are not listed. A client's name is shown if it was"
                     + " registered within the selected range."

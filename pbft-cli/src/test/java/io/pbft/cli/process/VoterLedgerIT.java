@@ -43,7 +43,7 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** Replicas 0 to 2 run in this process. Replica 3 has a process of its own, so that it can be killed. */
+/** Replicas 0 to 2 run in this process. Replica 3 runs in a separate process, so that it can be killed. */
 class VoterLedgerIT {
     private final List<ReplicaServer> servers = new ArrayList<>();
 

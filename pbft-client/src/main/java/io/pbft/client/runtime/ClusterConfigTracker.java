@@ -131,7 +131,7 @@ public final class ClusterConfigTracker {
     }
 
     /**
-     * Whether a quorum of the known replicas has confirmed, since this client started, that it knows no later era. Until
+     * Whether a quorum of the known replicas has confirmed, since this client started, that it has no later era. Until
      * then the client must not trust f + 1 signatures, because the configuration may be so old that more than f of its keys
      * are retired and leaked. Every quorum contains a correct, up-to-date replica unless a quorum of the keys is retired or
      * faulty, and such a replica announces the later era and proves it.

@@ -13,7 +13,7 @@ public final class InvariantViolation extends RuntimeException {
         super(message);
     }
 
-    /** Returns {@code value}, or throws if it is null. {@code failure} states what went wrong. */
+    /** Returns {@code value}, or throws if it is null. {@code failure} describes the violation. */
     public static <T> T checkNotNull(@Nullable T value, String failure) {
         if (value == null) {
             throw new InvariantViolation(failure);

@@ -13,7 +13,7 @@ import java.util.List;
 import java.util.function.Consumer;
 import java.util.function.Function;
 
-/** Encodes the fields of the signed formats, and restricts their text so that it cannot disguise what is signed. */
+/** Encodes the fields of the signed formats, and restricts their text so that it cannot disguise the signed data. */
 final class Fields {
     private static final int TEXT_BYTES_MAX = 1_024;
 

@@ -26,7 +26,7 @@ import java.util.ArrayList;
 import java.util.List;
 import org.junit.jupiter.api.Test;
 
-/** Tests what a client with only the genesis accepts from an attacker who has a quorum of retired replica keys. */
+/** Tests a client that has only the genesis against an attacker who has a quorum of retired replica keys. */
 class CharterProofTest {
     private final ClusterConfig genesis = Consortium.genesis();
     private final List<Link> links = new ArrayList<>();

@@ -34,7 +34,7 @@ public final class SimLedger {
     private long lastTaskMicros;
     private long drawCount;
 
-    /** Tracks the synced content separately, so that the checker sees what would survive a power loss. */
+    /** Tracks the synced content separately, so that the checker sees the data that would survive a power loss. */
     private static final class Disk implements LedgerFiles {
         private final MemoryLedgerFiles current = new MemoryLedgerFiles();
         private final MemoryLedgerFiles synced = new MemoryLedgerFiles();

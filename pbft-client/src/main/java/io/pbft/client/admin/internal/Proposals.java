@@ -91,7 +91,7 @@ public final class Proposals {
         return proposal;
     }
 
-    /** Returns the action that activates a version, starting from the one that is active now. */
+    /** Returns the action that activates a version, starting from the currently active version. */
     public Action.ActivateService activation(String service, int version) {
         return new Action.ActivateService(
                 service, new ServiceActivation(connection, service).activate(version, true), version);

@@ -15,8 +15,8 @@ import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Determines the horizon: a sequence number that covers every operation that had completed when the client asked. One
- * query goes to all replicas and is shared by all subscriptions.
+ * Determines the horizon: a sequence number that covers every operation that had completed before the client's query.
+ * One query goes to all replicas and is shared by all subscriptions.
  *
  * <p>A replica replies once it has executed everything for which it had sent COMMIT when the query arrived. For quorum
  * size q, the horizon is the q-th lowest reported sequence number. The q replies up to that value form a quorum, so one

@@ -121,7 +121,7 @@ final class ClientActions {
         }
     }
 
-    /** Records a valid change under a new configuration number. It has no approvals of its own if a proposal made it. */
+    /** Records a valid change under a new configuration number. A change from a proposal has no separate approvals. */
     void register(Change.Approved approved) {
         Registration next = approved.change().registration();
         PublicKey before = registrations.activeKey(next.id());

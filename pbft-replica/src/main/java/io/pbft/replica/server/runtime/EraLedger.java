@@ -24,7 +24,7 @@ import java.util.function.BiPredicate;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** Runs a replica's {@link VoterLedger} on its files and on a thread of its own, for one era. Thread-safe. */
+/** Runs a replica's {@link VoterLedger} on its files and on a dedicated thread, for one era. Thread-safe. */
 final class EraLedger implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(ReplicaServer.class);
     private static final long CLOSE_SECONDS_MAX = 10;

@@ -23,7 +23,7 @@ final class WatcherCatchUp {
     private static final Comparator<Watcher> OLDEST_FIRST = Comparator.comparingLong(watcher -> watcher.nextRevision);
 
     /**
-     * Successive reads start at the first watcher in each of these orders. The oldest watchers thereby join the others,
+     * Successive reads start at the first watcher in each of these orders. The oldest watchers thereby join newer ones,
      * an almost synced watcher does not wait for a long scan, and no watcher starves while new ones keep arriving.
      */
     private static final List<Comparator<Watcher>> READ_ORDERS = List.of(

@@ -27,7 +27,7 @@ final class TranslationCache {
     private final CodeRegion interpreter;
     /** The regions that match the current memory. Each is in the slot of its entry or in the neighboring slot. */
     private final CodeRegion[] activeRegions = new CodeRegion[SLOTS];
-    /** How often blocks were interpreted. Blocks may share a slot, which only affects what is translated. */
+    /** How often blocks were interpreted. Blocks may share a slot, which only affects when they are translated. */
     private final int[] executionCounts = new int[SLOTS];
     /** All translations, which are reused after a change of the memory if their instructions are still the same. */
     private final Map<Long, Translation> translationsByAddress = new TreeMap<>();
@@ -120,7 +120,7 @@ final class TranslationCache {
             instructionCount += graph.instructions.size() + CLASS_OVERHEAD_INSTRUCTIONS;
             translationCount++;
         }
-        // The other blocks are about to reach the threshold too, but need no regions of their own.
+        // The other blocks are about to reach the threshold too, but need no separate regions.
         for (long block : translation.blockStarts) {
             executionCounts[slot(block)] = Math.min(executionCounts[slot(block)], 1);
         }

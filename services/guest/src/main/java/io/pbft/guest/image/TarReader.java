@@ -74,7 +74,7 @@ public final class TarReader {
         }
     }
 
-    /** Rejects what the library tolerates: a missing end marker, a wrong checksum and unbounded extension headers. */
+    /** Rejects a missing end marker, an invalid checksum and unbounded extension headers, which the library accepts. */
     private static final class StrictStream extends TarArchiveInputStream {
         private static final int EXTENSION_BYTES_MAX = 1 << 20;
         private static final int HEADERS_PER_ENTRY_MAX = 16;
