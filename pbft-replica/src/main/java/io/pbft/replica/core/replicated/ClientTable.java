@@ -79,10 +79,22 @@ public final class ClientTable {
         long lowWaterMark = 1;
         long lastUsedSeq;
         long lastUsedMillis;
+
+        /** No reply has a higher number, so a new request is recognized without a search. */
+        long highestReplyNumber;
+
+        /** Whether {@link #changedSessions} contains this session. */
+        boolean changed;
+
         final TreeMap<Long, CachedReply> replies = new TreeMap<>();
         final TreeSet<Long> executingNumbers = new TreeSet<>();
         /** The operation numbers whose replies are stored in the last checkpoint. */
         final TreeSet<Long> checkpointedNumbers = new TreeSet<>();
+
+        void putReply(long number, CachedReply reply) {
+            replies.put(number, reply);
+            highestReplyNumber = Math.max(highestReplyNumber, number);
+        }
 
         boolean hasChargedResults() {
             for (CachedReply reply : replies.values()) {
@@ -102,6 +114,21 @@ public final class ClientTable {
         int replyCount;
 
         final TreeMap<Long, Session> byEpoch = new TreeMap<>();
+
+        /** The last result of {@link #find}. Most clients use one session at a time. */
+        @Nullable
+        Session recent;
+
+        long recentEpoch;
+
+        @Nullable
+        Session find(long epoch) {
+            if (recent == null || recentEpoch != epoch) {
+                recent = byEpoch.get(epoch);
+                recentEpoch = epoch;
+            }
+            return recent;
+        }
     }
 
     private record SessionKey(int client, long epoch) implements Comparable<SessionKey> {
@@ -113,7 +140,7 @@ public final class ClientTable {
     }
 
     private ExecutionParameters executionParameters;
-    private final TreeMap<Integer, ClientSessions> clients = new TreeMap<>();
+    private final ClientMap<ClientSessions> clients = new ClientMap<>();
     private final ResultUsage resultUsage;
 
     /** The changes since the last checkpoint: modified sessions, evicted sessions and clients whose floor rose. */
@@ -161,12 +188,13 @@ public final class ClientTable {
         if (sessions == null) {
             return false;
         }
-        Session session = sessions.byEpoch.get(epoch);
+        Session session = sessions.find(epoch);
         if (session == null) {
             return epoch <= sessions.epochFloor;
         }
         for (long number = first; number <= last; number++) {
-            if (number >= session.lowWaterMark && !session.replies.containsKey(number)) {
+            if (number >= session.lowWaterMark
+                    && (number > session.highestReplyNumber || !session.replies.containsKey(number))) {
                 return false;
             }
         }
@@ -206,7 +234,7 @@ public final class ClientTable {
 
     private @Nullable Session findSession(int client, long epoch) {
         ClientSessions sessions = clients.get(client);
-        return sessions == null ? null : sessions.byEpoch.get(epoch);
+        return sessions == null ? null : sessions.find(epoch);
     }
 
     /**
@@ -215,7 +243,7 @@ public final class ClientTable {
      */
     public List<PlannedOperation> planOperations(long seq, long timeMillis, Request request) {
         List<PlannedOperation> planned = new ArrayList<>(request.operations().size());
-        ClientSessions sessions = clients.computeIfAbsent(request.client(), client -> new ClientSessions());
+        ClientSessions sessions = sessionsOf(request.client());
         Outcome refusal = openSession(sessions, request, timeMillis);
         if (refusal != null) {
             for (int i = 0; i < request.operations().size(); i++) {
@@ -223,13 +251,16 @@ public final class ClientTable {
             }
             return planned;
         }
-        Session session = InvariantViolation.checkNotNull(
-                sessions.byEpoch.get(request.epoch()), "an admitted request has no session");
+        Session session =
+                InvariantViolation.checkNotNull(sessions.find(request.epoch()), "an admitted request has no session");
         session.lastUsedSeq = seq;
         session.lastUsedMillis = timeMillis;
         dropAcknowledgedReplies(request, sessions, session);
         evictForRequest(request, sessions, timeMillis);
-        changedSessions.add(new SessionKey(request.client(), request.epoch()));
+        if (!session.changed) {
+            session.changed = true;
+            changedSessions.add(new SessionKey(request.client(), request.epoch()));
+        }
         for (int i = 0; i < request.operations().size(); i++) {
             long number = request.firstNumber() + i;
             if (number < session.lowWaterMark
@@ -253,7 +284,7 @@ public final class ClientTable {
      */
     private @Nullable Outcome openSession(ClientSessions sessions, Request request, long timeMillis) {
         long epoch = request.epoch();
-        if (sessions.byEpoch.containsKey(epoch)) {
+        if (sessions.find(epoch) != null) {
             return null;
         }
         if (epoch <= sessions.epochFloor) {
@@ -296,7 +327,7 @@ public final class ClientTable {
 
     /** Evicts other sessions of the same client to make room for this request's replies. */
     private void evictForRequest(Request request, ClientSessions sessions, long timeMillis) {
-        Session ownSession = sessions.byEpoch.get(request.epoch());
+        Session ownSession = sessions.find(request.epoch());
         int repliesMax = 2 * executionParameters.sessionWindow();
         boolean more = true;
         while (more && sessions.replyCount + request.operations().size() > repliesMax) {
@@ -330,6 +361,7 @@ public final class ClientTable {
     private void evictSession(int client, ClientSessions sessions, long epoch) {
         Session gone = InvariantViolation.checkNotNull(
                 sessions.byEpoch.remove(epoch), "the session to evict is not in the client table");
+        sessions.recent = null;
         releaseReplies(client, sessions, gone.replies.values());
         SessionKey key = new SessionKey(client, epoch);
         changedSessions.remove(key);
@@ -368,7 +400,7 @@ public final class ClientTable {
                 "an executed operation has no session");
         InvariantViolation.check(
                 session.executingNumbers.remove(planned.number()), "an executed operation was never admitted");
-        session.replies.put(planned.number(), reply);
+        session.putReply(planned.number(), reply);
         resultUsage.add(planned.request().client(), reply.result().size());
     }
 
@@ -432,6 +464,7 @@ public final class ClientTable {
                 changes.put(replyKey(key.client(), key.epoch(), reply.getKey()), Optional.of(encode(reply.getValue())));
             }
         }
+        session.changed = false;
         session.checkpointedNumbers.clear();
         session.checkpointedNumbers.addAll(session.replies.keySet());
     }
@@ -459,7 +492,7 @@ public final class ClientTable {
                 Session session = getOrCreateSession(client, key.getLong());
                 long number = key.getLong();
                 CachedReply reply = decode(entry.value());
-                session.replies.put(number, reply);
+                session.putReply(number, reply);
                 session.checkpointedNumbers.add(number);
                 sessionsOf(client).replyCount++;
                 resultUsage.addFromCheckpoint(client, reply.result().size());
@@ -468,7 +501,7 @@ public final class ClientTable {
     }
 
     private ClientSessions sessionsOf(int client) {
-        return clients.computeIfAbsent(client, c -> new ClientSessions());
+        return clients.getOrCreate(client, ClientSessions::new);
     }
 
     private Session getOrCreateSession(int client, long epoch) {

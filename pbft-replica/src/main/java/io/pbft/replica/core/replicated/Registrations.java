@@ -25,7 +25,7 @@ final class Registrations {
     private static final byte REGISTRATION_PREFIX = 'C';
     private static final byte GENESIS_PREFIX = 'B';
 
-    private final TreeMap<Integer, Registration> byId = new TreeMap<>();
+    private final ClientMap<Registration> byId = new ClientMap<>();
     private final TreeMap<Bytes, Integer> byKey = new TreeMap<>();
 
     /** The initial values of the registrations that have changed since. */
@@ -45,7 +45,7 @@ final class Registrations {
     /** Loads the initial registrations. They are first stored with the next checkpoint. */
     void loadGenesis(GenesisRegistry founders) {
         founders.registrations().forEach(this::put);
-        changedIds.addAll(byId.keySet());
+        byId.values().forEach(registration -> changedIds.add(registration.id()));
     }
 
     /** Adds or replaces a registration. */
@@ -115,7 +115,7 @@ final class Registrations {
 
     /** Returns the registrations in the order of their IDs, starting at {@code id}. */
     Collection<Registration> startingAtId(int id) {
-        return byId.tailMap(id, true).values();
+        return byId.valuesFrom(id);
     }
 
     int activeClientCount() {
@@ -140,7 +140,7 @@ final class Registrations {
     }
 
     int nextClientId() {
-        return byId.headMap(Administrators.FIRST_ID).size();
+        return byId.size() - byId.valuesFrom(Administrators.FIRST_ID).size();
     }
 
     boolean changedSinceCheckpoint() {

@@ -5,6 +5,7 @@ import io.pbft.protocol.message.RequestNotice;
 import io.pbft.protocol.message.Signed;
 import io.pbft.protocol.message.client.Request;
 import io.pbft.replica.core.InvariantViolation;
+import io.pbft.replica.core.replicated.ClientMap;
 import io.pbft.replica.core.replicated.ClientTable;
 import java.util.ArrayList;
 import java.util.Collections;
@@ -65,17 +66,14 @@ public final class RequestQueue {
         REMOVED
     }
 
-    private record Key(int client, long epoch, long firstNumber) implements Comparable<Key> {
+    private record Key(long epoch, long firstNumber) implements Comparable<Key> {
         static Key of(Request request) {
-            return new Key(request.client(), request.epoch(), request.firstNumber());
+            return new Key(request.epoch(), request.firstNumber());
         }
 
         @Override
         public int compareTo(Key other) {
-            int order = Integer.compare(client, other.client);
-            if (order == 0) {
-                order = Long.compare(epoch, other.epoch);
-            }
+            int order = Long.compare(epoch, other.epoch);
             return order != 0 ? order : Long.compare(firstNumber, other.firstNumber);
         }
     }
@@ -115,6 +113,7 @@ public final class RequestQueue {
     }
 
     private static final class ClientQueue {
+        final TreeMap<Key, QueuedRequest> byKey = new TreeMap<>();
         final TreeMap<Long, QueuedRequest> byArrival = new TreeMap<>();
         /** The number of queued requests from each source. */
         final TreeMap<Integer, Integer> countBySource = new TreeMap<>();
@@ -140,8 +139,12 @@ public final class RequestQueue {
     /** The source of a request that came directly from its client. */
     public static final int FROM_CLIENT = -1;
 
-    private final TreeMap<Key, QueuedRequest> byKey = new TreeMap<>();
-    private final TreeMap<Integer, ClientQueue> clientQueues = new TreeMap<>();
+    private final ClientMap<ClientQueue> clientQueues = new ClientMap<>();
+
+    /** The clients whose oldest request may have become settled since {@link #dropLeadingSettled} last ran. */
+    private final TreeSet<Integer> clientsToRecheck = new TreeSet<>();
+
+    private int requestCount;
     private long nextArrivalNumber;
     private long bytes;
 
@@ -178,31 +181,48 @@ public final class RequestQueue {
      * @param source the replica that forwarded the request, or {@link #FROM_CLIENT}
      */
     public OfferResult offer(Signed<Request> request, int source, long tick) {
-        Key key = Key.of(request.statement());
-        QueuedRequest known = byKey.get(key);
+        int client = request.statement().client();
+        QueuedRequest known = withSameNumber(request.statement());
         if (known != null) {
             return known.matches(request.statement()) ? OfferResult.DUPLICATE : OfferResult.CONFLICT;
         }
         long size = size(request.statement());
-        while (!ensureCapacity(key.client(), size)) {
-            if (!evictFromLargestSource(key.client(), source)) {
+        while (!ensureCapacity(client, size)) {
+            if (!evictFromLargestSource(client, source)) {
                 return OfferResult.REJECTED;
             }
         }
         // Create the client's queue only once the request is accepted, so that no client queue is ever empty.
-        ClientQueue queue = clientQueues.computeIfAbsent(key.client(), client -> new ClientQueue());
+        ClientQueue queue = clientQueues.getOrCreate(client, ClientQueue::new);
         QueuedRequest pending = new QueuedRequest(request, source, nextArrivalNumber++, size, tick);
-        byKey.put(key, pending);
+        requestCount++;
+        queue.byKey.put(Key.of(request.statement()), pending);
         queue.byArrival.put(pending.arrivalNumber, pending);
         queue.countBySource.merge(source, 1, Integer::sum);
         queue.bytes += size;
         bytes += size;
         adjustUnproposedTotals(pending, queue, 1);
         if (queue.byArrival.size() > CLIENT_IN_FLIGHT_MAX) {
-            backloggedClients.add(key.client());
+            backloggedClients.add(client);
         }
-        recordArrival(key.client(), tick);
+        recordArrival(client, tick);
         return OfferResult.ADDED;
+    }
+
+    private @Nullable QueuedRequest withSameNumber(Request request) {
+        return find(request.client(), Key.of(request));
+    }
+
+    private @Nullable QueuedRequest find(int client, Key key) {
+        ClientQueue queue = clientQueues.get(client);
+        return queue == null ? null : queue.byKey.get(key);
+    }
+
+    /** Returns all queued requests, ordered by client and number. */
+    private List<QueuedRequest> inKeyOrder() {
+        List<QueuedRequest> all = new ArrayList<>(requestCount);
+        clientQueues.values().forEach(queue -> all.addAll(queue.byKey.values()));
+        return all;
     }
 
     private void recordArrival(int client, long tick) {
@@ -312,11 +332,11 @@ public final class RequestQueue {
     }
 
     public boolean isEmpty() {
-        return byKey.isEmpty();
+        return requestCount == 0;
     }
 
     public int size() {
-        return byKey.size();
+        return requestCount;
     }
 
     long bytes() {
@@ -387,20 +407,18 @@ public final class RequestQueue {
     }
 
     private @Nullable QueuedRequest nextRequestToPropose(ClientTable table) {
-        QueuedRequest next = firstUnproposed(clientQueues.tailMap(roundRobinClient, true), table);
-        return next != null ? next : firstUnproposed(clientQueues.headMap(roundRobinClient, false), table);
+        QueuedRequest next = firstUnproposed(roundRobinClient, Integer.MAX_VALUE, table);
+        return next != null ? next : firstUnproposed(0, roundRobinClient, table);
     }
 
-    private boolean isAtInFlightLimit(ClientQueue queue) {
-        int client = queue.byArrival.firstEntry().getValue().request.statement().client();
-        return inFlightCapacity(client, queue) == 0;
-    }
-
-    private @Nullable QueuedRequest firstUnproposed(Map<Integer, ClientQueue> queues, ClientTable table) {
+    private @Nullable QueuedRequest firstUnproposed(int fromClient, int toClient, ClientTable table) {
         List<Request> settled = new ArrayList<>();
         QueuedRequest found = null;
-        for (ClientQueue queue : queues.values()) {
-            if (isAtInFlightLimit(queue)) {
+        for (int client = clientQueues.ceilingId(fromClient);
+                client != ClientMap.NONE && client < toClient;
+                client = clientQueues.ceilingId(client + 1)) {
+            ClientQueue queue = clientQueue(client);
+            if (queue.unproposedBytes == 0 || inFlightCapacity(client, queue) == 0) {
                 continue;
             }
             for (QueuedRequest pending : queue.byArrival.values()) {
@@ -427,7 +445,7 @@ public final class RequestQueue {
      * #NOT_FORWARDED} if it was not forwarded, is not queued or was already proposed.
      */
     public long onProposed(Request request) {
-        QueuedRequest pending = byKey.get(Key.of(request));
+        QueuedRequest pending = withSameNumber(request);
         if (pending == null || pending.proposed || !pending.matches(request)) {
             return NOT_FORWARDED;
         }
@@ -437,12 +455,12 @@ public final class RequestQueue {
 
     /** Returns the queued request with the number that {@code notice} names, or null. */
     public @Nullable Signed<Request> find(RequestNotice notice) {
-        QueuedRequest pending = byKey.get(new Key(notice.client(), notice.epoch(), notice.firstNumber()));
+        QueuedRequest pending = find(notice.client(), new Key(notice.epoch(), notice.firstNumber()));
         return pending == null ? null : pending.request;
     }
 
     public Stage stage(Request request) {
-        QueuedRequest pending = byKey.get(Key.of(request));
+        QueuedRequest pending = withSameNumber(request);
         if (pending == null || !pending.matches(request)) {
             return Stage.REMOVED;
         }
@@ -451,7 +469,7 @@ public final class RequestQueue {
 
     /** Records that {@code request} was forwarded to the primary. Only the first time is kept. */
     public void onForwarded(Request request, long now) {
-        QueuedRequest pending = byKey.get(Key.of(request));
+        QueuedRequest pending = withSameNumber(request);
         if (pending != null && pending.forwardedTick == NOT_FORWARDED) {
             pending.forwardedTick = now;
         }
@@ -476,7 +494,7 @@ public final class RequestQueue {
 
     /** Returns whether a different request with the same number is queued. */
     public boolean conflictsWithQueued(Request request) {
-        QueuedRequest pending = byKey.get(Key.of(request));
+        QueuedRequest pending = withSameNumber(request);
         return pending != null && !pending.matches(request);
     }
 
@@ -493,10 +511,13 @@ public final class RequestQueue {
      * client counts as served, even if the outcome was a rejection.
      */
     public boolean onExecuted(Request request, long tick) {
-        QueuedRequest pending = byKey.get(Key.of(request));
+        QueuedRequest pending = withSameNumber(request);
         highestExecutedArrival =
                 Math.max(highestExecutedArrival, pending == null ? nextArrivalNumber : pending.arrivalNumber);
         if (pending == null) {
+            if (clientQueues.get(request.client()) != null) {
+                clientsToRecheck.add(request.client());
+            }
             return false;
         }
         markServed(request.client(), tick);
@@ -505,11 +526,12 @@ public final class RequestQueue {
     }
 
     private void remove(Request request) {
-        QueuedRequest pending = byKey.remove(Key.of(request));
-        if (pending == null) {
+        ClientQueue queue = clientQueues.get(request.client());
+        QueuedRequest pending = queue == null ? null : queue.byKey.remove(Key.of(request));
+        if (queue == null || pending == null) {
             return;
         }
-        ClientQueue queue = clientQueue(request.client());
+        requestCount--;
         if (pending.proposed) {
             queue.inFlightCount--;
         } else {
@@ -524,6 +546,9 @@ public final class RequestQueue {
         }
         if (queue.byArrival.isEmpty()) {
             clientQueues.remove(request.client());
+            clientsToRecheck.remove(request.client());
+        } else {
+            clientsToRecheck.add(request.client());
         }
     }
 
@@ -538,7 +563,7 @@ public final class RequestQueue {
     /** Marks all requests as unproposed and restarts their waiting times for a new view. */
     public void onViewStarted(long tick) {
         highestExecutedArrival = -1;
-        for (QueuedRequest pending : byKey.values()) {
+        for (QueuedRequest pending : inKeyOrder()) {
             if (pending.proposed) {
                 ClientQueue queue = clientQueue(pending.request.statement().client());
                 pending.proposed = false;
@@ -550,9 +575,15 @@ public final class RequestQueue {
         }
     }
 
-    /** Drops the settled requests at the head of each client's queue. */
+    /**
+     * Drops the settled requests at the head of each client's queue. This runs on every tick, so it visits only the
+     * clients that had a request executed or removed. Any other change of the table is followed by {@link #dropSettled}
+     * or {@link #removeClient}, and a request is unsettled when it is offered.
+     */
     public void dropLeadingSettled(ClientTable table) {
-        for (ClientQueue queue : List.copyOf(clientQueues.values())) {
+        while (!clientsToRecheck.isEmpty()) {
+            int client = clientsToRecheck.first();
+            ClientQueue queue = clientQueue(client);
             while (!queue.byArrival.isEmpty()) {
                 Request first = queue.byArrival.firstEntry().getValue().request.statement();
                 if (!table.isSettled(first)) {
@@ -560,13 +591,14 @@ public final class RequestQueue {
                 }
                 remove(first);
             }
+            clientsToRecheck.remove(client);
         }
     }
 
     /** Drops all settled requests, for example after a state transfer. */
     public void dropSettled(ClientTable table) {
         List<Request> settled = new ArrayList<>();
-        for (QueuedRequest pending : byKey.values()) {
+        for (QueuedRequest pending : inKeyOrder()) {
             if (table.isSettled(pending.request.statement())) {
                 settled.add(pending.request.statement());
             }
@@ -616,7 +648,7 @@ public final class RequestQueue {
     /** Returns the unproposed requests ordered by client, for forwarding to a new primary. */
     public List<Signed<Request>> unproposedRequests() {
         List<Signed<Request>> waiting = new ArrayList<>(unproposedCount);
-        for (QueuedRequest pending : byKey.values()) {
+        for (QueuedRequest pending : inKeyOrder()) {
             if (!pending.proposed) {
                 waiting.add(pending.request);
             }

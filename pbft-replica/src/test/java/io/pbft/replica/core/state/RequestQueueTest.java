@@ -53,6 +53,35 @@ class RequestQueueTest {
     }
 
     @Test
+    void tickChecksOnlyClientsWithExecutedRequests() {
+        queue.offer(request(1, 2), 0);
+        queue.offer(request(2, 1), 0);
+        // This request is not queued, but it settles the queued request of client 1.
+        Request covering = world.request(1, 1, "op", "op").statement();
+        execute(covering);
+        queue.onExecuted(covering, 0);
+        // The queue is not notified of this execution, so only a scan of all clients would find it.
+        execute(request(2, 1).statement());
+        queue.dropLeadingSettled(table);
+        assertThat(queue.all()).containsExactly(request(2, 1));
+    }
+
+    @Test
+    void settledRequestIsDroppedOnceItIsTheOldest() {
+        queue.offer(request(1, 1), 0);
+        queue.offer(request(1, 3), 0);
+        Request covering = world.request(1, 2, "op", "op").statement();
+        execute(covering);
+        queue.onExecuted(covering, 0);
+        queue.dropLeadingSettled(table);
+        assertThat(queue.size()).isEqualTo(2);
+        execute(request(1, 1).statement());
+        queue.onExecuted(request(1, 1).statement(), 0);
+        queue.dropLeadingSettled(table);
+        assertThat(queue.isEmpty()).isTrue();
+    }
+
+    @Test
     void forwardedRequestsDoNotCountAsDirectRequests() {
         queue.offer(request(1, 1), 0);
         queue.offer(request(1, 2), 0);
