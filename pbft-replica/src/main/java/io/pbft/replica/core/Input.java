@@ -28,6 +28,12 @@ public sealed interface Input {
     /** The wall clock has changed since the last tick. This makes proposed timestamps more precise, and drives no timer. */
     record WallTime(long wallMillis) implements Input {}
 
+    /**
+     * Marks the start or end of a short run of inputs that have already arrived. A primary proposes only after the run,
+     * so that its requests share a batch.
+     */
+    record Burst(boolean active) implements Input {}
+
     /** The connection to a peer opened or closed. This is only a hint, which may shorten a timer. */
     record ConnectionChanged(int replica, boolean up) implements Input {}
 

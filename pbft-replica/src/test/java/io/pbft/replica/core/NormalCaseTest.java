@@ -72,6 +72,17 @@ class NormalCaseTest {
         assertThat(proposedOperations(world.node(0))).containsExactly(1, many.length);
     }
 
+    @Test
+    void requestsOfABurstShareOneBatch() {
+        CoreHarness world = new CoreHarness(4);
+        world.step(0, new Input.Burst(true));
+        receive(world, 1, "a");
+        receive(world, 2, "b");
+        assertThat(proposedOperations(world.node(0))).isEmpty();
+        world.step(0, new Input.Burst(false));
+        assertThat(proposedOperations(world.node(0))).containsExactly(2);
+    }
+
     /** Delivers a request to the primary without delivering the primary's messages. */
     private static void receive(CoreHarness world, long number, String... operations) {
         Signed<Request> request = world.request(0, number, operations);

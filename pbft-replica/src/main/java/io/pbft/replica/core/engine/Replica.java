@@ -114,6 +114,9 @@ public final class Replica implements Core {
     /** The effects of recovery, which are emitted with the first step. */
     private final Effects recoveryEffects = new Effects();
 
+    /** See {@link Input.Burst}. */
+    private boolean inBurst;
+
     public Replica(Config config, Recovered recovered) {
         state = new ReplicaState(config, recovered);
         PeerProgress peers = new PeerProgress(state);
@@ -197,6 +200,8 @@ public final class Replica implements Core {
             onTick(tick, out);
         } else if (input instanceof Input.WallTime clock) {
             state.setWallClock(clock.wallMillis());
+        } else if (input instanceof Input.Burst burst) {
+            inBurst = burst.active();
         } else if (input instanceof Input.Executed executed) {
             execution.onExecuted(executed, out);
         } else if (input instanceof Input.SnapshotTaken taken) {
@@ -229,7 +234,9 @@ public final class Replica implements Core {
         finishRejoinIfReady(out);
         proposer.markAssignedUpTo(Math.max(state.lowWaterMark(), state.lastExecuted()));
         deferredProposals.releaseReady(proposal -> agreement.onPrePrepare(proposal, out));
-        proposer.propose(out);
+        if (!inBurst) {
+            proposer.propose(out);
+        }
     }
 
     private void onTick(Input.Tick tick, Effects out) {

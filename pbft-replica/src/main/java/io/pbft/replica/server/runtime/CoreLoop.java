@@ -95,9 +95,18 @@ final class CoreLoop {
         runPass(untilTickNanos());
     }
 
-    /** Runs one pass without waiting. */
+    /**
+     * Runs one pass without waiting, on the thread that also serves the network. No frame is written before the pass
+     * ends, so an earlier proposal would not leave sooner. It would only split the requests over more batches.
+     */
     void runPass() {
-        runPass(0);
+        if (report.primary() && inbox.size() > 1) {
+            driver.handle(new Input.Burst(true));
+            runPass(0);
+            driver.handle(new Input.Burst(false));
+        } else {
+            runPass(0);
+        }
     }
 
     private void runPass(long waitNanos) {

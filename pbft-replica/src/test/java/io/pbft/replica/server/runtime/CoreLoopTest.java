@@ -92,7 +92,26 @@ class CoreLoopTest {
     void coreLearnsTheCurrentTimeOnceBeforeMessagesBetweenTicks() {
         arrive(2);
         pass(3);
-        assertThat(bench.core.inputs).hasSize(3).startsWith(new Input.WallTime(7_003));
+        assertThat(bench.core.inputs)
+                .filteredOn(input -> !(input instanceof Input.Burst))
+                .hasSize(3)
+                .startsWith(new Input.WallTime(7_003));
+    }
+
+    @Test
+    void burstEndsWithItsPassAlthoughMessagesRemain() {
+        arrive(CoreLoop.MESSAGES_PER_PASS_MAX + 5);
+        pass(0);
+        assertThat(bench.core.inputs).startsWith(new Input.Burst(true)).endsWith(new Input.Burst(false));
+    }
+
+    /** The network threads can send a proposal while the core's own thread continues. */
+    @Test
+    void dedicatedThreadDoesNotDelayProposals() {
+        arrive(2);
+        loop.waitAndRunPass();
+        assertThat(bench.core.learned(Input.Received.class)).hasSize(2);
+        assertThat(bench.core.learned(Input.Burst.class)).isEmpty();
     }
 
     /** Further requests would cost a verification and then wait too. */
