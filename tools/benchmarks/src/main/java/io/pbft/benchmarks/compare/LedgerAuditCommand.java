@@ -118,7 +118,7 @@ public final class LedgerAuditCommand implements Callable<Integer> {
         load.startClosedLoop(LoadedCluster.IN_FLIGHT, count);
         var ended = load.completion().thenApply(done -> load.endMeasuring());
         switch (phase) {
-            case FIRST_VIEW_CHANGE, SECOND_VIEW_CHANGE -> restartPrimary(cluster.service);
+            case FIRST_VIEW_CHANGE, SECOND_VIEW_CHANGE -> restartPrimary(cluster);
             case RECONFIGURATION -> cluster.administer("params", "set", "batchOperationsMax=1000");
             case KEY_RENEWAL -> cluster.administer("key", "rotate", "replica-2");
             case START, UNDISTURBED -> {}
@@ -131,11 +131,14 @@ public final class LedgerAuditCommand implements Callable<Integer> {
         return result.operationsPerSecond();
     }
 
-    private void restartPrimary(PbftService service) throws IOException, InterruptedException {
+    private void restartPrimary(LoadedCluster cluster) throws IOException, InterruptedException {
+        PbftService service = cluster.service;
         long view = service.awaitStatus(0, "report its status", any -> true).view();
         lastKilled = (int) (view % LoadedCluster.REPLICAS);
         List<String> command = service.commandLine(lastKilled);
         service.kill(lastKilled);
+        // A short phase may have ended already, and backups replace the primary only if a request is waiting.
+        cluster.writeOnce();
         ReplicaStatus after = service.awaitStatus(
                 (lastKilled + 1) % LoadedCluster.REPLICAS,
                 "change the view",

@@ -107,9 +107,13 @@ public final class LedgerCostCommand implements Callable<Integer> {
             Callable<Samples> sampler = () -> new Samples(Sample.of(plain, plainLoad), Sample.of(ledger, ledgerLoad));
             Samples first = sampleFor("warm-up", warmUpSeconds, sampler);
             Samples last = sampleFor("measured", seconds, sampler);
-            requireObserversKeptUp(ledger);
-            return new Verdict(
-                    last.ratioSince(first) <= RATIO_MAX, "the voters used " + last.describeSince(first, seconds));
+            String figures = "the voters used " + last.describeSince(first, seconds);
+            try {
+                requireObserversKeptUp(ledger);
+            } catch (IOException e) {
+                return new Verdict(false, figures + ". " + e.getMessage());
+            }
+            return new Verdict(last.ratioSince(first) <= RATIO_MAX, figures);
         } finally {
             observers.forEach(Subprocess::kill);
         }

@@ -37,6 +37,10 @@ final class LoadedCluster implements AutoCloseable {
         return new LoadGenerator(1, worker -> new LoadGenerator.PendingOperation(0, driver.put(worker, value)));
     }
 
+    void writeOnce() {
+        driver.put(0, Bytes.EMPTY).join();
+    }
+
     /** Runs a {@code pbft} command on this cluster, and returns its output. */
     String administer(String... arguments) throws IOException, InterruptedException {
         return runPbft(

@@ -15,7 +15,6 @@ record Verdict(boolean passed, String figures) {
             requireEmpty(directory);
             verdict = benchmark.call();
         } catch (Exception e) {
-            e.printStackTrace();
             verdict = new Verdict(false, e.toString().strip().replaceAll("\\s+", " "));
         }
         System.out.println((verdict.passed ? "PASSED: " : "FAILED: ") + verdict.figures);
