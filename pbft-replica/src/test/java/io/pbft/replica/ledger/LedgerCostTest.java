@@ -5,12 +5,21 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.pbft.checkpoint.store.MemoryStateStore;
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Digest;
+import io.pbft.crypto.PublicKey;
 import io.pbft.protocol.NodeId;
 import io.pbft.protocol.Outcome;
 import io.pbft.protocol.Quorum;
 import io.pbft.replica.DriverFixture;
 import io.pbft.replica.core.Config;
 import io.pbft.replica.core.Effect;
+import io.pbft.transport.FrameHandler;
+import io.pbft.transport.InboundConnection;
+import io.pbft.transport.Incident;
+import io.pbft.transport.Lane;
+import io.pbft.transport.Transport;
+import io.pbft.transport.TransportConfig;
+import java.net.InetAddress;
+import java.net.InetSocketAddress;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.List;
@@ -18,12 +27,16 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.Queue;
 import java.util.concurrent.ConcurrentLinkedQueue;
+import java.util.concurrent.Semaphore;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
 
 /** Counts the work that a ledger and its observers cause in a voter. The test runs each of the voter's threads. */
 class LedgerCostTest {
+    private static final NodeId VOTER = NodeId.replica(0);
     private static final NodeId OBSERVER = NodeId.client(5);
     private static final String LARGE_FILE = LedgerLayout.eraFile(9);
     private static final int READ_BYTES = 512 << 10;
@@ -161,5 +174,57 @@ class LedgerCostTest {
         tick(5);
         assertThat(files.largeReads).isEqualTo(responses.size()).isPositive();
         assertThat(files.largeReads * READ_BYTES).isLessThanOrEqualTo(5 * LedgerServer.BYTES_PER_TICK + READ_BYTES);
+    }
+
+    /** Uses real connections, because the test depends on what the transport does with unread responses. */
+    @Test
+    @Tag("slow")
+    @Timeout(15)
+    void stalledObserverLosesItsResponsesAndBlocksNothing() throws InterruptedException {
+        Semaphore connections = new Semaphore(0);
+        Semaphore arrivedReads = new Semaphore(0);
+        FrameHandler handler = new FrameHandler() {
+            @Override
+            public void onFrame(InboundConnection from, Bytes frame) {
+                if (from.peer().equals(VOTER)) {
+                    from.pauseReading();
+                } else {
+                    ledger.tryHandleFrame(OBSERVER, frame, response -> from.respond(Lane.BULK, response));
+                    arrivedReads.release();
+                }
+            }
+
+            @Override
+            public void onPeerConnection(NodeId peer, boolean up) {
+                connections.release();
+            }
+        };
+        Bytes voterKey = Digest.ZERO.toBytes();
+        Bytes observerKey = Digest.of(voterKey).toBytes();
+        Map<NodeId, PublicKey> keys = Map.of(
+                VOTER, SignedHistory.SCHEME.signer(voterKey).publicKey(),
+                OBSERVER, SignedHistory.SCHEME.signer(observerKey).publicKey());
+        InetSocketAddress anyPort = new InetSocketAddress(InetAddress.getLoopbackAddress(), 0);
+        try (Transport voter =
+                new Transport(TransportConfig.replica(VOTER, voterKey, anyPort, Map.of(), keys), handler)) {
+            voter.start();
+            try (Transport observer = new Transport(
+                    TransportConfig.client(OBSERVER, observerKey, Map.of(VOTER, voter.listenAddress()), keys),
+                    handler)) {
+                observer.start();
+                connections.acquire(2);
+                for (int i = 0; i < LedgerServer.QUEUED_READS_MAX; i++) {
+                    assertThat(observer.send(VOTER, Lane.BULK, READ)).isTrue();
+                }
+                arrivedReads.acquire(LedgerServer.QUEUED_READS_MAX);
+                tick(100);
+
+                assertThat(files.largeReads).isEqualTo(LedgerServer.QUEUED_READS_MAX);
+                assertThat(voter.stats().count(Incident.DROPPED_BULK_FULL)).isPositive();
+                assertThat(executeWrite().sent).hasSize(1);
+                runAll(storeTasks);
+                assertThat(files.fsyncs).isPositive();
+            }
+        }
     }
 }
