@@ -117,8 +117,8 @@ final class BlameCommand implements Callable<Integer> {
             }
         }
         if (analysis.evidence().isEmpty()) {
-            lines.add(
-                    "No replica can be named, because the copies have no two certificates for one checkpoint of one era.");
+            lines.add("No replica can be named, because the copies have no two certificates for one checkpoint of"
+                    + " one era.");
         }
     }
 
