@@ -275,6 +275,13 @@ final class Comparison {
                         outcome.p99Millis(),
                         outcome.maxMillis(),
                         outcome.serverMicrosPerOperation())
+                + (outcome.readP50Millis() == null
+                        ? ""
+                        : String.format(
+                                Locale.ROOT,
+                                ", p50 of reads %.2f ms, of writes %.2f ms",
+                                outcome.readP50Millis(),
+                                outcome.writeP50Millis()))
                 + (viewChanges == null || viewChanges == 0 ? "" : ", " + viewChanges + " view changes")
                 + (outcome.errors().isEmpty() ? "" : ", failed: " + outcome.errors())
                 + (outcome.steady() ? "" : ", not steady")

@@ -159,6 +159,11 @@ public final class LoadCommand implements Callable<Integer> {
         ObjectNode document = toJson(measured)
                 .put("writes", measured.latencyMicros().get(WRITE_KIND).getTotalCount())
                 .put("dataBytes", (long) insertedKeyCount * (KeySpace.KEY_BYTES + cell.size()));
+        if (cell.readShare() > 0) {
+            List<Histogram> micros = measured.latencyMicros();
+            document.put("readP50Millis", micros.get(READ_KIND).getValueAtPercentile(50) / 1e3);
+            document.put("writeP50Millis", micros.get(WRITE_KIND).getValueAtPercentile(50) / 1e3);
+        }
         out.println("END");
         out.println("RESULT " + JSON.writeValueAsString(document));
     }

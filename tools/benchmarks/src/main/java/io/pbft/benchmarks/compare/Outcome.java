@@ -21,6 +21,8 @@ import org.jspecify.annotations.Nullable;
  * @param errors the number of failed operations by kind
  * @param emulatorShare the fraction of all CPUs that the emulation of sites used, or null on loopback
  * @param emulatorLateMillis the 99th percentile of the unintended delay of packets, or null on loopback
+ * @param readP50Millis the median of the reads, or null unless the cell mixes reads and writes
+ * @param writeP50Millis the median of the writes in such a cell
  */
 @JsonIgnoreProperties(ignoreUnknown = true)
 record Outcome(
@@ -50,7 +52,9 @@ record Outcome(
         Map<String, Long> errors,
         Footprint footprint,
         @Nullable Double emulatorShare,
-        @Nullable Double emulatorLateMillis) {
+        @Nullable Double emulatorLateMillis,
+        @Nullable Double readP50Millis,
+        @Nullable Double writeP50Millis) {
     Outcome {
         errors = Map.copyOf(errors);
         // The results of earlier releases have no footprint.

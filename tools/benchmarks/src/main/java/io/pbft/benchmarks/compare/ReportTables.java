@@ -39,6 +39,8 @@ final class ReportTables {
     private static final List<Column> COLUMNS = List.of(
             new Column("Operations/s", (o, f) -> o.perSecond(), ReportTables::medianAndRange),
             new Column("p50 (ms)", (o, f) -> o.p50Millis()),
+            new Column("Read p50 (ms)", (o, f) -> o.readP50Millis()),
+            new Column("Write p50 (ms)", (o, f) -> o.writeP50Millis()),
             new Column("p99 (ms)", (o, f) -> o.p99Millis()),
             new Column("p99.9 (ms)", (o, f) -> o.p999Millis()),
             new Column("Longest (ms)", (o, f) -> o.maxMillis(), spread -> formatNumber(spread.max())),

@@ -134,6 +134,8 @@ class ReportTest {
                 Map.of(),
                 new Footprint(2, 10_000_000, 300_000_000, 50_000_000, 35_000_000L, round - 1L, null),
                 null,
+                null,
+                null,
                 null);
     }
 }
