@@ -29,8 +29,11 @@ final class CallDispatcher {
     /** A call that could not be sent within this time fails. */
     private static final int QUEUE_MILLIS_MAX = 10_000;
 
-    /** While a command of their lane is in flight, calls wait until they fill a command or have lingered this long. */
-    private static final int LINGER_MILLIS = 20;
+    /** While a command of their lane is in flight, calls wait until they fill a command or the last one is this old. */
+    private static final int ORDERED_INTERVAL_MILLIS = 20;
+
+    /** The same interval for reads, which are cheaper and take only one round trip. */
+    private static final int READ_INTERVAL_MILLIS = 10;
 
     private static final int COMMANDS_IN_FLIGHT_MAX = 16;
 
@@ -198,6 +201,7 @@ final class CallDispatcher {
         private final ArrayDeque<QueuedCall> queue = new ArrayDeque<>();
         private long queuedBytes;
         private int commandsInFlight;
+        private long nextCommandMillis;
 
         /** The calls in the next command. It shrinks while commands run only partly, to limit what is sent again. */
         private int batchSize;
@@ -239,7 +243,7 @@ final class CallDispatcher {
                     && (commandsInFlight == 0
                             || queue.size() >= batchSize
                             || queuedBytes >= EtcdLimits.COMMAND_BYTES_MAX
-                            || nowMillis - queue.element().queuedAtMillis() >= LINGER_MILLIS);
+                            || nowMillis >= nextCommandMillis);
         }
 
         void sendBatch() {
@@ -254,6 +258,7 @@ final class CallDispatcher {
                 batch.add(queued);
                 calls.add(queued.call());
             }
+            nextCommandMillis = nowMillis + (mode == Mode.ORDERED ? ORDERED_INTERVAL_MILLIS : READ_INTERVAL_MILLIS);
             send(mode, Command.encodeBatch(calls), trackInFlight(batch));
         }
 
