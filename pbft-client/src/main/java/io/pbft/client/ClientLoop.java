@@ -244,6 +244,11 @@ final class ClientLoop implements Network.Listener, Following.SubscriptionContro
     }
 
     @Override
+    public void onHandshake(int replica, boolean monotonicReads) {
+        enqueue(new Event.LoopTask(() -> stepCore(new Input.HandshakeCompleted(replica, monotonicReads)), () -> {}));
+    }
+
+    @Override
     public void onRoundTrip(int replica, int millis) {
         enqueue(new Event.LoopTask(() -> stepCore(new Input.RoundTripMeasured(replica, millis)), () -> {}));
     }

@@ -44,7 +44,7 @@ import java.util.List;
  * <li>{@link ClientCoreConfig#sessionWindow} outstanding operations, with n leaves and paths each (about 200 + 32
  *     log2(batch) bytes)
  * <li>requests of {@link ClientCoreConfig#requestsInFlightMax} times {@link Limits#REQUEST_BYTES_MAX} in total
- * <li>{@link ClientCoreConfig#readsInFlightMax} reads with n replies each
+ * <li>{@link ClientCoreConfig#readsInFlightMax} reads with 2n replies each
  * <li>n times {@link ClientCoreConfig#bufferedBytesMax} of unproven results
  * <li>one proven result per outstanding operation, which is delivered immediately
  * </ul>
@@ -169,6 +169,8 @@ public final class ClientCore {
             onAbandon(abandon.ticket(), out);
         } else if (input instanceof Input.ConnectionChanged connection) {
             onConnection(connection.replica(), connection.up(), out);
+        } else if (input instanceof Input.HandshakeCompleted handshake) {
+            reads.onHandshake(handshake.replica(), handshake.monotonicReads());
         } else if (input instanceof Input.SessionStarted started) {
             onSessionStarted(started, out);
         } else if (input instanceof Input.MembershipChanged next) {
@@ -263,7 +265,7 @@ public final class ClientCore {
         switch (message.type()) {
             case REPLY -> replyCollector.onReply(message.message(Reply.class), tick, out);
             case READ_REPLY ->
-                reads.onReply(from.index(), message.message(ReadReply.class), out)
+                reads.onReply(from.index(), message.message(ReadReply.class), tick, out)
                         .ifPresent(this::countIgnored);
             case REFUSAL -> replyCollector.onRefusal(from.index(), message.message(Refusal.class), tick, out);
             case EVENTS ->

@@ -4,24 +4,39 @@ import io.pbft.crypto.Bytes;
 import io.pbft.protocol.Quorum;
 import io.pbft.protocol.membership.Members;
 import io.pbft.protocol.message.client.ReadReply;
+import java.util.ArrayList;
 import java.util.Arrays;
+import java.util.List;
 import java.util.Optional;
+import java.util.function.Predicate;
+import java.util.function.ToLongFunction;
 import org.jspecify.annotations.Nullable;
 
 /**
  * Collects the replies to one unordered read, at most one per replica. Not thread-safe.
  *
- * <p>A linearizable read needs a quorum of matching replies. A write completes when f + 1 replicas have replied, which
- * they do after a quorum has sent COMMIT. Every quorum of replies to a later read shares a correct replica with that
- * COMMIT quorum, and this replica replies only after executing everything for which it has sent COMMIT. The matching
- * replies therefore reflect the write (based on Berger, Reiser, Bessani, SRDS'21, and Paxos Quorum Reads). A stale read
- * needs f + 1 matching replies, so that one of them is correct.
+ * <p>A result needs f + 1 matching replies, so a correct replica computed it at their attested sequence number or later.
+ * A reply <em>supports</em> the result if it matches or has a lower sequence number. The result is therefore at least as
+ * recent as the state of every correct supporter. Each {@link Kind} requires enough supporters to include a correct replica
+ * that has executed every completed write (based on Berger, Reiser, Bessani, SRDS'21, and Paxos Quorum Reads).
  */
 final class ReadInFlight {
+    enum Kind {
+        /** Needs no further support, and may miss completed writes. */
+        STALE,
+        /**
+         * Needs a quorum of supporters. One of them is correct, has sent COMMIT for a completed write, and replies only
+         * after it has executed that write.
+         */
+        FAST,
+        /** Needs the support of all replicas, which reply without waiting. See {@link ImmediateReads}. */
+        IMMEDIATE
+    }
+
     final long nonce;
     final long ticket;
     final Bytes operation;
-    final boolean linearizable;
+    final Kind kind;
     final long sentAtTick;
 
     /** The replica that sends the full result, or -1 if all replicas do. */
@@ -35,7 +50,7 @@ final class ReadInFlight {
             long nonce,
             long ticket,
             Bytes operation,
-            boolean linearizable,
+            Kind kind,
             int fullResultReplica,
             long nowTick,
             Members members,
@@ -43,11 +58,14 @@ final class ReadInFlight {
         this.nonce = nonce;
         this.ticket = ticket;
         this.operation = operation;
-        this.linearizable = linearizable;
+        this.kind = kind;
         this.fullResultReplica = fullResultReplica;
         this.sentAtTick = nowTick;
-        this.requiredReplies =
-                linearizable ? members.quorum().quorum() : members.quorum().weak();
+        this.requiredReplies = switch (kind) {
+            case STALE -> members.quorum().weak();
+            case FAST -> members.quorum().quorum();
+            case IMMEDIATE -> members.quorum().replicas();
+        };
         this.replies = new ReadReply[members.idLimit()];
         this.resultBuffers = resultBuffers;
     }
@@ -86,21 +104,48 @@ final class ReadInFlight {
         }
     }
 
-    /** Returns the result once enough replies match and the result bytes have arrived. */
+    /** Returns the result once enough replies support it and the result bytes have arrived. */
     Optional<AgreedRead> agreedRead(Quorum quorum) {
         for (ReadReply candidate : replies) {
-            if (candidate != null && candidate.result().isPresent() && countMatching(candidate) >= requiredReplies) {
-                return Optional.of(new AgreedRead(
-                        candidate.outcome(),
-                        candidate.result().get(),
-                        attestedSeqOrTime(candidate, quorum, true),
-                        attestedSeqOrTime(candidate, quorum, false)));
+            if (candidate == null || candidate.result().isEmpty() || countMatching(candidate) < quorum.weak()) {
+                continue;
+            }
+            long seq = attested(select(other -> isSameResult(other, candidate)), ReadReply::seq, quorum);
+            List<ReadReply> supporters = select(other -> isSameResult(other, candidate) || other.seq() < seq);
+            if (supporters.size() >= requiredReplies) {
+                long timeMillis = attested(supporters, ReadReply::timeMillis, quorum);
+                return Optional.of(
+                        new AgreedRead(candidate.outcome(), candidate.result().get(), seq, timeMillis));
             }
         }
         return Optional.empty();
     }
 
-    /** Returns whether the missing replies from {@code reachable} replicas can no longer complete the read. */
+    private List<ReadReply> select(Predicate<ReadReply> condition) {
+        List<ReadReply> selected = new ArrayList<>(replies.length);
+        for (ReadReply reply : replies) {
+            if (reply != null && condition.test(reply)) {
+                selected.add(reply);
+            }
+        }
+        return selected;
+    }
+
+    /** Returns the replica that has claimed the highest sequence number. There must be a reply. */
+    int mostAdvancedReplica() {
+        int best = -1;
+        for (int i = 0; i < replies.length; i++) {
+            if (replies[i] != null && (best < 0 || replies[i].seq() > replies[best].seq())) {
+                best = i;
+            }
+        }
+        return best;
+    }
+
+    /**
+     * Returns whether too few replies can still match, given the missing ones from {@code reachable} replicas. It does
+     * not wait for other support, because the missing replica may be silent.
+     */
     boolean cannotComplete(boolean[] reachable) {
         int missing = 0;
         boolean fullMissing = false;
@@ -142,19 +187,11 @@ final class ReadInFlight {
         return first.outcome() == other.outcome() && first.digest().equals(other.digest());
     }
 
-    /**
-     * Returns the highest sequence number or time that f + 1 of the matching replies have reached. Matching replies may
-     * come from different sequence numbers, and faulty replicas may claim any value.
-     */
-    private long attestedSeqOrTime(ReadReply reply, Quorum quorum, boolean seq) {
-        long[] claimed = new long[replies.length];
-        int count = 0;
-        for (ReadReply other : replies) {
-            if (other != null && isSameResult(other, reply)) {
-                claimed[count++] = seq ? other.seq() : other.timeMillis();
-            }
-        }
-        Arrays.sort(claimed, 0, count);
-        return claimed[count - quorum.weak()];
+    /** Returns the highest value that f + 1 of the replies have reached, because faulty replicas may claim any value. */
+    private static long attested(List<ReadReply> replies, ToLongFunction<ReadReply> value, Quorum quorum) {
+        long[] claimed = new long[replies.size()];
+        Arrays.setAll(claimed, i -> value.applyAsLong(replies.get(i)));
+        Arrays.sort(claimed);
+        return claimed[claimed.length - quorum.weak()];
     }
 }

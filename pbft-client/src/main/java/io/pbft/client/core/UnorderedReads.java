@@ -25,9 +25,13 @@ final class UnorderedReads {
     private final ReplicaTracker replicas;
     private final ResultBufferBudget resultBuffers;
     private final OrderingFallback orderingFallback;
+    private final ImmediateReads immediateReads;
 
     private final TreeMap<Long, QueuedRead> queue = new TreeMap<>();
+
+    /** The reads by nonce. If a read has an immediate query, that query has the preceding nonce. */
     private final TreeMap<Long, ReadInFlight> inFlight = new TreeMap<>();
+
     private final TreeMap<Long, Long> nonceOfTicket = new TreeMap<>();
     private long lastNonce;
     private long fallbackCount;
@@ -43,6 +47,7 @@ final class UnorderedReads {
         this.replicas = replicas;
         this.resultBuffers = resultBuffers;
         this.orderingFallback = orderingFallback;
+        this.immediateReads = new ImmediateReads(config, replicas, resultBuffers);
     }
 
     int queuedCount() {
@@ -83,44 +88,54 @@ final class UnorderedReads {
                 orderingFallback.order(entry.getKey(), read.operation());
                 continue;
             }
+            int fullResultReplica = replicas.nextFullResultReplica();
+            if (read.linearizable() && immediateReads.isUseful(tick)) {
+                sendToAll(immediateReads.start(++lastNonce, entry.getKey(), read.operation(), fullResultReplica), out);
+            }
             lastNonce++;
             ReadInFlight flight = new ReadInFlight(
                     lastNonce,
                     entry.getKey(),
                     read.operation(),
-                    read.linearizable(),
-                    replicas.nextFullResultReplica(),
+                    read.linearizable() ? ReadInFlight.Kind.FAST : ReadInFlight.Kind.STALE,
+                    fullResultReplica,
                     tick,
                     replicas.members(),
                     resultBuffers);
             inFlight.put(lastNonce, flight);
             nonceOfTicket.put(flight.ticket, lastNonce);
-            for (int replica : replicas.connectedIds()) {
-                send(flight, replica, out);
-            }
+            sendToAll(flight, out);
+        }
+    }
+
+    private void sendToAll(ReadInFlight read, Effects out) {
+        for (int replica : replicas.connectedIds()) {
+            send(read, replica, out);
         }
     }
 
     private void send(ReadInFlight read, int replica, Effects out) {
+        boolean upToDate = read.kind == ReadInFlight.Kind.FAST;
         out.add(new Effect.SendUnsigned(
                 replica,
-                new ReadRequest(
-                        read.nonce, read.linearizable, read.sendsFullResult(replica), read.operation, replicas.era())));
+                new ReadRequest(read.nonce, upToDate, read.sendsFullResult(replica), read.operation, replicas.era())));
     }
 
     /** Processes a replica's reply, and returns the reason if it was ignored. */
-    Optional<Ignored> onReply(int from, ReadReply reply, Effects out) {
-        ReadInFlight read = inFlight.get(reply.nonce());
+    Optional<Ignored> onReply(int from, ReadReply reply, long tick, Effects out) {
+        ReadInFlight read = inFlight.getOrDefault(reply.nonce(), immediateReads.get(reply.nonce()));
         if (read == null) {
             return Optional.of(Ignored.UNKNOWN_READ);
         }
         Optional<Ignored> ignored = read.recordReply(from, reply);
         Optional<AgreedRead> agreed = read.agreedRead(replicas.quorum());
+        boolean immediate = read.kind == ReadInFlight.Kind.IMMEDIATE;
         if (agreed.isPresent()) {
-            removeInFlight(read.nonce);
+            immediateReads.onCompleted(read, agreed.get(), tick);
+            removeInFlight(immediate ? read.nonce + 1 : read.nonce);
             replicas.recordResultSize(agreed.get().result().size());
             out.add(new Effect.CompleteRead(read.ticket, agreed.get()));
-        } else if (read.cannotComplete(replicas.connected)) {
+        } else if (!immediate && read.cannotComplete(replicas.connected)) {
             fallBackToOrdering(read);
         }
         return ignored;
@@ -132,6 +147,11 @@ final class UnorderedReads {
                 && inFlight.firstEntry().getValue().sentAtTick + config.get().readTimeoutTicks() <= tick) {
             fallBackToOrdering(inFlight.firstEntry().getValue());
         }
+    }
+
+    void onHandshake(int replica, boolean monotonicReads) {
+        immediateReads.setMonotonic(replica, monotonicReads);
+        immediateReads.reset(lastNonce);
     }
 
     void onReplicaConnected(int replica, Effects out) {
@@ -153,6 +173,7 @@ final class UnorderedReads {
     /** Orders all reads in flight, because replies from different memberships must not be combined. */
     void switchMembership() {
         List.copyOf(inFlight.values()).forEach(this::fallBackToOrdering);
+        immediateReads.reset(lastNonce);
     }
 
     private void fallBackToOrdering(ReadInFlight read) {
@@ -165,6 +186,7 @@ final class UnorderedReads {
         ReadInFlight read = inFlight.remove(readNonce);
         if (read != null) {
             read.releaseBuffers();
+            immediateReads.remove(readNonce - 1);
             nonceOfTicket.remove(read.ticket);
         }
     }

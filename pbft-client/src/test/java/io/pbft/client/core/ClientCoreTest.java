@@ -857,6 +857,21 @@ class ClientCoreTest {
     }
 
     @Test
+    void onlyEarlierRepliesSupportADifferentResult() {
+        step(new Input.Read(1, OP, true));
+        receive(0, read(1, 6, "old"));
+        receive(1, read(1, 7, "new"));
+        assertThat(receive(2, read(1, 8, "new")))
+                .containsExactly(new Effect.CompleteRead(
+                        1, new AgreedRead(Outcome.EXECUTED, Bytes.utf8("new"), 7, TestCluster.TIME + 7)));
+
+        step(new Input.Read(2, OP, true));
+        receive(0, read(2, 9, "newer"));
+        receive(1, read(2, 8, "new"));
+        assertThat(receive(2, read(2, 9_999, "new"))).isEmpty();
+    }
+
+    @Test
     void fastReadIsOrderedOnceAQuorumIsImpossible() {
         step(new Input.Read(1, OP, true));
         receive(0, read(1, 7, "new"));

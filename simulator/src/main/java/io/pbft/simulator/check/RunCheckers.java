@@ -18,6 +18,7 @@ import io.pbft.protocol.message.BatchFetch;
 import io.pbft.protocol.message.CheckpointCertificate;
 import io.pbft.protocol.message.Message;
 import io.pbft.protocol.message.Signed;
+import io.pbft.protocol.message.client.ReadReply;
 import io.pbft.protocol.message.client.ReadRequest;
 import io.pbft.replica.core.Config;
 import io.pbft.replica.core.CoreEvent;
@@ -54,6 +55,7 @@ public final class RunCheckers implements RunObserver {
     private final OrderCheck orderCheck;
     private final PromiseCheck promiseCheck;
     private final DurableStateCheck durableStateCheck;
+    private final FastReadCheck fastReadCheck;
     private final FairnessCheck fairnessCheck;
     private final OmittedRequestCheck omittedRequestCheck;
     private final ComplaintCheck complaintCheck;
@@ -112,6 +114,7 @@ public final class RunCheckers implements RunObserver {
                 (replica, kind, seq, view) ->
                         replicas.apply(replica).journalDisk().containsOrReserves(kind, seq, view));
         this.durableStateCheck = new DurableStateCheck(findings);
+        this.fastReadCheck = new FastReadCheck(findings);
         this.fairnessCheck = new FairnessCheck(findings);
         this.omittedRequestCheck = new OmittedRequestCheck(findings, options.faultyReplicas());
         this.complaintCheck = new ComplaintCheck(
@@ -313,6 +316,9 @@ public final class RunCheckers implements RunObserver {
 
     @Override
     public void onExecuted(int replica, Effect.Execute batch) {
+        if (!hasEraChanges || replicas.apply(replica).hasMember(replica)) {
+            fastReadCheck.onExecutedByMember(batch.seq());
+        }
         orderCheck.onExecuted(replica, batch);
         long ahead =
                 batch.timeMillis() - latestClockMillis() - options.parameters().clockSkewMillis();
@@ -428,6 +434,9 @@ public final class RunCheckers implements RunObserver {
 
     @Override
     public void onSent(int replica, Message message) {
+        if (message instanceof ReadReply reply) {
+            fastReadCheck.onCorrectReply(reply);
+        }
         promiseCheck.onSent(replica, message);
         certificateCheck(replica).onSent(replica, message);
         if (hasEraChanges) {
@@ -549,7 +558,17 @@ public final class RunCheckers implements RunObserver {
         if (correct) {
             orderCheck.onIssued(client, operation);
         }
+        if (fast) {
+            fastReadCheck.onStarted(call.number());
+        }
         history.onInvoked(client, call, fast, world.now());
+    }
+
+    @Override
+    public void onFastReadCompleted(int client, long callNumber, long nonce, Bytes result) {
+        if (options.faultyReplicas().size() <= options.quorum().faulty()) {
+            fastReadCheck.onCompleted(client, callNumber, nonce, Digest.of(result));
+        }
     }
 
     @Override

@@ -263,6 +263,13 @@ public final class ClientNode implements SimNetwork.Endpoint {
 
         @Override
         public void onReadReply(long ticket, Effect.CompleteRead read) {
+            if (correct) {
+                observer.onFastReadCompleted(
+                        index,
+                        ticket,
+                        process.lastReadReplyNonce(),
+                        read.reply().result());
+            }
             KeyModel.Response reply = new KeyModel.Response(
                     read.reply().outcome() == Outcome.FAILED,
                     read.reply().result().toUtf8());

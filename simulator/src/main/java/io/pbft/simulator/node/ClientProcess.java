@@ -14,6 +14,7 @@ import io.pbft.protocol.VerifierResult;
 import io.pbft.protocol.message.Message;
 import io.pbft.protocol.message.Signed;
 import io.pbft.protocol.message.client.BroadcastRequest;
+import io.pbft.protocol.message.client.ReadReply;
 import io.pbft.protocol.message.client.Request;
 import io.pbft.simulator.check.CoverageProbes;
 import io.pbft.simulator.world.InFlightMessage;
@@ -50,10 +51,12 @@ final class ClientProcess {
     private final Callbacks callbacks;
     private final Effects effects = new Effects();
     private final Map<Long, Signed<Request>> signedRequests = new TreeMap<>();
+    private final Map<NodeId, Long> startCountAtHandshake = new TreeMap<>();
     private final LinkMeter linkMeter;
     private NodeKey key;
     private ClientCore core;
     private long sessionCount;
+    private long lastReadReplyNonce;
 
     ClientProcess(World world, NodeId node, String name, NodeKey key, RunObserver observer, Callbacks callbacks) {
         this.world = world;
@@ -74,6 +77,10 @@ final class ClientProcess {
 
     Verifier verifier() {
         return verifier;
+    }
+
+    long lastReadReplyNonce() {
+        return lastReadReplyNonce;
     }
 
     private ClientCore newCore() {
@@ -115,16 +122,25 @@ final class ClientProcess {
     /** Replaces the core and the key without opening a session. */
     void resetCore(NodeKey next) {
         key = next;
+        startCountAtHandshake.clear();
         signedRequests.clear();
         verifier = world.clientVerifier(node);
         core = newCore();
     }
 
     void deliver(InFlightMessage parcel) {
+        // The handshake is reported as late as the transport may report it: just before a new process's first message.
+        Long startCount = world.processStartCount(parcel.from());
+        if (parcel.from().isReplica() && !startCount.equals(startCountAtHandshake.put(parcel.from(), startCount))) {
+            step(new Input.HandshakeCompleted(parcel.from().index(), true));
+        }
         linkMeter.onMessage(
                 parcel.from(),
                 millis -> step(new Input.RoundTripMeasured(parcel.from().index(), millis)));
         if (verify(parcel).orElse(null) instanceof VerifierResult.Accepted accepted) {
+            if (accepted.message().message() instanceof ReadReply reply) {
+                lastReadReplyNonce = reply.nonce();
+            }
             step(new Input.Received(accepted.message()));
         }
     }

@@ -322,6 +322,9 @@ public final class ReplicaNode implements SimNetwork.Endpoint, ProcessHost {
             return;
         }
         startCount++;
+        if (!enteringNextEra) {
+            world.recordProcessStart(NodeId.replica(index));
+        }
         enteringNextEra = false;
         rejoinInNextEra = rejoin;
         world.trace().recordEvent("start", name, startCount, rejoin ? 1 : 0, "");

@@ -89,6 +89,9 @@ public interface RunObserver {
     /** A client signed and sent an operation. {@code correct} is false for a Byzantine client. */
     void onCallInvoked(int client, boolean correct, Call call, Bytes operation, boolean fast);
 
+    /** A correct client accepted the result of a fast read, based on the replies with this nonce. */
+    void onFastReadCompleted(int client, long callNumber, long nonce, Bytes result);
+
     void onCallWithdrawn(int client, Call call);
 
     void onCallReturned(int client, Call call, KeyModel.Response response, long seq);

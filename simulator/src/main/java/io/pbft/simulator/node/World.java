@@ -87,6 +87,7 @@ public final class World {
     private final Map<String, Long> probeHits = new TreeMap<>();
     private final List<Long> latenciesMicros = new ArrayList<>();
     private final Map<NodeId, SimLedger> ledgers = new TreeMap<>();
+    private final Map<NodeId, Long> processStartCounts = new TreeMap<>();
     private long highestReplySeq;
 
     public World(SimOptions options, boolean keepTrace) {
@@ -382,5 +383,13 @@ public final class World {
 
     public Map<String, Long> probeHits() {
         return new TreeMap<>(probeHits);
+    }
+
+    void recordProcessStart(NodeId replica) {
+        processStartCounts.merge(replica, 1L, Long::sum);
+    }
+
+    long processStartCount(NodeId replica) {
+        return processStartCounts.getOrDefault(replica, 0L);
     }
 }

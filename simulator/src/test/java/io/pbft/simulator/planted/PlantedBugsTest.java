@@ -45,6 +45,7 @@ class PlantedBugsTest {
         "left-out-for-all, robustness",
         "recovery-key-changes-parameters, access",
         "ledger-after-checkpoint, ledger",
+        "immediate-query-with-quorum, linearizability",
     })
     @Tag("slow")
     void bugsOfOtherKindsAreCaught(String name, String check) {

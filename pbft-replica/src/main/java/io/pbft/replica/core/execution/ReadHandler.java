@@ -47,17 +47,21 @@ public final class ReadHandler {
             state.countIgnored(IgnoreReason.READ_ACROSS_ERA_BOUNDARY);
         } else if (!execution.isExecutingBatch()
                 && !state.isTransferringState()
-                && (!request.upToDate() || state.lastExecuted() >= state.log.highestCommitSentSeq())) {
+                && state.lastExecuted() >= requiredSeq(request)) {
             runQuery(client.index(), request, out);
         } else {
-            long requiredSeq = request.upToDate() ? state.log.highestCommitSentSeq() : 0;
             CheckpointCertificate installing = state.transferTarget();
             long installed = installing == null ? 0 : installing.seq();
-            long afterSeq = Math.max(installed, Math.max(execution.runningSeq(), requiredSeq));
+            long afterSeq = Math.max(installed, Math.max(execution.runningSeq(), requiredSeq(request)));
             if (!waitingReads.add(new WaitingReads.PendingRead(afterSeq, client.index(), request))) {
                 state.countIgnored(IgnoreReason.READ_QUEUE_FULL);
             }
         }
+    }
+
+    /** No read sees the state of a rollback, because a client may rely on this replica alone to reveal a write. */
+    private long requiredSeq(ReadRequest request) {
+        return Math.max(state.highestExecuted(), request.upToDate() ? state.log.highestCommitSentSeq() : 0);
     }
 
     /**

@@ -82,6 +82,7 @@ public final class ReplicaState {
     private @Nullable CheckpointCertificate transferTarget;
 
     private long lastExecuted;
+    private long executedBeforeRollback;
     private long agreedTimeMillis;
 
     private long tick;
@@ -347,6 +348,11 @@ public final class ReplicaState {
         return lastExecuted;
     }
 
+    /** Returns the highest sequence number that this process has executed, even if it has since rolled back. */
+    public long highestExecuted() {
+        return Math.max(lastExecuted, executedBeforeRollback);
+    }
+
     public long agreedTimeMillis() {
         return agreedTimeMillis;
     }
@@ -367,6 +373,7 @@ public final class ReplicaState {
     /** Continues execution from a checkpoint, which may be above or below the last executed batch. */
     public void resumeFromCheckpoint(long seq, long timeMillis) {
         InvariantViolation.check(!isTransferringState(), "execution resumed during a state transfer");
+        executedBeforeRollback = highestExecuted();
         lastExecuted = seq;
         agreedTimeMillis = timeMillis;
         progress.restartRequestTimer();

@@ -32,6 +32,7 @@ import java.util.TreeMap;
  * prepared=5f0c...               the same digest for a version 1 cluster that is prepared for activation
  * service=bank 1 2               the service and the versions in this build; see {@link ServiceIdentity}
  * jars=bank 5f0c... 1 2          the services that were loaded from jars; see {@link ServiceBuild}
+ * reads=monotonic                tells clients that no read returns an earlier state than this process has reached
  * clients=3                      the number of known clients
  * clients.digests=5f0c...,...    digests of the first 3 clients, the first 2, and so on, up to {@value #CLIENT_DIGESTS_MAX}
  * </pre>
@@ -77,6 +78,7 @@ public final class Greeting {
             values.put("parameters." + parameter.getName(), parameterValue(cluster.parameters(), parameter));
         }
         values.remove(LEDGER_KEY, "0");
+        values.put("reads", "monotonic");
         values.put(EXECUTION_PARAMETERS_KEY, ExecutionParametersFile.formatLine(now));
         if (cluster.era().number() > 0) {
             values.put(ERA_KEY, Long.toString(cluster.era().number()));

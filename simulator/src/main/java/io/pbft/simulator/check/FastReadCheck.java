@@ -1,0 +1,48 @@
+package io.pbft.simulator.check;
+
+import io.pbft.crypto.Digest;
+import io.pbft.protocol.message.client.ReadReply;
+import java.util.HashMap;
+import java.util.Map;
+
+/**
+ * Checks that a correct replica computed each fast read's result from a state that includes every batch that a correct
+ * member had executed when the read started. The history of calls would reveal a violation only if a missed batch changed
+ * the key and a client had seen that change. Not thread-safe.
+ */
+final class FastReadCheck {
+    private record ResultId(long nonce, Digest digest) {}
+
+    private final ViolationCollector findings;
+    private final Map<Long, Long> executedSeqByCall = new HashMap<>();
+    private final Map<ResultId, Long> highestSeqByResult = new HashMap<>();
+    private long highestExecutedSeq;
+
+    FastReadCheck(ViolationCollector findings) {
+        this.findings = findings;
+    }
+
+    void onExecutedByMember(long seq) {
+        highestExecutedSeq = Math.max(highestExecutedSeq, seq);
+    }
+
+    void onStarted(long callNumber) {
+        executedSeqByCall.put(callNumber, highestExecutedSeq);
+    }
+
+    void onCorrectReply(ReadReply reply) {
+        highestSeqByResult.merge(new ResultId(reply.nonce(), reply.digest()), reply.seq(), Math::max);
+    }
+
+    void onCompleted(int client, long callNumber, long nonce, Digest result) {
+        long required = executedSeqByCall.getOrDefault(callNumber, 0L);
+        Long seq = highestSeqByResult.get(new ResultId(nonce, result));
+        if (seq == null || seq < required) {
+            findings.report(
+                    Check.LINEARIZABILITY,
+                    "client " + client + " accepts a result for read " + callNumber + " that "
+                            + (seq == null ? "no correct replica computed" : "was computed at " + seq)
+                            + ", but " + required + " was executed before the read started");
+        }
+    }
+}
