@@ -147,7 +147,8 @@ final class CoreLoop {
             wallMillis = wallClock.getAsLong();
             driver.handle(new Input.Tick(wallMillis));
             admission.expirePenalties(now);
-            tickDueNanos = now + tickNanos;
+            // Late wake-ups must not add up and stretch the timeouts, but missed ticks are not made up for.
+            tickDueNanos = (now - tickDueNanos < tickNanos ? tickDueNanos : now) + tickNanos;
         }
         // A halted core may be inconsistent, so keep its last report.
         if (now - reportDueNanos >= 0 && !driver.isHalted()) {

@@ -72,6 +72,14 @@ class CoreLoopTest {
     }
 
     @Test
+    void lateWakeUpsDoNotSlowDownTheTicks() {
+        while (millis() < 100 * TICK_MILLIS) {
+            pass(4);
+        }
+        assertThat(bench.core.inputs).hasSize(100);
+    }
+
+    @Test
     void longPauseProducesASingleTick() {
         pass(60_000);
         pass(0);
