@@ -143,8 +143,10 @@ final class UnorderedReads {
 
     /** Reads are sent in nonce order and have the same timeout, so the scan stops at the first unexpired one. */
     void tick(long tick) {
-        while (!inFlight.isEmpty()
-                && inFlight.firstEntry().getValue().sentAtTick + config.get().readTimeoutTicks() <= tick) {
+        // A distant read travels for one round trip, and may wait almost as long for a batch that is being committed.
+        long timeoutTicks = config.get().readTimeoutTicks()
+                + 2L * replicas.distanceMillis() / config.get().tickMillis();
+        while (!inFlight.isEmpty() && inFlight.firstEntry().getValue().sentAtTick + timeoutTicks <= tick) {
             fallBackToOrdering(inFlight.firstEntry().getValue());
         }
     }

@@ -940,6 +940,15 @@ class ClientCoreTest {
     }
 
     @Test
+    void distantReadWaitsForTwoMoreRoundTrips() {
+        IntStream.range(0, 4).forEach(replica -> step(new Input.RoundTripMeasured(replica, 300)));
+        step(new Input.Read(1, OP, true));
+
+        assertThat(ticks(config.readTimeoutTicks() + 59)).isEmpty();
+        assertThat(onlyRequest(ticks(1)).operations()).containsExactly(OP);
+    }
+
+    @Test
     void readIsOrderedImmediatelyIfTooFewReplicasAreConnected() {
         step(new Input.ConnectionChanged(2, false));
         step(new Input.Read(1, OP, true));
