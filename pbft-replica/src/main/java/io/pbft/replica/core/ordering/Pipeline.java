@@ -22,7 +22,8 @@ import java.util.TreeMap;
  * <p>The duration of a batch does not show whether the replicas are distant or overloaded. On overloaded replicas, more
  * batches would make each one slower, which would look like even higher latency. Latency is therefore measured only on
  * batches that run <em>alone</em>. On a fast network most batches do. If batches always overlap, one is periodically
- * run alone.
+ * run alone. Across distant sites, the network's round trip already shows that the latency is high, and draining the
+ * pipeline would delay clients by a whole agreement. Every batch is then a sample, so overload only lowers the pace.
  *
  * <p>The bytes in flight are also limited to the measured throughput (rule: slow links). Beyond two full batches, they
  * may not exceed the bytes executed within the last batch latency plus a fraction of the request timeout. Any excess
@@ -38,9 +39,6 @@ public final class Pipeline {
 
     /** One batch runs alone after this many overlapping batches. */
     static final int LONE_BATCH_INTERVAL = 256;
-
-    /** The interval if the network explains the latency. Draining the pipeline then delays clients, and reveals little. */
-    static final int DISTANT_LONE_BATCH_INTERVAL = 32 * LONE_BATCH_INTERVAL;
 
     /**
      * The latency estimate is the minimum of the last n to 2n samples, because unrelated delays can inflate a sample.
@@ -66,6 +64,9 @@ public final class Pipeline {
     private long recentlyExecutedBytes;
     private long lastProposalTick;
 
+    /** The start of the current interval between paced batches, in ticks times the depth. */
+    private long paceStart;
+
     /** The sequence number of the batch in flight that has not overlapped with any other so far. */
     private long loneBatchSeq = NO_SEQ;
 
@@ -73,8 +74,7 @@ public final class Pipeline {
     private int distanceTicks;
 
     /**
-     * The shortest duration of a lone batch, in ticks, in the last complete group of {@value #SAMPLES_PER_GROUP} samples and
-     * in the current group.
+     * The shortest sample, in ticks, in the last complete group of {@value #SAMPLES_PER_GROUP} and in the current group.
      */
     private long previousMinLatencyTicks = Long.MAX_VALUE;
 
@@ -105,6 +105,10 @@ public final class Pipeline {
         inFlightBytes += LogSize.batchBytes(batch);
         inFlightOperations += batch.operationCount();
         lastProposalTick = tick;
+        // A late batch may shorten the next interval by a tick. Otherwise, every interval would be rounded up to whole
+        // ticks, and requests that a distant client has already paced would wait a second time.
+        long earliest = (isDistant() ? tick - 1 : tick) * depth;
+        paceStart = Math.max(earliest, Math.min(tick * depth, paceStart + latencyTicks()));
     }
 
     /** Records that all batches up to {@code seq} are executed. */
@@ -115,17 +119,17 @@ public final class Pipeline {
             inFlightBytes -= first.getValue().bytes();
             executedBytesByTick.merge(tick, first.getValue().bytes(), Long::sum);
             recentlyExecutedBytes += first.getValue().bytes();
-            if (first.getKey() == loneBatchSeq) {
-                recordLoneBatch(tick - first.getValue().tick());
+            if (isDistant() || first.getKey() == loneBatchSeq) {
+                recordLatency(tick - first.getValue().tick());
             }
         }
         while (!executedBytesByTick.isEmpty()
-                && executedBytesByTick.firstKey() < tick - loneBatchLatencyTicks() - queueDelayTicksMax) {
+                && executedBytesByTick.firstKey() < tick - unqueuedLatencyTicks() - queueDelayTicksMax) {
             recentlyExecutedBytes -= executedBytesByTick.pollFirstEntry().getValue();
         }
     }
 
-    private void recordLoneBatch(long ticks) {
+    private void recordLatency(long ticks) {
         batchesSinceLone = 0;
         currentMinLatencyTicks = Math.min(currentMinLatencyTicks, ticks);
         if (++sampleCount == SAMPLES_PER_GROUP) {
@@ -149,7 +153,7 @@ public final class Pipeline {
             // Do not wait for null requests, because a continuous run of them would starve the clients.
             return true;
         }
-        return batchesSinceLone < loneBatchInterval()
+        return (isDistant() || batchesSinceLone < LONE_BATCH_INTERVAL)
                 && inFlightBytes < Math.max(fullBatchBytes(), recentlyExecutedBytes)
                 && (waitingOperations
                                 >= Math.min(batchOperationsMax, Math.max(OVERLAP_OPERATIONS_MIN, inFlightOperations))
@@ -165,20 +169,24 @@ public final class Pipeline {
         return batchBytesMax + batchBytesMax / 8;
     }
 
-    /** Agreement takes one and a half round trips, so a lone batch that took at most two was not slowed by overload. */
-    private int loneBatchInterval() {
-        boolean isExplained = distanceTicks > 0 && loneBatchLatencyTicks() <= 2L * distanceTicks;
-        return isExplained ? DISTANT_LONE_BATCH_INTERVAL : LONE_BATCH_INTERVAL;
+    private boolean isDistant() {
+        return distanceTicks > 0;
     }
 
     private boolean isPacedBatchDue(long tick) {
-        return loneBatchLatencyTicks() >= HIGH_LATENCY_TICKS
-                && (tick - lastProposalTick) * depth >= loneBatchLatencyTicks();
+        return (isDistant() || latencyTicks() >= HIGH_LATENCY_TICKS)
+                && tick > lastProposalTick
+                && tick * depth >= paceStart + latencyTicks();
     }
 
-    /** Returns the estimated duration of a lone batch in ticks, or 0 if there is no sample yet. */
-    private long loneBatchLatencyTicks() {
-        long loneBatchTicks = Math.min(currentMinLatencyTicks, previousMinLatencyTicks);
-        return loneBatchTicks == Long.MAX_VALUE ? 0 : loneBatchTicks;
+    /** Returns the estimated duration of a batch. Agreement takes at least one and a half round trips. */
+    private long latencyTicks() {
+        long sampledTicks = Math.min(currentMinLatencyTicks, previousMinLatencyTicks);
+        return Math.max(3L * distanceTicks / 2, sampledTicks == Long.MAX_VALUE ? 0 : sampledTicks);
+    }
+
+    /** The samples of a distant primary include its own queue, which must not raise the limit on that queue. */
+    private long unqueuedLatencyTicks() {
+        return isDistant() ? 2L * distanceTicks : latencyTicks();
     }
 }

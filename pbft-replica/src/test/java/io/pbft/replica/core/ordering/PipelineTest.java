@@ -150,18 +150,36 @@ class PipelineTest {
         assertThat(underWayAfter(100)).isZero();
     }
 
-    @ParameterizedTest
-    @CsvSource({"8, 12, true", "0, 12, false", "8, 17, false"})
-    void pipelineIsRarelyDrainedIfDistanceExplainsTheLatency(int distanceTicks, int latencyTicks, boolean rarely) {
-        pipeline.setDistanceTicks(distanceTicks);
-        oneByOne(1, latencyTicks);
-        int batches = 0;
-        while (worth(OPERATIONS_MAX)) {
+    @Test
+    void distantPipelineIsNeverDrained() {
+        pipeline.setDistanceTicks(8);
+        oneByOne(1, 100);
+        for (int i = 0; i < 2 * Pipeline.LONE_BATCH_INTERVAL; i++) {
+            assertThat(worth(OPERATIONS_MAX)).isTrue();
             propose(1);
-            batches++;
             pipeline.onExecuted(seq - 1, tick);
         }
-        assertThat(batches).isEqualTo(rarely ? Pipeline.DISTANT_LONE_BATCH_INTERVAL : Pipeline.LONE_BATCH_INTERVAL);
+    }
+
+    @ParameterizedTest
+    @CsvSource({"0, 81", "13, 74", "40, 25"})
+    void distantPaceFollowsTheLatencyWithoutRoundingToTicks(int sampleTicks, int batches) {
+        pipeline.setDistanceTicks(8);
+        tick = 100;
+        oneByOne(sampleTicks == 0 ? 0 : 1, sampleTicks);
+        assertThat(underWayAfter(120)).isEqualTo(batches);
+    }
+
+    @Test
+    void queueOnADistantLinkDoesNotRaiseTheBytesInFlight() {
+        pipeline.setDistanceTicks(8);
+        for (int round = 0; round < 10; round++) {
+            assertThat(fill()).isEqualTo(2);
+            for (long done = seq - 1; done <= seq; done++) {
+                tick += 3 * QUEUE_TICKS;
+                pipeline.onExecuted(done, tick);
+            }
+        }
     }
 
     /** Proposes full batches until the pipeline declines, and returns their number. */
