@@ -255,6 +255,7 @@ final class CatchUp {
         if (state.isNormal()
                 && state.newView() != null
                 && missesView
+                && !state.isViewMessageInTransit()
                 && state.currentTick() - peer.newViewSentTick >= statusIntervalTicks
                 && responseQuota.hasCapacity(from)) {
             peer.newViewSentTick = state.currentTick();

@@ -154,8 +154,7 @@ public final class PrimaryMonitor {
     }
 
     private long timeoutTicks() {
-        long limit = (LAGGING_TIMEOUT_FACTOR - 1L) * state.toTicks(state.parameters.requestTimeoutMillis());
-        return localTimeoutTicks() + Math.min(limit, (long) TRANSFER_ROUND_TRIPS * state.connections.distanceTicks());
+        return localTimeoutTicks() + state.connections.extensionTicks(TRANSFER_ROUND_TRIPS);
     }
 
     private long localTimeoutTicks() {

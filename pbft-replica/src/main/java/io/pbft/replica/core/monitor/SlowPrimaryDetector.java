@@ -45,9 +45,6 @@ public final class SlowPrimaryDetector {
     /** The number of fairness timeouts after which a period with too few requests is discarded. */
     static final int PERIODS_MAX = 8;
 
-    /** The round trips for which a large proposal may have been in transit across distant sites. */
-    static final int TRANSIT_ROUND_TRIPS = 8;
-
     private final ReplicaState state;
     private final PeerProgress peers;
     private final TurnaroundMonitor turnaround;
@@ -123,9 +120,7 @@ public final class SlowPrimaryDetector {
                 .mapToLong(Request::operationBytes)
                 .sum();
         if (state.isLargeMessage(bytes)) {
-            int ticks = (int) Math.min(
-                    idlePipelineTicks - idleTicksAtProposal,
-                    (long) TRANSIT_ROUND_TRIPS * state.connections.distanceTicks());
+            int ticks = (int) Math.min(idlePipelineTicks - idleTicksAtProposal, state.connections.transitTicks());
             idlePipelineTicks -= ticks;
             turnaround.discount(ticks);
         }

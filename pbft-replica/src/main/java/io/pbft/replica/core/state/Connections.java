@@ -6,6 +6,11 @@ import java.util.TreeSet;
 
 /** Tracks the connections to the peers. A connection counts as open until the driver reports otherwise. Not thread-safe. */
 public final class Connections {
+    /** The round trips that TCP usually needs for a large message, such as a batch or a NEW-VIEW. */
+    private static final int TRANSIT_ROUND_TRIPS = 8;
+
+    private static final int EXTENSION_TIMEOUTS_MAX = 3;
+
     private final ReplicaState state;
 
     /** The peers whose connections have never opened since this replica started. */
@@ -53,6 +58,17 @@ public final class Connections {
     /** Returns {@link RoundTrips#distanceMillis} in ticks. */
     public int distanceTicks() {
         return distanceTicks;
+    }
+
+    /** Returns the ticks by which this many round trips extend a wait. No measurement can extend it without bound. */
+    public long extensionTicks(int count) {
+        long limit = (long) EXTENSION_TIMEOUTS_MAX * state.toTicks(state.parameters.requestTimeoutMillis());
+        return Math.min(limit, (long) count * distanceTicks);
+    }
+
+    /** Returns for how long a large message may be in transit between distant sites, or 0 on a local network. */
+    public long transitTicks() {
+        return extensionTicks(TRANSIT_ROUND_TRIPS);
     }
 
     public boolean isOpen(int replica) {

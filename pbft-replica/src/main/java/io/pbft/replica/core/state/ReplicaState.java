@@ -71,6 +71,7 @@ public final class ReplicaState {
     private final Reservation reservation;
 
     private ReplicaReport.Status status;
+    private long statusChangedTick;
     private long view;
     private @Nullable Signed<NewView> newView;
     private long viewsEntered;
@@ -215,8 +216,17 @@ public final class ReplicaState {
         }
         status = next;
         view = nextView;
+        statusChangedTick = currentTick();
         progress.restartRequestTimer();
         reportEvent(out, CoreEvent.STATUS_CHANGED, lastExecuted, next + ": " + reason);
+    }
+
+    /**
+     * Returns whether the VIEW-CHANGE or NEW-VIEW that led to the current status may still be in transit. A second copy
+     * would then only delay the messages behind it (rule: distant sites).
+     */
+    public boolean isViewMessageInTransit() {
+        return currentTick() - statusChangedTick < connections.transitTicks();
     }
 
     // Rejoining after the loss of the journal, and restarting within a reserved range

@@ -7,7 +7,8 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Times the wait for a NEW-VIEW (OSDI'99, section 4.5.2). The timer starts when a quorum is known to have requested the
- * view. The timeout doubles with each failed view, up to the configured limit. Not thread-safe.
+ * view. The timeout doubles with each failed view, up to the configured limit. Across distant sites, it also covers the
+ * transit of the NEW-VIEW. Not thread-safe.
  */
 final class NewViewTimer {
     private static final long STOPPED = -1;
@@ -34,7 +35,8 @@ final class NewViewTimer {
     }
 
     private long timeoutTicks() {
-        return state.progress.backoffTimeoutTicks(state.parameters.viewChangeTimeoutMillis());
+        return state.progress.backoffTimeoutTicks(state.parameters.viewChangeTimeoutMillis())
+                + state.connections.transitTicks();
     }
 
     /** Returns the reason to abandon the requested view, or null to keep waiting. */

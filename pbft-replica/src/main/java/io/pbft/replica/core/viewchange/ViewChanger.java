@@ -470,7 +470,8 @@ public final class ViewChanger {
     /** Resends the messages that the view change still needs, so that a lost VIEW-CHANGE cannot stall it. */
     public void resendViewChange(Effects out) {
         Signed<ViewChange> ownViewChange = latestViewChanges.get(state.self);
-        if (ownViewChange != null && state.status() == ReplicaReport.Status.VIEW_CHANGE) {
+        boolean isDue = state.status() == ReplicaReport.Status.VIEW_CHANGE && !state.isViewMessageInTransit();
+        if (ownViewChange != null && isDue) {
             out.add(new Effect.Broadcast(ownViewChange));
             Signed<ViewChange> former = latestViewChanges.get(state.members.primary(state.view() - 1));
             if (former != null

@@ -2,9 +2,12 @@ package io.pbft.replica.core.monitor;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.pbft.protocol.Statement;
+import io.pbft.protocol.message.NewView;
 import io.pbft.protocol.message.Outline;
 import io.pbft.protocol.message.Proposal;
 import io.pbft.protocol.message.Status;
+import io.pbft.protocol.message.ViewChange;
 import io.pbft.replica.core.CoreHarness;
 import io.pbft.replica.core.Input;
 import org.junit.jupiter.api.Test;
@@ -90,9 +93,47 @@ class DistantSitesTest {
         assertThat(world.node(1).report().view()).isZero();
     }
 
-    /** A round trip of 50 ms allows 40 ticks for the transit of a large proposal. */
+    /** Starts a view change whose NEW-VIEW does not reach replica 3. Replica 0 hears nothing. */
+    private void changeViewWithoutReplica3(int millis) {
+        setRoundTrips(millis, millis);
+        world.link = letter -> letter.to() != 0 && (letter.to() != 3 || !CoreHarness.carries(letter, NewView.class));
+        world.submit(0, 1, "a", 1, 2, 3);
+        while (world.node(3).report().view() == 0) {
+            tick();
+        }
+    }
+
+    private long countSent(Class<? extends Statement> kind, int to) {
+        return world.sent.stream()
+                .filter(letter -> letter.to() == to && CoreHarness.carries(letter, kind))
+                .count();
+    }
+
+    @Test
+    void viewChangeMessagesAreResentOnlyAfterTheirTransitTime() {
+        changeViewWithoutReplica3(50);
+        world.step(2, new Input.PeerHeard(1, 50));
+        tick(38);
+        assertThat(countSent(ViewChange.class, 1)).isEqualTo(2);
+        assertThat(countSent(NewView.class, 3)).isEqualTo(1);
+        tick(12);
+        assertThat(countSent(ViewChange.class, 1)).isGreaterThan(2);
+        assertThat(countSent(NewView.class, 3)).isGreaterThan(1);
+    }
+
     @ParameterizedTest
-    @CsvSource({"70000, 40, 50, 0", "100, 40, 50, 1", "70000, 70, 50, 1", "70000, 40, 0, 1"})
+    @CsvSource({"0, 50", "50, 90", "5000, 200"})
+    void newViewTimeoutCoversTheTransitUpToALimit(int millis, int ticks) {
+        changeViewWithoutReplica3(millis);
+        tick(ticks - 1);
+        assertThat(world.node(3).report().view()).isEqualTo(1);
+        tick();
+        assertThat(world.node(3).report().view()).isEqualTo(2);
+    }
+
+    /** A round trip of 50 ms allows 40 ticks for the transit of a large proposal, and no round trip more than 150. */
+    @ParameterizedTest
+    @CsvSource({"70000, 40, 50, 0", "100, 40, 50, 1", "70000, 70, 50, 1", "70000, 40, 0, 1", "70000, 185, 5000, 1"})
     void boundedTransitOfLargeProposalsIsNotBlamedOnThePrimary(int bytes, int delay, int millis, int view) {
         setRoundTrips(millis, millis);
         world.delay = letter -> letter.message() instanceof Outline
