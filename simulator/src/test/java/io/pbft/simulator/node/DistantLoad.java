@@ -40,7 +40,7 @@ public final class DistantLoad implements SimNetwork.Endpoint, ClientProcess.Cal
         replicas.forEach(replica -> replica.start(false));
         client.openSession();
         tick();
-        // Let the nodes hear from each other and open the session.
+        // Let the nodes measure their round trips and open the session.
         while (world.now() < 1_000_000) {
             world.eventQueue().runNextEvent();
         }

@@ -93,7 +93,7 @@ class DistantSitesTest {
         assertThat(world.node(1).report().view()).isZero();
     }
 
-    /** Starts a view change whose NEW-VIEW does not reach replica 3. Replica 0 hears nothing. */
+    /** Starts a view change whose NEW-VIEW does not reach replica 3. Replica 0 receives nothing. */
     private void changeViewWithoutReplica3(int millis) {
         setRoundTrips(millis, millis);
         world.link = letter -> letter.to() != 0 && (letter.to() != 3 || !CoreHarness.carries(letter, NewView.class));
@@ -112,6 +112,7 @@ class DistantSitesTest {
     @Test
     void viewChangeMessagesAreResentOnlyAfterTheirTransitTime() {
         changeViewWithoutReplica3(50);
+        // Otherwise, replica 2 would find the new primary silent.
         world.step(2, new Input.PeerHeard(1, 50));
         tick(38);
         assertThat(countSent(ViewChange.class, 1)).isEqualTo(2);
