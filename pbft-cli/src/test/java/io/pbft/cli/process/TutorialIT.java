@@ -83,11 +83,12 @@ class TutorialIT {
     @Timeout(600)
     void severalOrganizationsTutorialWorksAsWritten(@TempDir Path temp) throws Exception {
         String page = page("several-organizations.md");
-        List<Integer> ports = FreePorts.reserveOn("127.0.0.1", 5);
-        for (int i = 0; i < ports.size(); i++) {
+        List<Integer> ports = FreePorts.reserveOn("127.0.0.1", 6);
+        page = page.replace("127.0.0.1:8080", "127.0.0.1:" + ports.get(5));
+        for (int i = 0; i < 5; i++) {
             page = page.replace("127.0.0.1:" + (7000 + i), "127.0.0.1:" + ports.get(i));
         }
-        assertThat(follow(page, temp.resolve("cluster"))).isGreaterThanOrEqualTo(4);
+        assertThat(follow(page, temp.resolve("cluster"))).isGreaterThanOrEqualTo(5);
     }
 
     private static String page(String name) throws IOException {
@@ -106,6 +107,8 @@ class TutorialIT {
                 for (String command : commands.lines().toList()) {
                     startServer(command.replaceFirst(" 2> .*&", "") + "\n", dir, " serves");
                 }
+            } else if (commands.startsWith("./pbft observer ")) {
+                startServer(commands.replace(" &", ""), dir, "Replayed from entry 0");
             } else {
                 String output = run(commands, dir);
                 if (step.group(2) != null) {
