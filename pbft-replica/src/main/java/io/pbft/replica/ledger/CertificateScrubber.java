@@ -47,8 +47,8 @@ final class CertificateScrubber {
     boolean step() {
         CheckpointCertificate newest = directory.head().orElse(CheckpointCertificate.GENESIS);
         long provenEra = copier.config().map(known -> known.era().number()).orElse(-1L);
-        if (provenEra < HeadFrames.era(directory.inventory().newestHead())) {
-            // The copier has yet to fetch the proofs that the heads need.
+        if (provenEra < Math.max(0, HeadFrames.era(directory.inventory().newestHead()))) {
+            // The copier has yet to fetch the genesis or the proofs that the heads need.
             return true;
         }
         try {

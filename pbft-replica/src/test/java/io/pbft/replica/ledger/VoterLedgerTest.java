@@ -114,6 +114,13 @@ class VoterLedgerTest {
     }
 
     @Test
+    void emptyLedgerIsNotReportedAsCorrupt() {
+        VoterLedger voter = start(0, files);
+        runSeconds(11);
+        assertThat(voter.status().corruptions()).isZero();
+    }
+
+    @Test
     void corruptEntryIsReportedAndFetchedAgain() {
         startWithWholeHistory(0, files);
         corruptFirstBody();
