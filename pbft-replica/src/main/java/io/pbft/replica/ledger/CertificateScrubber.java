@@ -82,6 +82,11 @@ final class CertificateScrubber {
         List<HeadFrames.StoredHead> heads = HeadFrames.decodeAll(file);
         for (int last = verifiedHeads + HEADS_PER_STEP; verifiedHeads < heads.size(); verifiedHeads++) {
             HeadFrames.StoredHead head = heads.get(verifiedHeads);
+            if (HeadFrames.era(head.certificate())
+                    < Objects.requireNonNull(era).era().number()) {
+                // The copier has added earlier heads since the last step.
+                era = LedgerReader.await(copier.genesis(reader));
+            }
             Optional<ClusterConfig> signers = advanceTo(Math.min(provenEra, HeadFrames.era(head.certificate())));
             if (signers.isEmpty() || verifiedHeads == last) {
                 return;

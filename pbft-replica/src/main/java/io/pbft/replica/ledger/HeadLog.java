@@ -1,5 +1,7 @@
 package io.pbft.replica.ledger;
 
+import io.pbft.checkpoint.StorageFailure;
+import io.pbft.crypto.Bytes;
 import io.pbft.protocol.message.CheckpointCertificate;
 import io.pbft.protocol.wire.WireWriter;
 import java.util.List;
@@ -9,7 +11,8 @@ import java.util.TreeMap;
 
 /**
  * Keeps the heads of each segment in ascending order, because two heads for one sequence number identify the replicas
- * that forked the history. Not thread-safe.
+ * that forked the history. A file that is unreadable or corrupt accepts no heads until the scrubber repairs it, because
+ * rewriting it would delete heads unnoticed. Not thread-safe.
  */
 final class HeadLog {
     /** The size at which a file accepts no more heads. It suffices for a head per entry in the largest cluster. */
@@ -32,7 +35,7 @@ final class HeadLog {
     /** Durably adds the head that is about to be published. A crash may leave a part of it; see {@link #recover}. */
     void append(CheckpointCertificate head) {
         if (!fileOf(head).equals(lastFile) || head.seq() < lastSeq) {
-            merge(List.of(head), Optional.empty());
+            merge(List.of(head));
         } else if (head.seq() > lastSeq && lastBytes < FULL_BYTES) {
             WireWriter out = new WireWriter();
             out.bytes(HeadFrames.encode(head));
@@ -46,28 +49,53 @@ final class HeadLog {
     /** Removes whatever a crash has left of a head that was not published. */
     void recover(CheckpointCertificate unpublished) {
         if (files.size(fileOf(unpublished)) > 0) {
-            rewrite(fileOf(unpublished), read(fileOf(unpublished)).headMap(unpublished.seq(), false));
+            readIfIntact(fileOf(unpublished))
+                    .ifPresent(stored -> rewrite(fileOf(unpublished), stored.headMap(unpublished.seq(), false)));
         }
     }
 
     /** Atomically adds heads whose last entries are in one segment. */
-    void merge(List<CheckpointCertificate> heads, Optional<CheckpointCertificate> corrupt) {
+    void merge(List<CheckpointCertificate> heads) {
         if (!heads.isEmpty()) {
-            NavigableMap<Long, CheckpointCertificate> merged = read(fileOf(heads.get(0)));
-            corrupt.ifPresent(head -> merged.remove(head.seq(), head));
-            heads.forEach(head -> merged.put(head.seq(), head));
-            rewrite(fileOf(heads.get(0)), merged);
+            readIfIntact(fileOf(heads.get(0))).ifPresent(stored -> add(stored, heads));
         }
+    }
+
+    /** Like {@link #merge}, but also drops {@code corrupt} and whatever cannot be read or decoded. */
+    void repair(List<CheckpointCertificate> heads, Optional<CheckpointCertificate> corrupt) {
+        if (!heads.isEmpty()) {
+            NavigableMap<Long, CheckpointCertificate> stored =
+                    bySeq(HeadFrames.decodeAll(files.readOrEmpty(fileOf(heads.get(0)), 0, FILE_BYTES_MAX)));
+            corrupt.ifPresent(head -> stored.remove(head.seq(), head));
+            add(stored, heads);
+        }
+    }
+
+    private void add(NavigableMap<Long, CheckpointCertificate> stored, List<CheckpointCertificate> heads) {
+        heads.forEach(head -> stored.put(head.seq(), head));
+        rewrite(fileOf(heads.get(0)), stored);
     }
 
     private static String fileOf(CheckpointCertificate head) {
         return LedgerLayout.headsFile(Math.max(0, HeadFrames.tree(head).size() - 1));
     }
 
-    private NavigableMap<Long, CheckpointCertificate> read(String file) {
+    /** Tolerates only a malformed end that an interrupted append may have left. */
+    private Optional<NavigableMap<Long, CheckpointCertificate>> readIfIntact(String file) {
+        Bytes content;
+        try {
+            content = files.read(file, 0, FILE_BYTES_MAX);
+        } catch (StorageFailure e) {
+            return Optional.empty();
+        }
+        List<HeadFrames.StoredHead> heads = HeadFrames.decodeAll(content);
+        int end = heads.isEmpty() ? 0 : heads.get(heads.size() - 1).end();
+        return content.size() - end <= HeadFrames.BYTES_MAX ? Optional.of(bySeq(heads)) : Optional.empty();
+    }
+
+    private static NavigableMap<Long, CheckpointCertificate> bySeq(List<HeadFrames.StoredHead> file) {
         NavigableMap<Long, CheckpointCertificate> heads = new TreeMap<>();
-        HeadFrames.decodeAll(files.readOrEmpty(file, 0, FILE_BYTES_MAX))
-                .forEach(stored -> heads.putIfAbsent(stored.certificate().seq(), stored.certificate()));
+        file.forEach(stored -> heads.putIfAbsent(stored.certificate().seq(), stored.certificate()));
         return heads;
     }
 

@@ -4,6 +4,7 @@ import io.pbft.checkpoint.StorageFailure;
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.SignatureScheme;
 import io.pbft.protocol.ClusterConfig;
+import io.pbft.protocol.Era;
 import io.pbft.protocol.ledger.LedgerFrontier;
 import io.pbft.protocol.ledger.LedgerHead;
 import io.pbft.protocol.message.CheckpointCertificate;
@@ -97,8 +98,26 @@ public final class LedgerCopier {
     /** Makes the next step fetch the transition proof that follows an era again. */
     void replaceEraAfter(ClusterConfig before) {
         long era = before.era().number() + 1;
-        repair.set(source -> source.nextEras(before, scheme, era, (next, proof) -> directory.putEra(era, proof))
-                .thenApply(next -> true));
+        repair.set(source -> source.era(era)
+                .thenCompose(proof -> isOwnEra(LedgerReader.verifyEra(before, proof, scheme), source)
+                        .thenApply(isOwn -> {
+                            if (isOwn) {
+                                directory.putEra(era, proof);
+                            }
+                            return isOwn;
+                        })));
+    }
+
+    /**
+     * Returns whether an era belongs to this copy's chain, because retired keys can sign a different one. The next stored
+     * proof shows that. If it is corrupt too, the source's proofs must lead to the newest era.
+     */
+    private CompletableFuture<Boolean> isOwnEra(ClusterConfig offered, LedgerReader source) {
+        Era newest = Objects.requireNonNull(config).era();
+        return local.newestEra(offered, scheme, offered.era().number() + 1)
+                .thenApply(next -> true)
+                .exceptionallyCompose(failure -> source.newestEra(offered, scheme, newest.number())
+                        .thenApply(reached -> reached.era().id().equals(newest.id())));
     }
 
     /** Makes the next step merge the heads that all sources have for the segment of an entry, and drop a corrupt one. */
@@ -109,7 +128,7 @@ public final class LedgerCopier {
                 .thenCompose(proven -> source.heads(LedgerLayout.segmentOf(from))
                         .thenCompose(offered -> verifiedHeads(offered, proven.before(), proven.records())))
                 .thenApply(verified -> {
-                    directory.addHeads(verified, corrupt);
+                    directory.repairHeads(verified, corrupt);
                     return false;
                 }));
     }
@@ -262,7 +281,7 @@ public final class LedgerCopier {
                 return heads.thenCompose(offered -> verifiedHeads(offered, proven.before(), valid))
                         .exceptionally(failure -> List.of())
                         .thenApply(verified -> {
-                            directory.addHeads(verified, Optional.empty());
+                            directory.addHeads(verified);
                             directory.store(proven.before(), valid, bodies.subList(0, valid.size()));
                             return true;
                         });

@@ -223,10 +223,17 @@ public final class LedgerDirectory implements AutoCloseable {
         return size == newest.size() ? newest : storedTree(size);
     }
 
-    /** Keeps verified heads whose last entries are in one segment. If there are any, removes {@code corrupt}. */
-    void addHeads(List<CheckpointCertificate> heads, Optional<CheckpointCertificate> corrupt) {
+    /** Keeps verified heads whose last entries are in one segment. */
+    void addHeads(List<CheckpointCertificate> heads) {
         synchronized (syncLock) {
-            headLog.merge(heads, corrupt);
+            headLog.merge(heads);
+        }
+    }
+
+    /** Adds verified heads to a corrupt file. If there are any, removes {@code corrupt}. */
+    void repairHeads(List<CheckpointCertificate> heads, Optional<CheckpointCertificate> corrupt) {
+        synchronized (syncLock) {
+            headLog.repair(heads, corrupt);
         }
     }
 

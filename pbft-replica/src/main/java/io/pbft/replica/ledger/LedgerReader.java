@@ -139,7 +139,7 @@ public final class LedgerReader {
         return reached;
     }
 
-    private static ClusterConfig verifyEra(ClusterConfig before, ProofResponse proof, SignatureScheme scheme) {
+    static ClusterConfig verifyEra(ClusterConfig before, ProofResponse proof, SignatureScheme scheme) {
         long era = before.era().number() + 1;
         ClusterConfig next = EraProofChain.verifyChain(before, proof, scheme).provenConfig();
         if (proof.proofs().size() != 1 || next.era().number() != era) {
