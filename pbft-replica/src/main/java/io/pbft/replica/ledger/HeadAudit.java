@@ -74,19 +74,35 @@ public final class HeadAudit {
                             + ", and it lacks " + new EntryRanges.Range(size, knownSize) + " of the head at "
                             + known.seq());
         }
-        // Retired keys can sign a continuation of an earlier era.
-        if (size > knownSize && (newest.seq() <= known.seq() || HeadFrames.era(newest) < HeadFrames.era(known))) {
+        // Retired keys can sign a continuation of an earlier era. Even without entries, it would replace a saved head.
+        if ((size > knownSize && newest.seq() <= known.seq())
+                || (newest.seq() >= known.seq() && HeadFrames.era(newest) < HeadFrames.era(known))) {
             throw new LedgerException(
                     LedgerLayout.HEAD,
                     0,
                     knownSize,
                     newest.seq(),
-                    "the head adds entries, but it precedes the given head in era or sequence number, so it is forged");
+                    "the head continues the given head, but precedes it in era or sequence number, so it is forged");
         }
         long knownEra = HeadFrames.era(known);
         if (knownEra >= genesis.era().number() && knownEra <= HeadFrames.era(newest)) {
             ClusterConfig signers = LedgerReader.await(reader.newestEra(genesis, scheme, knownEra));
             HeadFrames.verify(known, signers, scheme, KNOWN_HEAD, 0);
+            long end = knownEra == HeadFrames.era(newest)
+                    ? Math.max(known.seq(), newest.seq())
+                    : LedgerReader.await(reader.newestEra(signers, scheme, knownEra + 1))
+                            .era()
+                            .base()
+                            .seq();
+            if (known.seq() > end
+                    || known.boundary().filter(boundary -> boundary.seq() < end).isPresent()) {
+                throw new LedgerException(
+                        KNOWN_HEAD,
+                        0,
+                        knownSize,
+                        known.seq(),
+                        "the copy has a different history, in which era " + knownEra + " ends elsewhere");
+            }
         }
         if (!LedgerReader.await(reader.continues(known, newest))
                 || (known.seq() == newest.seq() && !known.state().equals(newest.state()))) {

@@ -211,6 +211,37 @@ class LedgerVerifierTest {
     }
 
     @Test
+    void headOfRetiredKeysCannotReplaceTheKnownHeadEvenWithoutNewEntries() {
+        CheckpointCertificate known = start().reconfigure().checkpoint().head();
+        for (int nullRequests : List.of(2, 100)) {
+            SignedHistory branch = start().skip(nullRequests).checkpoint();
+
+            assertThat(audit(branch.write(new MemoryLedgerFiles()).source(), known)
+                            .problems())
+                    .hasSize(1);
+        }
+        assertThat(audit(start().write(new MemoryLedgerFiles()).source(), known).problems())
+                .isEmpty();
+    }
+
+    @Test
+    void eraMustEndWhereTheKnownHeadAllows() {
+        SignedHistory ended = start().reconfigure();
+        CheckpointCertificate boundary = ended.head();
+        LedgerSource continued = start().skip(2)
+                .execute(1, "forged")
+                .checkpoint()
+                .write(new MemoryLedgerFiles())
+                .source();
+        LedgerSource endedEarlier =
+                ended.skip(100).checkpoint().write(new MemoryLedgerFiles()).source();
+
+        assertThat(audit(continued, boundary).problems()).hasSize(1);
+        assertThat(audit(endedEarlier, start().skip(9).checkpoint().head()).problems())
+                .hasSize(1);
+    }
+
+    @Test
     void certifiedForkDoesNotExtendTheKnownHead() {
         SignedHistory fork =
                 start().execute(2, "b").reconfigure().execute(4, "other").checkpoint();
