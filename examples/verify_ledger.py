@@ -270,6 +270,8 @@ def verify(config, file, own_head=None):
         require(may_precede(own[0], head), "its head is older than your head, or contradicts it")
         is_own = any(other.size == own[0].size and may_precede(own[0], other) for other, _ in heads)
         require(kind != 2 or is_own, "neither of its heads is your head")
+        agree = all(may_precede(own[0], other) or may_precede(other, own[0]) for other, _ in heads)
+        require(agree, "its older head contradicts your head")
         heads.append(own)
     check_heads(config, file, heads)
     require(not file.read(1), "bytes follow the end of the proof")

@@ -63,15 +63,16 @@ final class ProofVectors {
 
     /** Returns a ledger with five entries and a head at sequence number 10. */
     private static ExampleLedger start() {
+        return fiveEntries().checkpoint(10);
+    }
+
+    private static ExampleLedger fiveEntries() {
         ExampleLedger ledger = new ExampleLedger().put("greeting", "hello").put("large", "x".repeat(300));
         for (int i = 0; i < 60; i++) {
             ledger.store.state().put(Bytes.utf8("key-" + i), Bytes.utf8("value-" + i));
         }
         ledger.store.state().put(Service.prefix("bank").concat(Bytes.utf8("alice")), Bytes.utf8("100"));
-        return ledger.put("a", "1", "b", "2", "c", "3")
-                .put("empty", "")
-                .put("a", "4")
-                .checkpoint(10);
+        return ledger.put("a", "1", "b", "2", "c", "3").put("empty", "").put("a", "4");
     }
 
     private static ExampleLedger extend(ExampleLedger ledger, String value) {
@@ -168,6 +169,9 @@ final class ProofVectors {
                 withHead(ledger.proveConsistency(five), five, omitting),
                 "does not extend");
         invalid("consistency-before-own-head", ledger.proveConsistency(five), omitting, "neither of its heads");
+        ExampleLedger otherState = fiveEntries();
+        otherState.store.state().put(Bytes.utf8("greeting"), Bytes.utf8("forged"));
+        invalid("consistency-other-state", ledger.proveConsistency(five), otherState.checkpoint(10).head, "your head");
         Bytes withoutEntry = proof(eight, out -> {
             out.u8(2);
             out.bytes(HeadFrames.encode(five));

@@ -127,6 +127,9 @@ public final class ProofFile {
                                 && own.seq() <= consistency.older().seq())
                         || HeadFrames.tree(own).equals(HeadFrames.tree(head)),
                 "neither of its heads is your head");
+        require(
+                !(proof instanceof LedgerProof.Consistency pair && LedgerProof.Fork.contradict(pair.older(), own)),
+                "its older head contradicts your head");
     }
 
     /** Reads a history and verifies that all heads belong to it. The first head must be the newest. */
