@@ -509,8 +509,8 @@ final class ClientLoop implements Network.Listener, Following.SubscriptionContro
         if (trustedIn == null) {
             stepCore(new Input.TrustChanged(-1));
             LOG.warn(
-                    "{}: the trusted replica {} was removed or replaced, so writes wait for f + 1 replies. If it is still"
-                            + " yours, restart the client with the current cluster.json",
+                    "{}: the trusted replica {} was removed or replaced, so writes wait for f + 1 replies."
+                            + " If it is still yours, restart the client with the current cluster.json",
                     config,
                     id);
         }

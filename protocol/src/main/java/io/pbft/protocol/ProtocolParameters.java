@@ -44,6 +44,8 @@ package io.pbft.protocol;
  *     Raise it if subscribers stay offline for long, or set 0 if there are none
  * @param ledger 1 if replicas store every batch in a verifiable ledger, and otherwise 0. The ledger grows until an
  *     operator prunes it, and it cannot be disabled again
+ * @param preferredPrimary the ID of the replica that should be the primary while it is healthy, or 255 for none. It
+ *     affects only latency, and is ignored if no member has that ID
  */
 public record ProtocolParameters(
         int checkpointInterval,
@@ -63,7 +65,11 @@ public record ProtocolParameters(
         int sessionsPerClient,
         int resultBytesMax,
         int eventBytesMax,
-        int ledger) {
+        int ledger,
+        int preferredPrimary) {
+
+    /** The value of {@link #preferredPrimary()} if no replica is preferred. */
+    public static final int NO_PREFERRED_PRIMARY = 255;
 
     /** The values for parameters that {@code cluster.json} omits. Events are off, because older clusters have none. */
     public static final ProtocolParameters DEFAULT = new ProtocolParameters(
@@ -91,9 +97,10 @@ public record ProtocolParameters(
         RangeCheck.check("resultBytesMax", resultBytesMax, Limits.KEPT_RESULT_BYTES_MIN, Limits.KEPT_RESULT_BYTES_MAX);
         RangeCheck.check("eventBytesMax", eventBytesMax, 0, Limits.KEPT_EVENT_BYTES_MAX);
         RangeCheck.check("ledger", ledger, 0, 1);
+        RangeCheck.check("preferredPrimary", preferredPrimary, 0, 255);
     }
 
-    /** Creates parameters for a cluster without a ledger. */
+    /** Creates parameters for a cluster without a ledger or a preferred primary. */
     public ProtocolParameters(
             int checkpointInterval,
             int window,
@@ -130,7 +137,8 @@ public record ProtocolParameters(
                 sessionsPerClient,
                 resultBytesMax,
                 eventBytesMax,
-                0);
+                0,
+                NO_PREFERRED_PRIMARY);
     }
 
     /** Creates parameters for a cluster that retains no events. */
@@ -181,6 +189,11 @@ public record ProtocolParameters(
         return ledger == 1;
     }
 
+    /** Returns whether {@link #preferredPrimary()} is set. */
+    public boolean hasPreferredPrimary() {
+        return preferredPrimary != NO_PREFERRED_PRIMARY;
+    }
+
     /** Returns a builder initialized with {@link #DEFAULT}. */
     public static Builder builder() {
         return DEFAULT.toBuilder();
@@ -214,6 +227,7 @@ public record ProtocolParameters(
         private int resultBytesMax;
         private int eventBytesMax;
         private int ledger;
+        private int preferredPrimary;
 
         private Builder(ProtocolParameters from) {
             checkpointInterval = from.checkpointInterval;
@@ -234,6 +248,7 @@ public record ProtocolParameters(
             resultBytesMax = from.resultBytesMax;
             eventBytesMax = from.eventBytesMax;
             ledger = from.ledger;
+            preferredPrimary = from.preferredPrimary;
         }
 
         public Builder checkpointInterval(int value) {
@@ -326,6 +341,11 @@ public record ProtocolParameters(
             return this;
         }
 
+        public Builder preferredPrimary(int value) {
+            preferredPrimary = value;
+            return this;
+        }
+
         /**
          * Validates the values and creates the parameters.
          *
@@ -350,7 +370,8 @@ public record ProtocolParameters(
                     sessionsPerClient,
                     resultBytesMax,
                     eventBytesMax,
-                    ledger);
+                    ledger,
+                    preferredPrimary);
         }
     }
 }

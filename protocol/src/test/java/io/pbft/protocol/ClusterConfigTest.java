@@ -101,7 +101,8 @@ class ClusterConfigTest {
                         + "requestTimeoutMillis, disconnectedTimeoutMillis, "
                         + "fairnessTimeoutMillis, viewChangeTimeoutMillis, "
                         + "viewChangeTimeoutMaxMillis, statusIntervalMillis, clockSkewMillis, "
-                        + "sessionWindow, sessionsPerClient, resultBytesMax, eventBytesMax, ledger");
+                        + "sessionWindow, sessionsPerClient, resultBytesMax, eventBytesMax,"
+                        + " ledger, preferredPrimary");
         refused("\"port\" : 7000,", "", "replicas[0].port: expected, but it is missing");
         refused(
                 "\"clusterId\"",

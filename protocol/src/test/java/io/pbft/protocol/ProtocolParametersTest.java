@@ -12,7 +12,8 @@ class ProtocolParametersTest {
     void theBuilderSetsEachParameterAndNoOther() throws ReflectiveOperationException {
         RecordComponent[] parts = ProtocolParameters.class.getRecordComponents();
         for (RecordComponent changed : parts) {
-            int value = (int) changed.getAccessor().invoke(ProtocolParameters.DEFAULT) + 1;
+            int step = changed.getName().equals("preferredPrimary") ? -1 : 1;
+            int value = (int) changed.getAccessor().invoke(ProtocolParameters.DEFAULT) + step;
             ProtocolParameters.Builder builder = ProtocolParameters.builder();
             builder.getClass().getMethod(changed.getName(), int.class).invoke(builder, value);
             ProtocolParameters made = builder.build();

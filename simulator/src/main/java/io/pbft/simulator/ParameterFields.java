@@ -35,6 +35,7 @@ final class ParameterFields {
         fields.put("resultBytesMax", p.resultBytesMax());
         fields.put("eventBytesMax", p.eventBytesMax());
         fields.put("ledger", p.ledger());
+        fields.put("preferredPrimary", p.preferredPrimary());
         return fields;
     }
 
@@ -69,6 +70,7 @@ final class ParameterFields {
                 fields.getOrDefault("sessionsPerClient", 0),
                 fields.getOrDefault("resultBytesMax", 0),
                 fields.getOrDefault("eventBytesMax", 0),
-                fields.getOrDefault("ledger", 0));
+                fields.getOrDefault("ledger", 0),
+                fields.getOrDefault("preferredPrimary", ProtocolParameters.NO_PREFERRED_PRIMARY));
     }
 }

@@ -158,6 +158,7 @@ public final class SwarmGenerator {
             addSubscribers();
             addAdminChanges(!calm);
             addRequestBroadcast(calm);
+            addPreferredPrimary();
             return options.build();
         }
         if (shouldEnableFault(style == Style.NETWORK ? 90 : 55)) {
@@ -207,7 +208,19 @@ public final class SwarmGenerator {
             addGreedyClient();
         }
         addRequestBroadcast(style != Style.NETWORK && chance(40));
+        addPreferredPrimary();
         return options.build();
+    }
+
+    /** Sometimes prefers a primary, which is often a Byzantine replica. */
+    private void addPreferredPrimary() {
+        if (chance(15)) {
+            int preferred = !options.byzantineReplicas.isEmpty() && chance(50)
+                    ? options.byzantineReplicas.keySet().iterator().next()
+                    : (int) randomUpTo(baseOptions.replicas() - 1L);
+            options.parameters =
+                    ParameterFields.withOverrides(options.parameters, Map.of("preferredPrimary", preferred));
+        }
     }
 
     /** In runs with administrators, adds clients that broadcast requests and nodes that abuse this mechanism. */

@@ -11,6 +11,7 @@ import io.pbft.cli.support.Json;
 import io.pbft.client.admin.internal.Reconfiguration;
 import io.pbft.crypto.Ed25519;
 import io.pbft.protocol.ClusterConfig;
+import io.pbft.protocol.ProtocolParameters;
 import io.pbft.protocol.governance.Action;
 import java.io.PrintWriter;
 import java.nio.charset.StandardCharsets;
@@ -43,6 +44,8 @@ public final class ParamsCommand extends CommandGroup {
                 "Examples:",
                 "  pbft params set --dir D sessionWindow=8192 window=512",
                 "  pbft params set --dir D sessionWindow=8192 --after 640",
+                "  pbft params set --dir D preferredPrimary=2",
+                "  pbft params set --dir D preferredPrimary=none",
                 "",
                 "If a cluster without administrators spans several machines, first run with"
                         + " --dry-run on each machine. Then pass the highest reported number to --after on all"
@@ -89,6 +92,11 @@ public final class ParamsCommand extends CommandGroup {
                                 + "ledger starts with a reconfiguration. Run 'pbft upgrade activate' first. Nothing was"
                                 + " changed");
             }
+            if (next.parameters().hasPreferredPrimary() && !before.parameters().hasPreferredPrimary()) {
+                throw CliException.usage(
+                        "cannot prefer a primary in a cluster without administrators. Run 'pbft upgrade"
+                                + " activate' first. Nothing was changed");
+            }
             if (next.parameters().checkpointInterval() != before.parameters().checkpointInterval()
                     || next.parameters().window() < before.parameters().window()) {
                 throw CliException.usage("cannot change checkpointInterval or reduce window in a cluster without"
@@ -109,6 +117,9 @@ public final class ParamsCommand extends CommandGroup {
         }
 
         private static String[] split(String assignment) {
+            if (assignment.equals("preferredPrimary=none")) {
+                return split("preferredPrimary=" + ProtocolParameters.NO_PREFERRED_PRIMARY);
+            }
             String[] parts = assignment.split("=", 2);
             if (parts.length < 2 || !parts[1].matches("[0-9]{1,10}")) {
                 throw CliException.usage("expected NAME=NUMBER, found \"" + assignment + "\"");

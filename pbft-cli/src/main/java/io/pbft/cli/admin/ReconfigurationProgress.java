@@ -18,7 +18,16 @@ record ReconfigurationProgress(ClusterDirectory clusterDirectory, PrintWriter er
 
     @Override
     public void ledgerWillStart() {
-        err.println("Warning: the ledger cannot be disabled again. Clients, front ends and recovery agents of "
+        warnOfOldPrograms("the ledger cannot be disabled again");
+    }
+
+    @Override
+    public void primaryWillBePreferred() {
+        warnOfOldPrograms("a preferred primary rules out a downgrade");
+    }
+
+    private void warnOfOldPrograms(String consequence) {
+        err.println("Warning: " + consequence + ". Clients, front ends and recovery agents of "
                 + "releases before 0.4.0 cannot read the new configuration or follow any later change. Upgrade "
                 + "any such programs.");
     }

@@ -16,6 +16,7 @@ import io.pbft.replica.server.disk.DirectoryInspection;
 import io.pbft.replica.server.doctor.ClusterHealth;
 import io.pbft.replica.server.doctor.Diagnosis;
 import io.pbft.replica.server.doctor.Finding;
+import io.pbft.replica.server.doctor.PrimarySuggestion;
 import io.pbft.replica.server.status.ProbeResult;
 import java.io.IOException;
 import java.io.PrintWriter;
@@ -78,11 +79,20 @@ public final class DoctorCommand implements Callable<Integer> {
         if (!lostPromises.isEmpty()) {
             findings.add(journalsLostFinding(directory, cluster, lostPromises));
         }
+        Optional<PrimarySuggestion> suggestion = PrimarySuggestion.of(cluster, health.replicas());
         PrintWriter out = spec.commandLine().getOut();
         if (json) {
-            Json.print(out, toJson(health, findings));
+            ObjectNode document = toJson(health, findings);
+            suggestion.ifPresent(best -> document.putObject("suggestedPrimary")
+                    .put("replica", best.replica())
+                    .put("millis", best.millis())
+                    .put("currentMillis", best.currentMillis()));
+            Json.print(out, document);
         } else {
             print(out, directory, health, findings);
+            if (suggestion.isPresent()) {
+                printSuggestion(out, directory, cluster, suggestion.get());
+            }
         }
         out.flush();
         if (health.replicas().stream().allMatch(seen -> seen.news() == null)) {
@@ -206,6 +216,17 @@ public final class DoctorCommand implements Callable<Integer> {
                     .put("todo", finding.todo());
         }
         return document;
+    }
+
+    /** A suggestion is not a finding, because it must not change the exit code of a healthy cluster. */
+    private static void printSuggestion(
+            PrintWriter out, ClusterDirectory directory, ClusterConfig cluster, PrimarySuggestion best) {
+        out.println();
+        out.println("SUGGESTION  Writes would be faster with replica " + best.replica() + " as the primary.");
+        out.println("  evidence   By the measured round trips, a write would take about " + best.millis()
+                + " ms instead of " + best.currentMillis() + " ms, if clients are spread evenly over the sites.");
+        out.println("  command    pbft params set --dir " + directory.path() + " preferredPrimary=" + best.replica()
+                + (cluster.charter().exists() ? " --propose FILE" : ""));
     }
 
     private static void print(

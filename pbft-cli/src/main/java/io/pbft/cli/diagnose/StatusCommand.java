@@ -75,11 +75,18 @@ public final class StatusCommand implements Callable<Integer> {
         }
         Quorum quorum = cluster.quorum();
         long work = rows.stream().filter(StatusResult::isServing).count();
+        Integer preferred = cluster.parameters().hasPreferredPrimary()
+                ? cluster.parameters().preferredPrimary()
+                : null;
         PrintWriter out = spec.commandLine().getOut();
         if (json) {
-            Json.print(out, toJson(quorum, rows));
+            Json.print(out, toJson(quorum, rows).put("preferredPrimary", preferred));
         } else {
             printTable(cluster, rows, out);
+            if (preferred != null) {
+                out.println("preferred primary: replica " + preferred
+                        + (cluster.replica(preferred).isEmpty() ? ", which is not a member" : ""));
+            }
         }
         out.flush();
         if (work >= quorum.quorum()) {

@@ -2,18 +2,19 @@ package io.pbft.cli.governance;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import io.pbft.cli.support.Failures;
-import io.pbft.cli.support.Json;
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.PublicKey;
 import io.pbft.protocol.BuiltInService;
 import io.pbft.protocol.ClusterConfig;
 import io.pbft.protocol.ClusterConfig.ReplicaInfo;
+import io.pbft.protocol.ProtocolParameters;
 import io.pbft.protocol.Rights;
 import io.pbft.protocol.governance.Action;
 import io.pbft.protocol.governance.ClientRecord;
 import io.pbft.protocol.governance.EraConfig;
 import io.pbft.protocol.governance.Organization;
 import io.pbft.protocol.governance.Proposal;
+import io.pbft.protocol.membership.ParameterValues;
 import io.pbft.protocol.membership.RecoveryPolicy;
 import io.pbft.protocol.wire.Addresses;
 import java.time.Instant;
@@ -94,8 +95,12 @@ final class ProposalReview {
                     organization(set.name(), Organization::operatorKey),
                     newKey(set.operatorKey()));
         } else if (action instanceof Action.SetParameter set) {
-            JsonNode before = Json.parse(cluster.toJson()).path("parameters").path(set.name());
-            text.change("Set the parameter " + set.name(), before.asInt(), set.value());
+            int before = ParameterValues.toArray(cluster.parameters())[
+                    ParameterValues.names().indexOf(set.name())];
+            text.change(
+                    "Set the parameter " + set.name(),
+                    parameterText(set.name(), before),
+                    parameterText(set.name(), set.value()));
         } else if (action.kind() == Action.Kind.ERA) {
             describeReplicaAction(action);
         } else if (action.kind() == Action.Kind.CLIENT) {
@@ -103,6 +108,11 @@ final class ProposalReview {
         } else {
             describeServiceAction(action);
         }
+    }
+
+    private static String parameterText(String name, int value) {
+        boolean unset = name.equals("preferredPrimary") && value == ProtocolParameters.NO_PREFERRED_PRIMARY;
+        return unset ? NONE : Integer.toString(value);
     }
 
     private void describeReplicaAction(Action action) {

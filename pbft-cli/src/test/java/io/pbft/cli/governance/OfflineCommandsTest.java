@@ -255,6 +255,10 @@ class OfflineCommandsTest {
         assertThat(review(new Action.ChangeSettings(0, 0, Set.of()))).contains("Client 0 may create guests");
         assertThat(review(new Action.AddClient(new ClientRecord(KEY, "auditor", "acme", Rights.OBSERVER), 0)))
                 .contains("copies the whole ledger");
+        assertThat(review(new Action.SetParameter("preferredPrimary", 0)))
+                .containsPattern("preferredPrimary\\D*none\\D*0");
+        assertThatThrownBy(() -> review(new Action.SetParameter("preferredPrimary", 9)))
+                .hasMessageContaining("no replica 9 to prefer");
         assertThat(review(new Action.SetParameter("ledger", 1))).contains("cannot be disabled again");
     }
 

@@ -27,8 +27,9 @@ class ParameterReferenceTest {
     private static final String MARKER = "<!-- ParameterReferenceTest generates the rest of this page. -->\n";
     private static final Pattern CONSTANT = Pattern.compile("Limits\\.(\\w+)(?: / (\\d+))?");
 
-    /** These must be agreed although they do not affect execution, because votes and checkpoints depend on them. */
-    private static final Set<String> LOG_PARAMETERS = Set.of("checkpointInterval", "window", "ledger");
+    /** These do not affect execution, but votes, checkpoints or the release of every replica must be checked first. */
+    private static final Set<String> LOG_PARAMETERS =
+            Set.of("checkpointInterval", "window", "ledger", "preferredPrimary");
 
     @Test
     void pageMatchesTheCode() throws IOException, ReflectiveOperationException {

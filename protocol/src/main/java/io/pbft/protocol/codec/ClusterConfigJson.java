@@ -406,10 +406,11 @@ public final class ClusterConfigJson {
         }
         ObjectNode parameters = root.putObject("parameters");
         int[] values = ParameterValues.toArray(config.parameters());
+        int[] unset = ParameterValues.toArray(ProtocolParameters.DEFAULT);
         for (int i = 0; i < values.length; i++) {
             String name = ParameterValues.names().get(i);
-            // Builds that predate events or the ledger reject a file that contains these fields.
-            if (!(name.equals("eventBytesMax") || name.equals("ledger")) || values[i] > 0) {
+            // Earlier builds reject a file that contains these fields.
+            if (!List.of("eventBytesMax", "ledger", "preferredPrimary").contains(name) || values[i] != unset[i]) {
                 parameters.put(name, values[i]);
             }
         }

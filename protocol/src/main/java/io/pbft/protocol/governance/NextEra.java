@@ -141,6 +141,12 @@ final class NextEra {
                 "proactive recovery needs at least one agent");
         ProtocolParameters nextParameters = ParameterValues.fromArray(parameters);
         require(nextParameters.hasLedger() || !before.parameters().hasLedger(), "the ledger cannot be disabled");
+        int preferred = nextParameters.preferredPrimary();
+        require(
+                preferred == before.parameters().preferredPrimary()
+                        || !nextParameters.hasPreferredPrimary()
+                        || replicas.containsKey(preferred),
+                "there is no replica " + preferred + " to prefer as the primary");
         List<ReplicaInfo> unchanged =
                 replicas.values().stream().filter(before.replicas()::contains).toList();
         int quorum = new Quorum(replicas.size()).quorum();

@@ -59,6 +59,7 @@ public final class RunCheckers implements RunObserver {
     private final FairnessCheck fairnessCheck;
     private final OmittedRequestCheck omittedRequestCheck;
     private final ComplaintCheck complaintCheck;
+    private final HandoverCheck handoverCheck;
     private final LostDiskCheck lostDiskCheck;
     private final ModelCheck modelCheck;
     private final CheckpointCheck checkpointCheck;
@@ -121,6 +122,7 @@ public final class RunCheckers implements RunObserver {
                 findings,
                 options.faultyReplicas(),
                 replica -> replicas.apply(replica).config().era().members());
+        this.handoverCheck = new HandoverCheck(findings, options.faultyReplicas());
         this.lostDiskCheck = new LostDiskCheck(findings);
         this.modelCheck = new ModelCheck(options.quorum(), options.parameters(), options.faultyReplicas());
         this.checkpointCheck = new CheckpointCheck(findings);
@@ -280,7 +282,8 @@ public final class RunCheckers implements RunObserver {
                 replica.report().ifPresent(this::trackView);
             }
         }
-        if (faultFree && !hasEraChanges && highestView > 0) {
+        int preferred = options.parameters().preferredPrimary();
+        if (faultFree && !hasEraChanges && highestView > (preferred < options.replicas() ? preferred : 0)) {
             findings.report(Check.CALM, "view " + highestView + " in a run without faults, quiet from " + quietMicros);
         }
     }
@@ -305,6 +308,7 @@ public final class RunCheckers implements RunObserver {
 
     @Override
     public void onStarted(int replica) {
+        handoverCheck.onStarted(replica);
         durableStateCheck.onStarted(
                 replica, hasEraChanges ? replicas.apply(replica).config().era().number() : 0);
     }
@@ -368,6 +372,9 @@ public final class RunCheckers implements RunObserver {
         fairnessCheck.onEffect(replica, effect);
         omittedRequestCheck.onEffect(replica, effect);
         complaintCheck.onEffect(replica, effect);
+        if (effect instanceof Effect.ReportEvent note && HandoverCheck.isHandover(note)) {
+            handoverCheck.onHandover(replica, replicas.apply(replica).config(), note.view(), world.now());
+        }
         probes.onEffect(replica, effect);
         ledgerCheck.ifPresent(check -> check.onEffect(replica, effect));
         if (effect instanceof Effect.TakeSnapshot snapshot) {
@@ -438,6 +445,7 @@ public final class RunCheckers implements RunObserver {
             fastReadCheck.onCorrectReply(reply);
         }
         promiseCheck.onSent(replica, message);
+        handoverCheck.onSent(replica, message);
         certificateCheck(replica).onSent(replica, message);
         if (hasEraChanges) {
             ReplicaNode node = replicas.apply(replica);

@@ -39,6 +39,7 @@ class PlantedBugsTest {
         "reserves-too-late, persistence",
         "founders-after-a-restart, access",
         "one-complaint-is-enough, calm",
+        "handover-not-held-down, calm",
         "no-write-throttle, calm",
         "last-stable-forgotten, checkpoints",
         "blame-across-checkpoints, blame",

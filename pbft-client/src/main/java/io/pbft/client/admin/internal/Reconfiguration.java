@@ -39,6 +39,9 @@ public final class Reconfiguration {
         /** Called after the checks have passed, also in a dry run, if the change enables the ledger. */
         default void ledgerWillStart() {}
 
+        /** Called before a change that sets a preferred primary. */
+        default void primaryWillBePreferred() {}
+
         /** Called after each step that the replicas accepted. */
         default void configChanged(ClusterConfig config) {}
 
@@ -327,10 +330,22 @@ public final class Reconfiguration {
             requireLedgerMayStart(parameters);
             listener.ledgerWillStart();
         }
+        int preferred = parameters.preferredPrimary();
+        if (parameters.hasPreferredPrimary()
+                && preferred != currentConfig.parameters().preferredPrimary()) {
+            if (replicas.stream().noneMatch(replica -> replica.id() == preferred)) {
+                throw new AdminException(
+                        Reason.INVALID_REQUEST,
+                        "cannot prefer replica " + preferred + " as the primary, because it is not a member");
+            }
+            if (!currentConfig.parameters().hasPreferredPrimary()) {
+                requireUpgradedReplicas("prefer a primary");
+                listener.primaryWillBePreferred();
+            }
+        }
         return plan;
     }
 
-    /** A replica of a release before 0.4.0, which reports no settings, could not decode the plan and would diverge. */
     private void requireLedgerMayStart(ProtocolParameters next) {
         if (!next.hasLedger()) {
             throw new AdminException(
@@ -338,13 +353,18 @@ public final class Reconfiguration {
                     "cannot disable the ledger, because its history would no longer be complete. Prune it if "
                             + "it is too large");
         }
+        requireUpgradedReplicas("enable the ledger");
+    }
+
+    /** A replica of a release before 0.4.0, which reports no settings, could not decode the plan and would diverge. */
+    private void requireUpgradedReplicas(String action) {
         Map<Integer, ReplicaSummary> summaries = connection.replicaSummaries(currentConfig);
         for (ReplicaInfo replica : currentConfig.replicas()) {
             ReplicaSummary summary = summaries.get(replica.id());
             if (summary == null || summary.settingsRevision() == ReplicaSummary.NO_SETTINGS) {
                 throw new AdminException(
                         Reason.UNSAFE,
-                        "cannot enable the ledger, because replica " + replica.id()
+                        "cannot " + action + ", because replica " + replica.id()
                                 + (summary == null
                                         ? " does not respond. Start it"
                                         : " runs an earlier release. Upgrade it")

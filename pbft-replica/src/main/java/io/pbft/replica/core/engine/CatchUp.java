@@ -25,6 +25,7 @@ import io.pbft.replica.core.ReplicaReport;
 import io.pbft.replica.core.checkpoint.Checkpoints;
 import io.pbft.replica.core.checkpoint.IdleCheckpointTrigger;
 import io.pbft.replica.core.monitor.Complaints;
+import io.pbft.replica.core.monitor.PreferredPrimary;
 import io.pbft.replica.core.ordering.RequestForwarder;
 import io.pbft.replica.core.state.BatchFetchRound;
 import io.pbft.replica.core.state.ClockEstimator;
@@ -88,6 +89,7 @@ final class CatchUp {
     private final ViewChanger viewChanger;
     private final RequestForwarder forwarder;
     private final Complaints complaints;
+    private final PreferredPrimary preferredPrimary;
     private final IdleCheckpointTrigger idleCheckpoints;
     private final Peer[] peers;
     private final ResponseQuota responseQuota;
@@ -115,6 +117,7 @@ final class CatchUp {
             ViewChanger viewChanger,
             RequestForwarder forwarder,
             Complaints complaints,
+            PreferredPrimary preferredPrimary,
             IdleCheckpointTrigger idleCheckpoints) {
         this.state = state;
         this.peerStatuses = peerStatuses;
@@ -124,6 +127,7 @@ final class CatchUp {
         this.viewChanger = viewChanger;
         this.forwarder = forwarder;
         this.complaints = complaints;
+        this.preferredPrimary = preferredPrimary;
         this.idleCheckpoints = idleCheckpoints;
         this.statusIntervalTicks = state.toTicks(state.parameters.statusIntervalMillis());
         this.responseQuota = new ResponseQuota(state);
@@ -245,7 +249,9 @@ final class CatchUp {
         }
         Peer peer = peers[from];
         peerStatuses.onStatus(from, status);
-        idleCheckpoints.setAwaitedSeq(from, clocks.decodeAwaitedField(from, status.awaitedSeq(), out));
+        long awaitedSeq = clocks.decodeAwaitedField(from, status.awaitedSeq(), out);
+        idleCheckpoints.setAwaitedSeq(from, awaitedSeq);
+        preferredPrimary.onStatus(from, status, awaitedSeq);
         if (status.stableSeq() <= state.config.era().base().seq()) {
             // The checkpoint that the era starts from needs no proof.
             peer.provenStableSeq =

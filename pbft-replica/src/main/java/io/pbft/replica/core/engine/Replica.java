@@ -47,6 +47,7 @@ import io.pbft.replica.core.execution.ReadHandler;
 import io.pbft.replica.core.execution.Replies;
 import io.pbft.replica.core.monitor.Complaints;
 import io.pbft.replica.core.monitor.LoneViewChanges;
+import io.pbft.replica.core.monitor.PreferredPrimary;
 import io.pbft.replica.core.monitor.PrimaryMonitor;
 import io.pbft.replica.core.monitor.SlowPrimaryDetector;
 import io.pbft.replica.core.monitor.TurnaroundMonitor;
@@ -148,10 +149,27 @@ public final class Replica implements Core {
         readHandler = new ReadHandler(state, execution);
         subscriptions = new EventSubscriptions(state);
         checkpoints = new Checkpoints(state, execution);
+        PreferredPrimary preferredPrimary = new PreferredPrimary(state, complaints, slowPrimaryDetector);
         viewChanger = new ViewChanger(
-                state, agreement, proposer, deferredProposals, checkpoints, watch, loneViewChanges, forwarder);
+                state,
+                agreement,
+                proposer,
+                deferredProposals,
+                checkpoints,
+                watch,
+                loneViewChanges,
+                preferredPrimary,
+                forwarder);
         catchUp = new CatchUp(
-                state, peers, clockEstimator, checkpoints, viewChanger, forwarder, complaints, idleCheckpoints);
+                state,
+                peers,
+                clockEstimator,
+                checkpoints,
+                viewChanger,
+                forwarder,
+                complaints,
+                preferredPrimary,
+                idleCheckpoints);
         recover(recovered);
     }
 

@@ -57,6 +57,9 @@ public final class PrimaryMonitor {
     /** The last tick at which this replica was not waiting for the primary. */
     private long idleSinceTick;
 
+    /** The number of ticks in this view without pending work. */
+    private long idleTicks;
+
     public PrimaryMonitor(
             ReplicaState state, PeerProgress peers, SlowPrimaryDetector slowPrimary, Complaints complaints) {
         this.state = state;
@@ -67,6 +70,7 @@ public final class PrimaryMonitor {
 
     public void onViewStarted() {
         idleSinceTick = state.currentTick();
+        idleTicks = 0;
         slowPrimary.onViewStarted();
         complaints.onViewStarted();
     }
@@ -86,6 +90,11 @@ public final class PrimaryMonitor {
         state.queue.dropLeadingSettled(state.clientTable);
         if (!hasPendingWork()) {
             idleSinceTick = state.currentTick();
+            // Handovers in an idle cluster must not lengthen the timeouts (rule: preferred primary).
+            if (state.parameters.hasPreferredPrimary()
+                    && ++idleTicks == state.toTicks(state.parameters.fairnessTimeoutMillis() / 2)) {
+                state.progress.markViewSuccessful();
+            }
             return null;
         }
         if (awaitsCheckpoint()) {

@@ -64,6 +64,9 @@ public final class SlowPrimaryDetector {
     /** Consecutive views whose primary this replica found slow. */
     private int consecutiveSlowViews;
 
+    /** The last view that this replica, as its primary, gave up for the preferred primary. */
+    private long handedOverView = Long.MIN_VALUE;
+
     public SlowPrimaryDetector(ReplicaState state, PeerProgress peers, TurnaroundMonitor turnaround) {
         this.state = state;
         this.peers = peers;
@@ -75,10 +78,19 @@ public final class SlowPrimaryDetector {
         // The peers may have found this replica slow in the previous view. A primary does not evaluate itself, so count
         // that view anyway. Otherwise this replica could accuse one more primary than its peers and leave the view
         // alone.
-        if (state.members.primary(state.view() - 1) == state.self) {
+        if (state.members.primary(state.view() - 1) == state.self && handedOverView != state.view() - 1) {
             consecutiveSlowViews = Math.min(consecutiveSlowViews + 1, state.quorum.faulty());
         }
+        // Otherwise a slow preferred primary that returns in an idle cluster would be excused by its own earlier view.
+        if (state.primary() == state.parameters.preferredPrimary()) {
+            consecutiveSlowViews = 0;
+        }
         startSamplingPeriod();
+    }
+
+    /** Keeps the current view from counting as slow, which would excuse a later primary (rule: preferred primary). */
+    void onHandover() {
+        handedOverView = state.view();
     }
 
     private void startSamplingPeriod() {

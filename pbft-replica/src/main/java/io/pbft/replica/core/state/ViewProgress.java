@@ -27,9 +27,14 @@ public final class ViewProgress {
     public void recordProgress() {
         restartRequestTimer();
         if (state.isNormal()) {
-            progressed = true;
-            failedViews = 0;
+            markViewSuccessful();
         }
+    }
+
+    /** Resets the timeouts, and keeps the end of this view from doubling them. */
+    public void markViewSuccessful() {
+        progressed = true;
+        failedViews = 0;
     }
 
     void restartRequestTimer() {

@@ -20,6 +20,7 @@ import io.pbft.replica.core.Recovered;
 import io.pbft.replica.core.ReplicaReport;
 import io.pbft.replica.core.checkpoint.Checkpoints;
 import io.pbft.replica.core.monitor.LoneViewChanges;
+import io.pbft.replica.core.monitor.PreferredPrimary;
 import io.pbft.replica.core.monitor.PrimaryMonitor;
 import io.pbft.replica.core.ordering.Agreement;
 import io.pbft.replica.core.ordering.DeferredProposals;
@@ -61,6 +62,7 @@ public final class ViewChanger {
     private final NewViewTimer newViewTimer;
     private final PrimaryMonitor primaryMonitor;
     private final LoneViewChanges loneViewChanges;
+    private final PreferredPrimary preferredPrimary;
     private final RequestForwarder forwarder;
     private boolean newViewSent;
 
@@ -72,6 +74,7 @@ public final class ViewChanger {
             Checkpoints checkpoints,
             PrimaryMonitor primaryMonitor,
             LoneViewChanges loneViewChanges,
+            PreferredPrimary preferredPrimary,
             RequestForwarder forwarder) {
         this.state = state;
         this.agreement = agreement;
@@ -80,6 +83,7 @@ public final class ViewChanger {
         this.checkpoints = checkpoints;
         this.primaryMonitor = primaryMonitor;
         this.loneViewChanges = loneViewChanges;
+        this.preferredPrimary = preferredPrimary;
         this.forwarder = forwarder;
         this.newViewBatches = new NewViewBatches(state);
         this.newViewTimer = new NewViewTimer(state);
@@ -370,6 +374,7 @@ public final class ViewChanger {
         newViewSent = false;
         newViewTimer.stop();
         primaryMonitor.onViewStarted();
+        preferredPrimary.onViewStarted();
         forwarder.forwardToNewPrimary(out);
         followResigningPrimary(out);
     }
@@ -446,6 +451,8 @@ public final class ViewChanger {
             leaveView(state.view() + 1, reason, out);
         } else if (loneViewChanges.tryResignForPeer()) {
             leaveView(state.view() + 1, "following a replica that left the view alone, so that it can vote again", out);
+        } else if (preferredPrimary.tryResign()) {
+            leaveView(state.view() + 1, "handing over towards the preferred primary", out);
         }
     }
 

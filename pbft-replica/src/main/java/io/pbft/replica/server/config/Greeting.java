@@ -79,6 +79,7 @@ public final class Greeting {
         }
         values.remove(LEDGER_KEY, "0");
         values.put("reads", "monotonic");
+        values.remove("parameters.preferredPrimary", Integer.toString(ProtocolParameters.NO_PREFERRED_PRIMARY));
         values.put(EXECUTION_PARAMETERS_KEY, ExecutionParametersFile.formatLine(now));
         if (cluster.era().number() > 0) {
             values.put(ERA_KEY, Long.toString(cluster.era().number()));

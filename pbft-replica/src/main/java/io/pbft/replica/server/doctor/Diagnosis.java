@@ -39,6 +39,7 @@ public final class Diagnosis {
     private final Members members;
     private final int clockSkewMillis;
     private final int window;
+    private final int primaryChangesMax;
     private final List<ProbeResult> probes;
     private final List<ProbeResult> runningReplicas;
     private final List<Finding> findings = new ArrayList<>();
@@ -48,6 +49,9 @@ public final class Diagnosis {
         this.members = cluster.era().members();
         this.clockSkewMillis = cluster.parameters().clockSkewMillis();
         this.window = cluster.parameters().window();
+        // A return to the preferred primary passes through the other replicas.
+        this.primaryChangesMax =
+                PRIMARY_CHANGES_THRESHOLD + (cluster.parameters().hasPreferredPrimary() ? quorum.replicas() : 0);
         this.probes = probes;
         this.runningReplicas =
                 probes.stream().filter(ProbeResult::reportsRunning).toList();
@@ -338,7 +342,7 @@ public final class Diagnosis {
                 .sorted(Comparator.comparing((List<Integer> replaced) -> replaced.size())
                         .reversed())
                 .toList();
-        if (seen.size() < quorum.weak() || seen.get(quorum.weak() - 1).size() <= PRIMARY_CHANGES_THRESHOLD) {
+        if (seen.size() < quorum.weak() || seen.get(quorum.weak() - 1).size() <= primaryChangesMax) {
             return;
         }
         Map<Integer, Integer> times = new TreeMap<>();

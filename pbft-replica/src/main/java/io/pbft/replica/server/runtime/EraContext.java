@@ -10,7 +10,9 @@ import io.pbft.replica.server.admin.RecentEvents;
 import io.pbft.replica.server.net.Inbox;
 import io.pbft.replica.server.net.MessageCounters;
 import io.pbft.replica.server.status.LocalStatus;
+import java.util.Map;
 import java.util.Optional;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ConcurrentSkipListSet;
 import java.util.function.Supplier;
 
@@ -27,6 +29,8 @@ final class EraContext {
 
     /** The IDs of the connected members. */
     final ConcurrentSkipListSet<Integer> connectedMembers = new ConcurrentSkipListSet<>();
+
+    final Map<Integer, Integer> roundTripMillis = new ConcurrentHashMap<>();
 
     final LocalStatus localStatus;
 

@@ -46,6 +46,7 @@ final class EraMonitoring {
                 context.id, context.cluster, transport::send, this::status, context.directory.path()));
         ReplicaDriver driver = context.driver();
         clusterMonitor.setSettingsSource(() -> SettingsStatus.of(driver));
+        clusterMonitor.setRoundTripSource(context.roundTripMillis);
         this.adminSources = new AdminEndpoint.Sources(
                 this::status,
                 metrics::scrape,

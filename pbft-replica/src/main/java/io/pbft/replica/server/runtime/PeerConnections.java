@@ -75,6 +75,7 @@ final class PeerConnections {
 
     void onHeard(NodeId peer, int roundTripMillis) {
         if (isMember(peer)) {
+            context.roundTripMillis.put(peer.index(), roundTripMillis);
             context.submit(new Input.PeerHeard(peer.index(), roundTripMillis));
         }
     }

@@ -91,6 +91,7 @@ public final class ClusterMonitor implements AutoCloseable {
     private volatile List<Succession> adminKeySuccessions = List.of();
 
     private volatile Supplier<SettingsStatus> settings = () -> SettingsStatus.UNSUPPORTED;
+    private volatile Map<Integer, Integer> roundTrips = Map.of();
 
     private volatile boolean stopped;
     private int ticks;
@@ -279,6 +280,11 @@ public final class ClusterMonitor implements AutoCloseable {
         settings = source;
     }
 
+    /** Includes the current content of this thread-safe map in this replica's status. */
+    public void setRoundTripSource(Map<Integer, Integer> millisByPeer) {
+        roundTrips = millisByPeer;
+    }
+
     /** Returns this replica's own status. */
     public HealthReport healthReport() {
         ReplicaStatus status = localStatus.get();
@@ -295,7 +301,8 @@ public final class ClusterMonitor implements AutoCloseable {
                 replacedPrimaries.recent(nanoClock.getAsLong()),
                 abuseTracker.recentReport(),
                 ReplicaIdentity.nextPublicKey(new ReplicaFolder(directory)),
-                settings.get());
+                settings.get(),
+                roundTrips);
     }
 
     private String notReadyReason(ReplicaStatus status) {

@@ -4,6 +4,7 @@ import com.fasterxml.jackson.annotation.JsonIgnore;
 import com.fasterxml.jackson.annotation.JsonIgnoreProperties;
 import io.pbft.replica.server.ReplicaStatus;
 import java.util.List;
+import java.util.Map;
 import java.util.Objects;
 
 /**
@@ -19,6 +20,7 @@ import java.util.Objects;
  * @param replacedPrimaries the replaced primary of each view that ended in the last ten minutes
  * @param nextKey the public half of {@code key.next.pem} in hexadecimal; empty if there is none or it is not reported
  * @param settings the revision of the cluster's settings, and the state's size with its limit
+ * @param roundTripMillis the round trip that TCP measured to each peer, or 0 if the platform does not report it
  */
 @JsonIgnoreProperties(ignoreUnknown = true)
 public record HealthReport(
@@ -33,7 +35,8 @@ public record HealthReport(
         List<Integer> replacedPrimaries,
         AbuseReport nuisances,
         String nextKey,
-        SettingsStatus settings) {
+        SettingsStatus settings,
+        Map<Integer, Integer> roundTripMillis) {
     /** Supplies defaults for the fields that older builds omit. */
     public HealthReport {
         // Release 0.2.0 reports the number 0.1.0. The real 0.1.0 sends no such status, so the number is unambiguous.
@@ -42,6 +45,7 @@ public record HealthReport(
         }
         liars = List.copyOf(Objects.requireNonNullElse(liars, List.of()));
         nuisances = Objects.requireNonNullElse(nuisances, AbuseReport.NONE);
+        roundTripMillis = Map.copyOf(Objects.requireNonNullElse(roundTripMillis, Map.of()));
         nextKey = Objects.requireNonNullElse(nextKey, "");
         settings = Objects.requireNonNullElse(settings, SettingsStatus.UNSUPPORTED);
         versions = Objects.requireNonNullElse(versions, Versions.VERSION_1_DEFAULTS);
@@ -72,7 +76,8 @@ public record HealthReport(
                 replacedPrimaries,
                 nuisances,
                 "",
-                SettingsStatus.UNSUPPORTED);
+                SettingsStatus.UNSUPPORTED,
+                Map.of());
     }
 
     /** Creates the status of a build that supports only protocol version 1. */
@@ -96,7 +101,8 @@ public record HealthReport(
                 List.of(),
                 AbuseReport.NONE,
                 "",
-                SettingsStatus.UNSUPPORTED);
+                SettingsStatus.UNSUPPORTED,
+                Map.of());
     }
 
     /** Returns whether a received status has all required fields. */

@@ -131,7 +131,8 @@ class FindingTest {
                 List.of(),
                 AbuseReport.NONE,
                 "",
-                new SettingsStatus(1, 100, percent, List.of()));
+                new SettingsStatus(1, 100, percent, List.of()),
+                Map.of());
         seen.set(id, ProbeResult.of(id, "host" + id, news, 0, 2));
     }
 
