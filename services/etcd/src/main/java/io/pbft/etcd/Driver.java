@@ -79,6 +79,7 @@ final class Driver {
     private volatile @Nullable ScheduledFuture<?> tickTimer;
     private String loggedFailure = "";
     private boolean hasWatched;
+    private long scheduledFlushMillis = Long.MIN_VALUE;
 
     Driver(ClientConfig config, ScheduledExecutorService loop, ClusterEtcd.Options options, long memberId) {
         long clusterId = (config.cluster().clusterId().toBytes().getLong(0) >>> 2) + 1;
@@ -174,10 +175,12 @@ final class Driver {
         }
         try {
             roundScheduled.set(true);
-            core.tick(TimeUnit.NANOSECONDS.toMillis(System.nanoTime()));
+            long nowMillis = TimeUnit.NANOSECONDS.toMillis(System.nanoTime());
+            core.tick(nowMillis);
             runInputs(ROUND_INPUTS_MAX);
             if (!stopped) {
                 core.flush();
+                scheduleFlush(nowMillis);
                 publishStatus();
             }
         } catch (RuntimeException | Error e) {
@@ -194,6 +197,14 @@ final class Driver {
         roundScheduled.set(false);
         if (!inputs.isEmpty()) {
             schedule();
+        }
+    }
+
+    private void scheduleFlush(long nowMillis) {
+        long deadline = core.flushDeadlineMillis();
+        if (deadline > nowMillis && deadline != scheduledFlushMillis) {
+            scheduledFlushMillis = deadline;
+            var unused = loop.schedule(this::runRound, deadline - nowMillis, TimeUnit.MILLISECONDS);
         }
     }
 

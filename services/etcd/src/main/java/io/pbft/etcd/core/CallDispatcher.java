@@ -136,6 +136,11 @@ final class CallDispatcher {
         }
     }
 
+    /** Returns the time at which delayed writes become due. */
+    long writeDelayEndMillis() {
+        return writes.delay.endMillis();
+    }
+
     private void upload(QueuedCall queued) {
         Bytes call = queued.call();
         Bytes start = call.view(0, EtcdLimits.COMMAND_BYTES_MAX);
@@ -199,6 +204,7 @@ final class CallDispatcher {
         private final Mode mode;
         private final int callsMax;
         private final ArrayDeque<QueuedCall> queue = new ArrayDeque<>();
+        private final BatchDelay delay = new BatchDelay();
         private long queuedBytes;
         private int commandsInFlight;
         private long nextCommandMillis;
@@ -240,13 +246,15 @@ final class CallDispatcher {
         boolean isDue() {
             return !queue.isEmpty()
                     && commandsInFlight < COMMANDS_IN_FLIGHT_MAX
-                    && (commandsInFlight == 0
-                            || queue.size() >= batchSize
+                    && (queue.size() >= batchSize
                             || queuedBytes >= EtcdLimits.COMMAND_BYTES_MAX
-                            || nowMillis >= nextCommandMillis);
+                            || (commandsInFlight == 0
+                                    ? delay.isOver(queue.size(), nowMillis)
+                                    : nowMillis >= nextCommandMillis));
         }
 
         void sendBatch() {
+            delay.onSent(queue.size());
             List<QueuedCall> batch = new ArrayList<>();
             List<Bytes> calls = new ArrayList<>();
             int space = EtcdLimits.COMMAND_BYTES_MAX;
@@ -265,14 +273,18 @@ final class CallDispatcher {
         /** Counts a command as in flight, and returns the callback for its results. */
         Callback<List<Result>> trackInFlight(List<QueuedCall> batch) {
             commandsInFlight++;
-            return Callback.of(results -> complete(batch, results), error -> {
+            long sentMillis = nowMillis;
+            return Callback.of(results -> complete(batch, results, sentMillis), error -> {
                 commandsInFlight--;
                 batch.forEach(queued -> queued.callback().fail(error));
             });
         }
 
-        private void complete(List<QueuedCall> batch, List<Result> results) {
+        private void complete(List<QueuedCall> batch, List<Result> results, long sentMillis) {
             commandsInFlight--;
+            if (this == writes && commandsInFlight == 0) {
+                delay.onCompleted(results.size(), queue.size(), sentMillis, nowMillis);
+            }
             int fitting = results.size() < batch.size() ? results.size() + 1 : batchSize * 2;
             batchSize = Math.min(callsMax, fitting);
             for (int i = batch.size() - 1; i >= results.size(); i--) {

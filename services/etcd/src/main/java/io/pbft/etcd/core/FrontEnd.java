@@ -90,6 +90,11 @@ public final class FrontEnd {
         dispatcher.flush(heartbeats.isRegistered());
     }
 
+    /** Returns a time at which the driver must tick and flush, unless it has passed. It may precede the next regular tick. */
+    public long flushDeadlineMillis() {
+        return dispatcher.writeDelayEndMillis();
+    }
+
     /** Receives the result of a command. An empty result means that the cluster did not execute the command. */
     public void onResponse(long id, Bytes result) {
         dispatcher.onResponse(id, result);
