@@ -35,7 +35,9 @@ final class Tidy {
             Map.entry("integrations/pbft-spring-boot-starter", with("spring", "micrometer", "testing")),
             Map.entry("tools/compatibility", with("compatibility", "simulator", "testing", "zookeeper")),
             Map.entry("tools/benchmarks", with("benchmarks", "cli", "zookeeper", "etcd", "guest", "testing")),
-            Map.entry("tools/trials", with("trials", "benchmarks", "cli", "zookeeper", "etcd", "guest", "testing")),
+            Map.entry(
+                    "tools/trials",
+                    with("trials", "benchmarks", "cli", "simulator", "zookeeper", "etcd", "guest", "testing")),
             Map.entry("examples", with("examples", "testing", "simulator", "zookeeper")),
             Map.entry("dist", List.of("dist"))));
 

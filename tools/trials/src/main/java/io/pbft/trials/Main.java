@@ -1,6 +1,7 @@
 package io.pbft.trials;
 
 import io.pbft.benchmarks.compare.Subprocess;
+import io.pbft.trials.chaos.ChaosCommand;
 import io.pbft.trials.containers.ContainersCommand;
 import io.pbft.trials.etcd.EtcdCommand;
 import io.pbft.trials.guest.GuestsCommand;
@@ -21,6 +22,7 @@ import picocli.CommandLine.Command;
         description = "Test pbft with outside programs and their test suites.",
         mixinStandardHelpOptions = true,
         subcommands = {
+            ChaosCommand.class,
             ContainersCommand.class,
             EtcdCommand.class,
             GuestsCommand.class,

@@ -1,0 +1,169 @@
+package io.pbft.trials.chaos;
+
+import io.pbft.benchmarks.compare.PbftService;
+import io.pbft.benchmarks.compare.Subprocess;
+import io.pbft.benchmarks.sites.Link;
+import io.pbft.benchmarks.sites.Sites;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Objects;
+import java.util.Optional;
+import java.util.concurrent.Callable;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Model.CommandSpec;
+import picocli.CommandLine.Option;
+import picocli.CommandLine.ParameterException;
+import picocli.CommandLine.Spec;
+
+/** {@code tools/trials/run chaos}: starts itself again in a private mount namespace, and runs the trial there. */
+@Command(
+        name = "chaos",
+        mixinStandardHelpOptions = true,
+        description = {
+            "Inject a seeded series of faults into a cluster of real processes, and check its behavior.",
+            "Requires root on Linux, and faketime. Exits with 1 if a check fails, with 2 if the trial cannot run,"
+                    + " and with 3 if no check fails in a run that is too short to judge growth."
+        })
+public final class ChaosCommand implements Callable<Integer> {
+    private static final Logger LOG = LoggerFactory.getLogger(ChaosCommand.class);
+
+    /** Names the output directory in the JVM that runs in the namespace. */
+    private static final String OUT_PROPERTY = "pbft.chaos.out";
+
+    private static final int FAILED = 1;
+    private static final int CANNOT_RUN = 2;
+    private static final int INCOMPLETE = 3;
+
+    @Spec
+    private CommandSpec spec;
+
+    @Option(names = "--seed", required = true, paramLabel = "S", description = "Select the configuration and schedule.")
+    private long seed;
+
+    @Option(
+            names = "--minutes",
+            required = true,
+            paramLabel = "M",
+            description = "Start episodes for this long. The growth check needs at least 5.")
+    private double minutes;
+
+    @Option(names = "--keys", paramLabel = "N", description = "Preload this many keys (default: ${DEFAULT-VALUE}).")
+    private int keys = 5_000;
+
+    @Option(
+            names = "--faults",
+            split = ",",
+            paramLabel = "KIND",
+            description = "Build the episodes from these kinds only: ${COMPLETION-CANDIDATES}.")
+    private @Nullable List<Fault.Kind> faults;
+
+    @Option(
+            names = "--plant",
+            paramLabel = "BUG",
+            description =
+                    "Plant a bug, and exit with 0 only if the expected check catches it: ${COMPLETION-CANDIDATES}.")
+    private @Nullable PlantedBug bug;
+
+    @Option(
+            names = "--out",
+            paramLabel = "DIR",
+            description =
+                    "Write the logs to this new directory (default: a temporary one, which only a failure keeps).")
+    private @Nullable Path chosenOut;
+
+    @Override
+    public Integer call() throws InterruptedException {
+        if (!(minutes >= 0 && minutes <= 100_000) || keys < 0) {
+            throw new ParameterException(spec.commandLine(), "--minutes must be 0 to 100000, and --keys at least 0");
+        }
+        String out = System.getProperty(OUT_PROPERTY);
+        try {
+            return out == null ? runInNamespace() : runTrial(Path.of(out));
+        } catch (IOException | RuntimeException e) {
+            LOG.error("The trial cannot run", e);
+            System.out.println("ERROR: seed " + seed + ": " + e);
+            return CANNOT_RUN;
+        }
+    }
+
+    private int runInNamespace() throws IOException, InterruptedException {
+        Programs.run("unshare", "--mount", "faketime", "-f", "+0", "true");
+        Path out = (chosenOut == null ? Files.createTempDirectory("pbft-chaos-") : chosenOut).toAbsolutePath();
+        Files.createDirectories(out);
+        if (out.toString().contains(" ") || Files.exists(out.resolve("trial.log"))) {
+            throw new IOException("Cannot use " + out + ". Pass a new directory without spaces as --out.");
+        }
+        Path work = Files.createDirectory(out.resolve("work"));
+        // Linux kills the child if this process dies, and the child's servers if the child dies.
+        List<String> command = new ArrayList<>(List.of("setpriv", "--pdeathsig", "KILL", "unshare", "--mount"));
+        command.addAll(Subprocess.javaCommand(
+                "io.pbft.trials.Main",
+                List.of(
+                        "-D" + OUT_PROPERTY + "=" + out,
+                        "-Dpbft.launcher=" + Subprocess.launcherPath(),
+                        "-Djava.io.tmpdir=" + work,
+                        "-XX:+UseSerialGC",
+                        "-XX:TieredStopAtLevel=" + (keys < Settings.MANY_KEYS ? 1 : 4)),
+                spec.root().commandLine().getParseResult().originalArgs()));
+        int exit = new ProcessBuilder(command)
+                .redirectOutput(ProcessBuilder.Redirect.INHERIT)
+                .redirectError(out.resolve("trial.log").toFile())
+                .start()
+                .waitFor();
+        if (exit == 0 || exit == INCOMPLETE) {
+            PbftService.deleteRecursively(chosenOut == null ? out : work);
+        } else if (exit > INCOMPLETE) {
+            System.out.println("ERROR: seed " + seed + ": the trial exited with " + exit + ". The logs are in " + out);
+            return CANNOT_RUN;
+        }
+        return exit;
+    }
+
+    private int runTrial(Path out) throws IOException, InterruptedException {
+        // In a process that is killed, libfaketime would leave its shared memory behind.
+        Programs.run("mount", "-t", "tmpfs", "tmpfs", "/dev/shm");
+        Path launcher = Path.of(Subprocess.launcherPath());
+        if (bug != null) {
+            launcher = bug.install(Objects.requireNonNull(launcher.getParent()), out.resolve("work/planted"));
+        }
+        Schedule schedule = new Schedule(seed, faults == null ? List.of(Fault.Kind.values()) : faults);
+        Settings settings =
+                new Settings(seed, schedule, Duration.ofSeconds(Math.round(60 * minutes)), keys, out, launcher);
+        System.out.println("Seed " + seed + ": " + schedule.describe() + (bug == null ? "" : ", planted " + bug));
+        // The links get their delay after the preload, which it would only prolong.
+        try (Sites sites = new Sites(Cluster.CLIENT_SITE + 1, new Link(0, 0, 0, 0))) {
+            ChaosTrial trial = new ChaosTrial(settings, sites);
+            return report(trial.run(), trial.judgedGrowth(), out);
+        }
+    }
+
+    private int report(Optional<Throwable> failure, boolean judgedGrowth, Path out) {
+        String run = "seed " + seed + ": ";
+        String logs = ". The logs are in " + out;
+        String growth = judgedGrowth ? "" : ", but the run was too short to judge growth";
+        if (failure.isEmpty() && bug != null) {
+            System.out.println("FAILED: " + run + "no check caught " + bug + growth + logs);
+            return FAILED;
+        }
+        if (failure.isEmpty()) {
+            System.out.println((judgedGrowth ? "PASSED: " : "INCOMPLETE: ") + run + "no check failed" + growth);
+            return judgedGrowth ? 0 : INCOMPLETE;
+        }
+        if (!(failure.get() instanceof Violation violation)) {
+            LOG.error("The trial cannot continue", failure.get());
+            System.out.println("ERROR: " + run + failure.get() + logs);
+            return CANNOT_RUN;
+        }
+        boolean caught = bug != null && bug.caughtBy == violation.check();
+        System.out.println((caught ? "CAUGHT: " : "FAILED: ") + run + violation.check() + ": "
+                + String.valueOf(violation.getMessage()).replace('\n', ' ') + (caught ? "" : logs));
+        return caught ? 0 : FAILED;
+    }
+}

@@ -1,0 +1,213 @@
+package io.pbft.trials.chaos;
+
+import io.pbft.benchmarks.sites.Sites;
+import io.pbft.client.ClientConfig;
+import io.pbft.client.PbftClient;
+import io.pbft.client.kv.KvClient;
+import java.io.IOException;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.List;
+import java.util.Locale;
+import java.util.Objects;
+import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+
+/** One run of the trial. A thread at the clients' site plays it, while the calling thread watches for a failed check. */
+final class ChaosTrial {
+    private final Settings settings;
+    private final Sites sites;
+    private final Cluster cluster;
+    private final PauseCheck pauses = new PauseCheck(System::nanoTime);
+    private final Workload workload;
+    private final FaultInjector injector;
+    private final Server frontEnd;
+    private final long startNanos = System.nanoTime();
+
+    /** Completes with the first failure, or with empty if all checks have passed. */
+    private final CompletableFuture<Optional<Throwable>> outcome = new CompletableFuture<>();
+
+    private volatile @Nullable GrowthCheck growth;
+    private volatile boolean measuringGrowth;
+    private volatile String ledgerSummary = "not audited";
+
+    ChaosTrial(Settings settings, Sites sites) throws IOException {
+        this.settings = settings;
+        this.sites = sites;
+        this.cluster = sites.call(Cluster.CLIENT_SITE, () -> new Cluster(settings, sites));
+        this.workload = new Workload(settings, pauses);
+        this.injector = new FaultInjector(settings, cluster, pauses);
+        List<String> launcher = Stream.concat(Stream.of("env"), settings.launcherCommand().stream())
+                .toList();
+        this.frontEnd = new Server("etcd", sites, Cluster.CLIENT_SITE, launcher, settings.out());
+    }
+
+    /** Runs the trial, prints its summary, and returns the first failure. Threads remain, so the JVM must exit next. */
+    Optional<Throwable> run() throws IOException, InterruptedException {
+        // A thread inherits the network namespace of the thread that starts it.
+        sites.call(Cluster.CLIENT_SITE, () -> {
+            new Thread(this::playOrFail, "trial").start();
+            return true;
+        });
+        while (!outcome.isDone()) {
+            try {
+                watch();
+            } catch (Violation e) {
+                fail(e);
+            }
+            Thread.sleep(500);
+        }
+        if (outcome.join().isPresent()) {
+            saveEvidence();
+        }
+        frontEnd.kill();
+        cluster.machines.forEach(machine -> machine.server.kill());
+        printSummary();
+        return outcome.join();
+    }
+
+    private void fail(Throwable cause) {
+        outcome.complete(Optional.of(cause));
+    }
+
+    private void watch() throws IOException {
+        frontEnd.checkRunning();
+        for (Machine machine : cluster.machines) {
+            machine.server.checkRunning();
+        }
+        pauses.check();
+        if (measuringGrowth) {
+            Objects.requireNonNull(growth).sampleDescriptors();
+        }
+    }
+
+    private void playOrFail() {
+        try {
+            play();
+            watch();
+            outcome.complete(Optional.empty());
+        } catch (Throwable e) {
+            fail(e);
+        }
+    }
+
+    private void play() throws IOException, InterruptedException {
+        print("founding the cluster");
+        cluster.found();
+        print("preloading " + settings.keys() + " keys");
+        try (PbftClient client = connect(0, settings.catchUpLimit())) {
+            workload.preload(new KvClient(client));
+        }
+        sites.setLink(settings.schedule().link);
+        int etcdClient = Operators.CLIENTS - 1;
+        frontEnd.start(List.of(
+                "etcd",
+                "--dir=" + cluster.operators.clientDirectory(etcdClient),
+                "--client=" + etcdClient,
+                "--listen=" + EtcdStore.ADDRESS,
+                "--auto-compaction=30s"));
+        cluster.await(
+                Violation.Check.CATCH_UP,
+                "the front end listens",
+                () -> frontEnd.logSinceStart().contains(EtcdStore.ADDRESS));
+        try (PbftClient first = connect(0, Store.DEADLINE);
+                PbftClient second = connect(1, Store.DEADLINE)) {
+            workload.start("client 0", new KvStore(new KvClient(first)), this::fail);
+            workload.start("client 1", new KvStore(new KvClient(second)), this::fail);
+            workload.start("the etcd front end", new EtcdStore(cluster.http), this::fail);
+            pauses.resume();
+            cluster.awaitHealthy();
+            playEpisodes();
+            print("killing all replicas");
+            injector.restartAll();
+            awaitProgress();
+            pauses.suspend();
+            workload.finish();
+        }
+        frontEnd.kill();
+        print("auditing the ledgers");
+        ledgerSummary = LedgerAudit.run(cluster, workload.kvWrites(), settings.work());
+    }
+
+    private void playEpisodes() throws IOException, InterruptedException {
+        GrowthCheck resources = new GrowthCheck(cluster.longLived(), frontEnd);
+        growth = resources;
+        measuringGrowth = true;
+        resources.sampleSizes();
+        long end = System.nanoTime() + settings.duration().toNanos();
+        // Episodes on a large state are long, so the time may be over before there are enough samples.
+        boolean mustJudge = settings.duration().compareTo(GrowthCheck.SIZE_SPAN) >= 0;
+        while ((System.nanoTime() - end < 0 || (mustJudge && !resources.isComplete())) && !outcome.isDone()) {
+            Schedule.Episode episode = settings.schedule().next();
+            print(episode.describe());
+            injector.play(episode);
+            awaitProgress();
+            resources.sampleSizes();
+        }
+        measuringGrowth = false;
+        resources.check();
+    }
+
+    /** Keeps the next outage from excusing a client that has not recovered from the last one. */
+    private void awaitProgress() throws IOException, InterruptedException {
+        long since = System.nanoTime();
+        cluster.await(Violation.Check.PAUSE, "every client writes", () -> pauses.allProgressedSince(since));
+    }
+
+    private PbftClient connect(int client, Duration deadline) {
+        return PbftClient.connect(ClientConfig.fromDirectory(cluster.operators.clientDirectory(client), client)
+                .withDeadline(deadline));
+    }
+
+    /** Saves each replica's status, threads and files, because its disk disappears with the trial. */
+    private void saveEvidence() throws InterruptedException {
+        for (Machine machine : cluster.machines) {
+            System.err.println(machine.name + ": " + machine.status());
+        }
+        for (Machine machine : cluster.machines) {
+            try {
+                if (machine.server.isAlive()) {
+                    machine.server.signal("QUIT");
+                }
+                machine.disk.free();
+                Programs.run(
+                        "cp",
+                        "-a",
+                        "--sparse=always",
+                        machine.directory,
+                        settings.out().resolve(machine.name));
+            } catch (IOException e) {
+                System.err.println("The copy of " + machine.name + " is incomplete: " + e.getMessage());
+            }
+        }
+    }
+
+    boolean judgedGrowth() {
+        GrowthCheck resources = growth;
+        return resources != null && resources.isComplete();
+    }
+
+    private void printSummary() {
+        System.out.println("Faults: " + injector.counts());
+        System.out.println("Operations: " + workload.describe());
+        System.out.printf(
+                Locale.ROOT,
+                "Longest pause: %.1f s (limit %d s)%n",
+                pauses.longest().toMillis() / 1_000.0,
+                PauseCheck.LIMIT.toSeconds());
+        System.out.println("Ledger: " + ledgerSummary);
+        GrowthCheck resources = growth;
+        if (resources != null) {
+            System.out.println("Minimum in each third of the run:");
+            resources.describe().forEach(line -> System.out.println("  " + line));
+        }
+    }
+
+    private void print(String text) {
+        long seconds = Duration.ofNanos(System.nanoTime() - startNanos).toSeconds();
+        System.out.printf(Locale.ROOT, "%3d:%02d %s%n", seconds / 60, seconds % 60, text);
+        System.err.println(Instant.now() + " " + text);
+    }
+}

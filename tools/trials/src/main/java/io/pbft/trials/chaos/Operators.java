@@ -1,0 +1,233 @@
+package io.pbft.trials.chaos;
+
+import com.fasterxml.jackson.databind.ObjectMapper;
+import io.pbft.cli.Main;
+import io.pbft.cli.cluster.ClusterDirectory;
+import io.pbft.protocol.membership.RecoveryPolicy;
+import java.io.IOException;
+import java.io.PrintWriter;
+import java.io.StringWriter;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Optional;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
+import java.util.stream.Stream;
+
+/** Governs the cluster with the commands that its organizations would type. The commands run in this JVM. */
+final class Operators {
+    static final int CLIENTS = 3;
+    private static final int THRESHOLD = 3;
+    private static final Pattern REPLICA_ID = Pattern.compile("--id (\\d+)");
+
+    private final Settings settings;
+    private final List<Machine> members;
+    private final List<Path> genesisApprovals = new ArrayList<>();
+    private int files;
+    private boolean pastGenesis;
+
+    /** @param members the current members, which the caller keeps up to date */
+    Operators(Settings settings, List<Machine> members) {
+        this.settings = settings;
+        this.members = members;
+    }
+
+    /** The exit code and output of a command. */
+    record Result(int exit, String out, String err) {}
+
+    /** Runs a command. Its words are separated by spaces, and lists among the arguments are expanded. */
+    static Result attempt(String command, Object... arguments) {
+        String[] words = Stream.concat(Stream.of(command.split(" ", -1)), Stream.of(arguments))
+                .flatMap(Operators::expand)
+                .toArray(String[]::new);
+        StringWriter out = new StringWriter();
+        StringWriter err = new StringWriter();
+        System.err.println(Instant.now() + " pbft " + String.join(" ", words));
+        int exit = Main.run(new PrintWriter(out, true), new PrintWriter(err, true), words);
+        if (exit != 0) {
+            System.err.println("exit code " + exit + "\n" + out + err);
+        }
+        return new Result(exit, out.toString().strip(), err.toString().strip());
+    }
+
+    private static String run(Path directory, String command, Object... arguments) {
+        return require(command, attempt(command, List.of(arguments), "--dir", directory));
+    }
+
+    private static Stream<String> expand(Object word) {
+        return word instanceof List<?> list ? list.stream().flatMap(Operators::expand) : Stream.of(word.toString());
+    }
+
+    private static String require(String command, Result result) {
+        if (result.exit() != 0) {
+            throw new Violation(
+                    Violation.Check.COMMAND, "pbft " + command + " exited with " + result.exit() + ": " + result.err());
+        }
+        return result.out();
+    }
+
+    private Path genesis() {
+        return settings.work().resolve("genesis");
+    }
+
+    /** Installs the genesis for an auditor, and returns the resulting configuration file. */
+    Path genesisForAudit() {
+        Path auditor = settings.work().resolve("auditor");
+        installGenesis(auditor);
+        return new ClusterDirectory(auditor).configFile();
+    }
+
+    Path clientDirectory(int client) {
+        return settings.work().resolve("client-" + client);
+    }
+
+    void found() throws IOException {
+        List<Path> descriptors = new ArrayList<>();
+        for (Machine founder : members) {
+            descriptors.add(createOrganization(founder));
+        }
+        int interval = settings.schedule().checkpointInterval;
+        // A small event log reaches its limit before the growth check starts.
+        String build =
+                "genesis build --threshold " + THRESHOLD + " --parameter ledger=1 --parameter eventBytesMax=1048576"
+                        + " --parameter checkpointInterval=" + interval + " --parameter window=" + 4 * interval;
+        Files.writeString(genesis(), require(build, attempt(build, descriptors)));
+        for (Machine founder : members) {
+            genesisApprovals.add(mail(run(founder.directory, "genesis approve", genesis())));
+        }
+        members.forEach(founder -> installGenesis(founder.directory));
+    }
+
+    /** Registers a client that has only the genesis, so it must follow every later change by itself. */
+    void addClient(int client) throws IOException {
+        Path directory = clientDirectory(client);
+        installGenesis(directory);
+        pass(members, "client add --public-key", mail(run(directory, "key generate")));
+        run(directory, "key install client-" + client);
+    }
+
+    /** Passes the admission of an organization, which replaces {@code leaving} if present. Its replica can then start. */
+    void admit(Machine newcomer, Optional<Machine> leaving) throws IOException {
+        installGenesis(newcomer.directory);
+        Path descriptor = createOrganization(newcomer);
+        Path proposal = leaving.isPresent()
+                ? pass(without(leaving.get()), "org expel", leaving.get().name, "--admit", descriptor)
+                : pass(members, "org admit", descriptor);
+        pastGenesis = true;
+        String instruction = run(newcomer.directory, "org join", proposal);
+        Matcher id = REPLICA_ID.matcher(instruction);
+        if (!id.find()) {
+            throw new IOException("Cannot find the ID of the new replica in: " + instruction);
+        }
+        newcomer.setId(Integer.parseInt(id.group(1)));
+    }
+
+    void awaitAdmission() {
+        run(
+                members.get(0).directory,
+                "member wait --seconds",
+                settings.catchUpLimit().toSeconds());
+    }
+
+    void expel(Machine leaving) throws IOException {
+        pass(without(leaving), "org expel", leaving.name);
+        pastGenesis = true;
+    }
+
+    void registerAgents(List<Machine> machines) throws IOException {
+        if (!settings.schedule().needsRecoveryAgents()) {
+            return;
+        }
+        List<String> agents = new ArrayList<>();
+        for (Machine machine : machines) {
+            update(machine);
+            agents.add("--agent=" + machine.id() + "=" + run(machine.directory, "recover init", agentOptions(machine)));
+            Files.writeString(
+                    machine.agentDirectory.resolve("program.sha256"),
+                    Programs.run("sha256sum", settings.launcher()) + "\n");
+        }
+        pass(members, "recover enable --period 2s", agents);
+        pastGenesis = true;
+    }
+
+    /** Runs the recovery agent once. It stops the replica, and the caller starts it again. */
+    void recover(Machine machine) throws InterruptedException {
+        Path peer = without(machine).get(0).directory;
+        run(peer, "config");
+        // After a clock step, the agreed time of the agent's registration can be in the future.
+        RecoveryPolicy policy =
+                new ClusterDirectory(peer).readNewestConfig().era().recovery();
+        long earliest = policy.nextRenewalMillis(policy.agent(machine.id()).orElseThrow());
+        Thread.sleep(Math.max(0, earliest + 1 - System.currentTimeMillis()));
+        long pid = machine.server.pid();
+        String stop = machine.server.isAlive()
+                ? "kill " + pid + "; while kill -0 " + pid + "; do sleep 0.05; done 2> /dev/null"
+                : "true";
+        machine.server.allowExit();
+        run(
+                machine.directory,
+                "recover run --once --give-up-seconds 60 --start true --stop",
+                stop,
+                agentOptions(machine));
+    }
+
+    /** Returns whether a stopped replica has lost votes, so that it must start with {@code --rejoin}. */
+    static boolean mustRejoin(Machine machine) throws IOException {
+        Result result = attempt("inspect --json --dir", machine.directory, "--id", machine.id());
+        String report = result.exit() == 1 ? result.out() : require("inspect", result);
+        return new ObjectMapper().readTree(report).required("promisesLost").asBoolean();
+    }
+
+    private static List<Object> agentOptions(Machine machine) {
+        return List.of("--id", machine.id(), "--agent-dir", machine.agentDirectory);
+    }
+
+    private List<Machine> without(Machine machine) {
+        return members.stream().filter(member -> !member.equals(machine)).toList();
+    }
+
+    private Path createOrganization(Machine machine) throws IOException {
+        return mail(run(
+                machine.directory,
+                "org create --name",
+                machine.name,
+                "--replica",
+                machine.address + ":" + Machine.PORT));
+    }
+
+    /** Brings an organization's {@code cluster.json} up to date. */
+    private void update(Machine machine) {
+        if (pastGenesis) {
+            run(machine.directory, "config");
+        }
+    }
+
+    private void installGenesis(Path directory) {
+        run(directory, "genesis install", genesis(), genesisApprovals);
+    }
+
+    /** Proposes a change, collects the approvals of the newest organizations, and submits it. */
+    private Path pass(List<Machine> organizations, String command, Object... arguments) throws IOException {
+        List<Machine> approvers = organizations.subList(organizations.size() - THRESHOLD, organizations.size());
+        approvers.forEach(this::update);
+        Path proposal = newMail();
+        run(approvers.get(0).directory, command, List.of(arguments), "--propose", proposal);
+        List<Path> approvals = new ArrayList<>();
+        for (Machine approver : approvers) {
+            approvals.add(mail(run(approver.directory, "proposal approve", proposal)));
+        }
+        run(approvers.get(0).directory, "proposal submit", proposal, approvals);
+        return proposal;
+    }
+
+    private Path newMail() {
+        return settings.work().resolve("mail-" + files++);
+    }
+
+    private Path mail(String text) throws IOException {
+        return Files.writeString(newMail(), text + "\n");
+    }
+}

@@ -1,0 +1,39 @@
+package io.pbft.trials.chaos;
+
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.List;
+
+/**
+ * The options of a run, and the limits that follow from them.
+ *
+ * @param out the directory for the logs
+ * @param launcher the {@code pbft} script that starts the servers
+ */
+record Settings(long seed, Schedule schedule, Duration duration, int keys, Path out, Path launcher) {
+    /** From this size on, the servers need the optimizing compiler and a larger heap. */
+    static final int MANY_KEYS = 500_000;
+
+    Path work() {
+        return out.resolve("work");
+    }
+
+    /** Leaves room for the ledger, a quarantined state and a state transfer. Unused space costs nothing. */
+    long diskBytes() {
+        return (2L << 30) + 1_500L * keys + (30L << 20) * duration.toMinutes();
+    }
+
+    /** Returns how long a replica may take to start, or to fetch the state and the ledger. */
+    Duration catchUpLimit() {
+        return Duration.ofSeconds(90 + keys / 5_000 + 2 * duration.toMinutes());
+    }
+
+    /** Returns the arguments of {@code env} that start a server. */
+    List<String> launcherCommand() {
+        String options = "-XX:+UseSerialGC -XX:-UsePerfData -Djava.io.tmpdir=" + work()
+                // The optimizing compiler would use most of a small machine after every restart.
+                + (keys < MANY_KEYS ? " -Xmx384m -XX:TieredStopAtLevel=1" : " -Xmx1g")
+                + (schedule.largeMachine ? " -XX:ActiveProcessorCount=16 -XX:CICompilerCount=2" : "");
+        return List.of("PBFT_NO_BUILD=1", "PBFT_CACHE=" + work(), "PBFT_JAVA_OPTS=" + options, launcher.toString());
+    }
+}
