@@ -100,6 +100,7 @@ final class CallTracker {
         return Optional.of(
                 switch (call.kind) {
                     case OPERATION -> new Input.Submit(ticket, call.operation);
+                    case ORDERED_READ -> new Input.Submit(ticket, call.operation, true);
                     case FAST_READ -> new Input.Read(ticket, call.operation, true);
                     case STALE_READ -> new Input.Read(ticket, call.operation, false);
                 });

@@ -355,8 +355,8 @@ public record ClientConfig(
      * replica of your own organization. A write that completes on one reply has no {@link Reply#receipt}. Reads,
      * events and other clients keep their guarantees.
      *
-     * <p>The trust follows key renewals by the replica's recovery agent. It ends if the replica is removed or receives
-     * a new key in any other way.
+     * <p>The trust follows a new key if the replica keeps both its host and its recovery agent, as in a key renewal. It
+     * ends with any other new key, or if the replica is removed.
      *
      * @param replica the replica's ID in {@link #cluster()}
      * @throws ConfigException if there is no such replica

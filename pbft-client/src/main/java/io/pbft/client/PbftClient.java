@@ -162,7 +162,7 @@ public final class PbftClient implements AutoCloseable {
 
     private static PendingCall.Kind toCallKind(ReadMode mode) {
         return switch (mode) {
-            case ORDERED -> PendingCall.Kind.OPERATION;
+            case ORDERED -> PendingCall.Kind.ORDERED_READ;
             case FAST -> PendingCall.Kind.FAST_READ;
             case STALE -> PendingCall.Kind.STALE_READ;
         };
@@ -267,7 +267,7 @@ public final class PbftClient implements AutoCloseable {
 
     private static ReadMode toReadMode(PendingCall.Kind kind) {
         return switch (kind) {
-            case OPERATION -> ReadMode.ORDERED;
+            case OPERATION, ORDERED_READ -> ReadMode.ORDERED;
             case FAST_READ -> ReadMode.FAST;
             case STALE_READ -> ReadMode.STALE;
         };

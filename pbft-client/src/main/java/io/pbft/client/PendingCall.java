@@ -8,6 +8,7 @@ import java.util.function.Consumer;
 final class PendingCall extends CompletableFuture<Reply> {
     enum Kind {
         OPERATION,
+        ORDERED_READ,
         FAST_READ,
         STALE_READ
     }

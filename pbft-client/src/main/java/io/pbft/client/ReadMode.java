@@ -6,7 +6,7 @@ public enum ReadMode {
     ORDERED,
     /**
      * A quorum of replicas replies from committed state. The read is linearizable, needs one round trip and has no
-     * receipt. If the replies differ or arrive too late, the read falls back to ordering.
+     * receipt. If too few replies match in time, the read falls back to ordering.
      */
     FAST,
     /**

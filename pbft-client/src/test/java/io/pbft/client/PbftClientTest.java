@@ -162,6 +162,16 @@ class PbftClientTest {
     }
 
     @Test
+    void orderedReadDoesNotRelyOnTheTrustedReplica() {
+        network.withLiar(0);
+        try (PbftClient client = PbftClient.connect(config.withTrustedReplica(0), network)) {
+            Reply reply = client.query(OP, ReadMode.ORDERED);
+            assertThat(reply.result()).isEqualTo(RESULT);
+            assertThat(reply.receipt()).isPresent();
+        }
+    }
+
+    @Test
     void toleratesFByzantineOrSilentReplicas() {
         network.withLiar(2);
         try (PbftClient client = PbftClient.connect(config, network)) {

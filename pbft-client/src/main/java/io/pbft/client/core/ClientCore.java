@@ -93,7 +93,8 @@ public final class ClientCore {
                 initialNonce(epoch),
                 replicas,
                 resultBuffers,
-                (ticket, operation) -> queue.add(new OperationQueue.QueuedOperation(ticket, operation, true)));
+                (ticket, operation) -> queue.add(
+                        new OperationQueue.QueuedOperation(ticket, operation, PendingOperation.Kind.FALLBACK_READ)));
         this.subscriptions = new Subscriptions(this::config, replicas, initialNonce(~epoch));
     }
 
@@ -155,7 +156,8 @@ public final class ClientCore {
     private void dispatchInput(Input input, Effects out) {
         if (input instanceof Input.Submit submit) {
             if (admitCall(submit.ticket(), submit.operation(), out)) {
-                queue.add(new OperationQueue.QueuedOperation(submit.ticket(), submit.operation(), false));
+                var kind = submit.isRead() ? PendingOperation.Kind.ORDERED_READ : PendingOperation.Kind.WRITE;
+                queue.add(new OperationQueue.QueuedOperation(submit.ticket(), submit.operation(), kind));
             }
         } else if (input instanceof Input.Read read) {
             if (admitCall(read.ticket(), read.operation(), out)) {
@@ -251,7 +253,7 @@ public final class ClientCore {
             operation.parentRequest.unabandonedCount--;
         }
         out.add(new Effect.FailCall(
-                ticket, operation.isFallbackRead ? CallFailure.READ_UNANSWERED : CallFailure.UNKNOWN));
+                ticket, operation.isFallbackRead() ? CallFailure.READ_UNANSWERED : CallFailure.UNKNOWN));
     }
 
     // ---- replica messages ----

@@ -13,8 +13,13 @@ public sealed interface Input {
      *
      * @param ticket identifies the call in later inputs and effects; must exceed every earlier ticket
      * @param operation at most {@link io.pbft.protocol.Limits#OPERATION_BYTES_MAX} bytes
+     * @param isRead whether this is an ordered read, which never completes on the reply of a trusted replica alone
      */
-    record Submit(long ticket, Bytes operation) implements Input {}
+    record Submit(long ticket, Bytes operation, boolean isRead) implements Input {
+        public Submit(long ticket, Bytes operation) {
+            this(ticket, operation, false);
+        }
+    }
 
     /**
      * A query to answer without ordering, if possible.

@@ -10,8 +10,11 @@ import org.jspecify.annotations.Nullable;
 
 /** The operations that are waiting to be sent for ordering, in ticket order. Not thread-safe. */
 final class OperationQueue {
-    /** @param isFallbackRead whether this is a read that fell back to ordering */
-    record QueuedOperation(long ticket, Bytes operation, boolean isFallbackRead) {}
+    record QueuedOperation(long ticket, Bytes operation, PendingOperation.Kind kind) {
+        boolean isFallbackRead() {
+            return kind == PendingOperation.Kind.FALLBACK_READ;
+        }
+    }
 
     private final TreeMap<Long, QueuedOperation> queue = new TreeMap<>();
 

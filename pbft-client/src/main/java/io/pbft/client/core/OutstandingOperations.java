@@ -152,7 +152,7 @@ final class OutstandingOperations {
     }
 
     private void drop(PendingOperation operation, Effects out) {
-        if (!operation.isFallbackRead) {
+        if (!operation.isFallbackRead()) {
             out.add(new Effect.FailCall(operation.ticket, CallFailure.GIVEN_UP));
         }
         remove(operation, out);
@@ -164,7 +164,8 @@ final class OutstandingOperations {
             if (operation.isAbandoned()) {
                 drop(operation, out);
             } else {
-                CallFailure failure = operation.isFallbackRead ? CallFailure.READ_UNANSWERED : CallFailure.SESSION_LOST;
+                CallFailure failure =
+                        operation.isFallbackRead() ? CallFailure.READ_UNANSWERED : CallFailure.SESSION_LOST;
                 out.add(new Effect.FailCall(operation.ticket, failure));
                 remove(operation, out);
             }

@@ -25,15 +25,21 @@ import org.jspecify.annotations.Nullable;
  * replies could prevent agreement permanently.
  */
 final class PendingOperation {
+    enum Kind {
+        WRITE,
+        /** A read that the application submitted for ordering. */
+        ORDERED_READ,
+        /** An unordered read that fell back to ordering. */
+        FALLBACK_READ
+    }
+
     final long number;
     final long ticket;
 
     /** The request that carries this operation. It changes only if that request is split. */
     RequestInFlight parentRequest;
 
-    /** Whether this is a read that fell back to ordering. */
-    final boolean isFallbackRead;
-
+    private final Kind kind;
     private final Digest operationDigest;
     private Vote[] votes;
     private final ResultBufferBudget resultBuffers;
@@ -52,14 +58,14 @@ final class PendingOperation {
     PendingOperation(
             long number,
             long ticket,
-            boolean isFallbackRead,
+            Kind kind,
             RequestInFlight parentRequest,
             Digest operationDigest,
             int places,
             ResultBufferBudget resultBuffers) {
         this.number = number;
         this.ticket = ticket;
-        this.isFallbackRead = isFallbackRead;
+        this.kind = kind;
         this.parentRequest = parentRequest;
         this.operationDigest = operationDigest;
         this.votes = new Vote[places];
@@ -166,7 +172,7 @@ final class PendingOperation {
      * session.
      */
     boolean tryTrust(int replica) {
-        Vote vote = replica < 0 || agreedLeaf != null || isFallbackRead ? null : votes[replica];
+        Vote vote = replica < 0 || agreedLeaf != null || kind != Kind.WRITE ? null : votes[replica];
         if (vote == null
                 || vote.result == null
                 || (vote.leaf.outcome() != Outcome.EXECUTED && vote.leaf.outcome() != Outcome.FAILED)) {
@@ -211,6 +217,10 @@ final class PendingOperation {
             resultBuffers.release(replica, vote.result.size());
             vote.result = null;
         }
+    }
+
+    boolean isFallbackRead() {
+        return kind == Kind.FALLBACK_READ;
     }
 
     boolean isAgreed() {

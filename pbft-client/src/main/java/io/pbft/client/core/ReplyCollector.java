@@ -133,7 +133,7 @@ final class ReplyCollector {
         session.advanceAgreedTime(agreed.leaf().timeMillis());
         replicas.recordResultSize(agreed.result().size());
         session.endIfRejected(agreed.leaf().outcome(), agreed.leaf().timeMillis());
-        if (!operation.isFallbackRead || !operation.isAbandoned()) {
+        if (!operation.isFallbackRead() || !operation.isAbandoned()) {
             out.add(new Effect.CompleteOperation(operation.ticket, agreed));
         }
     }

@@ -158,7 +158,7 @@ final class RequestBatcher {
             outstanding.add(new PendingOperation(
                     outstanding.nextNumber(),
                     waiting.ticket(),
-                    waiting.isFallbackRead(),
+                    waiting.kind(),
                     inFlight,
                     Digest.of(waiting.operation()),
                     replicas.idLimit(),

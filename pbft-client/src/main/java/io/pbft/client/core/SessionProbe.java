@@ -38,7 +38,13 @@ final class SessionProbe {
         Request request = new Request(config.client(), epoch, 1, PROBE_NUMBER, -1, List.of(Bytes.EMPTY));
         this.probeRequest = new RequestInFlight(request, tick, retransmitTicks);
         this.probeOperation = new PendingOperation(
-                PROBE_NUMBER, 0, false, probeRequest, Digest.of(Bytes.EMPTY), replicas.idLimit(), held);
+                PROBE_NUMBER,
+                0,
+                PendingOperation.Kind.WRITE,
+                probeRequest,
+                Digest.of(Bytes.EMPTY),
+                replicas.idLimit(),
+                held);
     }
 
     boolean matches(ReplyLeaf leaf) {
