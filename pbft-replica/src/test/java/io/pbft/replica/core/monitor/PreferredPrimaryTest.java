@@ -4,7 +4,9 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.pbft.protocol.message.Proposal;
 import io.pbft.protocol.message.Status;
+import io.pbft.replica.core.CoreEvent;
 import io.pbft.replica.core.CoreHarness;
+import io.pbft.replica.core.Effect;
 import io.pbft.replica.core.Input;
 import io.pbft.replica.core.ReplicaReport;
 import java.util.ArrayList;
@@ -80,6 +82,9 @@ class PreferredPrimaryTest {
         world.link = letter -> letter.to() != 2 || !(letter.message() instanceof Status);
         delayProposalsOf(2);
         assertThat(view()).isEqualTo(3);
+        assertThat(world.node(0).notes(CoreEvent.REQUEST_TIMED_OUT))
+                .extracting(Effect.ReportEvent::detail)
+                .containsExactly("the primary orders requests too slowly");
     }
 
     @Test
