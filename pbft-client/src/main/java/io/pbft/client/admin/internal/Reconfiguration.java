@@ -9,6 +9,7 @@ import io.pbft.protocol.ProtocolParameters;
 import io.pbft.protocol.Quorum;
 import io.pbft.protocol.membership.AdminResult;
 import io.pbft.protocol.membership.AdminResult.Verdict;
+import io.pbft.protocol.membership.ClusterIds;
 import io.pbft.protocol.membership.Plan;
 import io.pbft.protocol.membership.RecoveryPolicy;
 import io.pbft.protocol.membership.ReplicaSummary;
@@ -343,7 +344,25 @@ public final class Reconfiguration {
                 listener.primaryWillBePreferred();
             }
         }
+        if (hasUnagreedFeature(currentConfig, eraStatus.plan().map(Plan.Approved::plan))) {
+            requireUpgradedReplicas("apply the ledger or preferredPrimary setting that was added to cluster.json");
+        }
         return plan;
+    }
+
+    /**
+     * Returns whether the local configuration enables a feature of release 0.4.0 that the cluster has not agreed on.
+     * The next plan copies the local parameters, so an edited file would otherwise skip the check for earlier releases.
+     */
+    static boolean hasUnagreedFeature(ClusterConfig local, Optional<Plan> agreed) {
+        return needsUpgradedReplicas(local.parameters())
+                && ClusterIds.generation(local.clusterId()) < SettingsChanges.FIRST_SETTINGS_GENERATION
+                && agreed.filter(plan -> needsUpgradedReplicas(plan.parameters()))
+                        .isEmpty();
+    }
+
+    private static boolean needsUpgradedReplicas(ProtocolParameters parameters) {
+        return parameters.hasLedger() || parameters.hasPreferredPrimary();
     }
 
     private void requireLedgerMayStart(ProtocolParameters next) {

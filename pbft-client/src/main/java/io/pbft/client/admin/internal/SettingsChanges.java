@@ -27,7 +27,7 @@ import java.util.Set;
  */
 public final class SettingsChanges {
     /** The first generation of clusters that have never run a release without settings. */
-    private static final int FIRST_SETTINGS_GENERATION = 2;
+    static final int FIRST_SETTINGS_GENERATION = 2;
 
     private final AdminConnection connection;
 

@@ -63,7 +63,7 @@ class PendingPlanTest {
         return new PendingPlan(last, CURRENT).replicasWithoutJoiner(id, () -> plans);
     }
 
-    private static List<ReplicaInfo> replicas(String ids) {
+    static List<ReplicaInfo> replicas(String ids) {
         return ids.chars()
                 .map(digit -> digit - '0')
                 .mapToObj(id -> new ReplicaInfo(id, "127.0.0.1", 7000 + id, key(id)))

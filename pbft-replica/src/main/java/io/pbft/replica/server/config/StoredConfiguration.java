@@ -98,6 +98,7 @@ public final class StoredConfiguration {
                     "found " + cluster.parameters().ledger() + ", but this replica's checkpoints are valid only with "
                             + eraStartConfig.parameters().ledger() + ". " + restoreAdvice());
         }
+        requireSamePreferredPrimary(eraStartConfig.parameters().preferredPrimary());
         // The end of an era is computed from the window, so replicas must never disagree on it, not even during a
         // rolling restart.
         if (cluster.administrators().exist()
@@ -283,6 +284,16 @@ public final class StoredConfiguration {
                             + ": re-executing acknowledged operations could produce different results."
                             + " Restore the value " + now + ". To change it, run: pbft params set --dir D "
                             + name + "=" + found);
+        }
+    }
+
+    /** The next plan would carry an edited value to replicas that may be unable to decode it. */
+    private void requireSamePreferredPrimary(int agreed) {
+        int found = cluster.parameters().preferredPrimary();
+        if (cluster.administrators().exist() && found != agreed) {
+            throw changedFieldException(
+                    "parameters.preferredPrimary",
+                    "found " + found + ", but this replica has run with " + agreed + ". " + restoreAdvice());
         }
     }
 

@@ -368,6 +368,14 @@ class StoredConfigurationTest {
     }
 
     @Test
+    void editedPreferredPrimaryIsRejected() {
+        new StoredConfiguration(folder, administered(CONFIG, 1));
+        ProtocolParameters edited =
+                ProtocolParameters.builder().preferredPrimary(2).build();
+        refused(administered(config(4, 2, 0, edited), 1), "parameters.preferredPrimary", "pbft params");
+    }
+
+    @Test
     void ledgerWithoutAdministratorsIsRejectedBecauseItWouldMissOfflineChanges() {
         ClusterConfig edited =
                 config(4, 2, 0, ProtocolParameters.DEFAULT.toBuilder().ledger(1).build());
