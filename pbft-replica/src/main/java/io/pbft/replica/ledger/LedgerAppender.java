@@ -1,8 +1,10 @@
 package io.pbft.replica.ledger;
 
 import io.pbft.checkpoint.store.StateStore;
-import io.pbft.protocol.codec.Codec;
+import io.pbft.crypto.Bytes;
+import io.pbft.protocol.ledger.LedgerEntry;
 import io.pbft.protocol.ledger.LedgerFrontier;
+import io.pbft.protocol.message.Batch;
 import io.pbft.replica.core.Effect;
 import java.util.ArrayList;
 import java.util.List;
@@ -15,16 +17,17 @@ import org.jspecify.annotations.Nullable;
  * ledger before checkpoint), so the core's thread does no I/O for the ledger.
  */
 final class LedgerAppender {
-    /** The approximate size of an index record, and of an outcome in a body. */
+    /** The approximate size of an index record. */
     private static final int RECORD_BYTES = 160;
 
-    private static final int OUTCOME_BYTES = 85;
+    /** The leaves are already encoded, because the garbage collector would copy several objects for each of them. */
+    private record Unwritten(LedgerFrontier before, LedgerEntry entry, Batch batch, Bytes leaves) {}
 
     private final LedgerDirectory directory;
     private final SupersededTails superseded;
 
     /** Used only on the driver's thread. The window bounds its size. */
-    private List<Effect.AppendLedger> unwritten = new ArrayList<>();
+    private List<Unwritten> unwritten = new ArrayList<>();
 
     /** The frontier after the last written entry. Used only on the store's thread. */
     private @Nullable LedgerFrontier written;
@@ -37,34 +40,33 @@ final class LedgerAppender {
     }
 
     void append(Effect.AppendLedger entry) {
-        if (!unwritten.isEmpty() && unwritten.get(unwritten.size() - 1).index() >= entry.index()) {
+        if (!unwritten.isEmpty() && unwritten.get(unwritten.size() - 1).before().size() >= entry.index()) {
             // The state was rolled back before any checkpoint covered these entries.
             unwritten.clear();
         }
-        unwritten.add(entry);
+        unwritten.add(
+                new Unwritten(entry.before(), entry.entry(), entry.batch(), LedgerBody.encodeLeaves(entry.outcomes())));
     }
 
     void flushBeforeNextCheckpoint(StateStore store) {
         if (!unwritten.isEmpty()) {
-            List<Effect.AppendLedger> entries = unwritten;
+            List<Unwritten> entries = unwritten;
             unwritten = new ArrayList<>();
             store.writeBeforeNextCheckpoint(() -> write(entries));
         }
     }
 
-    private void write(List<Effect.AppendLedger> entries) {
-        for (Effect.AppendLedger next : entries) {
+    private void write(List<Unwritten> entries) {
+        for (Unwritten next : entries) {
             if (!next.before().equals(written)) {
                 superseded.retain(directory.inventory());
                 directory.resume(next.before());
             }
-            directory.append(next.entry(), new LedgerBody(next.batch(), next.outcomes()));
+            List<Bytes> body = LedgerBody.encode(next.batch(), next.leaves());
+            directory.append(next.entry(), body);
             written = next.before().append(next.entry().leafHash());
-            writtenBytes.addAndGet(RECORD_BYTES
-                    + (long) OUTCOME_BYTES * next.outcomes().size()
-                    + next.batch().requests().stream()
-                            .mapToLong(Codec::encodedSize)
-                            .sum());
+            writtenBytes.addAndGet(
+                    RECORD_BYTES + body.stream().mapToLong(Bytes::size).sum());
         }
         directory.sync();
     }

@@ -43,12 +43,18 @@ public record LedgerBody(Batch batch, List<ReplyLeaf> leaves) {
     private record OperationId(int client, long epoch, long number, Digest digest) {}
 
     /** Returns the encoding in parts, so that a batch that is still in its frame is not copied. */
-    List<Bytes> encode() {
+    static List<Bytes> encode(Batch batch, Bytes encodedLeaves) {
         Bytes cached = batch.cachedEncoding();
-        WireWriter out = WireWriter.scratch();
-        if (cached == null) {
-            batch.put(out);
+        if (cached != null) {
+            return List.of(cached, encodedLeaves);
         }
+        WireWriter out = WireWriter.scratch();
+        batch.put(out);
+        return List.of(out.toBytes(), encodedLeaves);
+    }
+
+    static Bytes encodeLeaves(List<ReplyLeaf> leaves) {
+        WireWriter out = WireWriter.scratch();
         for (ReplyLeaf leaf : leaves) {
             out.u32(leaf.client());
             out.i64(leaf.epoch());
@@ -57,7 +63,7 @@ public record LedgerBody(Batch batch, List<ReplyLeaf> leaves) {
             out.raw(leaf.outcome().code());
             out.digest(leaf.result());
         }
-        return cached == null ? List.of(out.toBytes()) : List.of(cached, out.toBytes());
+        return out.toBytes();
     }
 
     /**

@@ -99,12 +99,16 @@ public final class LedgerDirectory implements AutoCloseable {
     }
 
     /** Appends an executed batch without an fsync. */
-    public synchronized void append(LedgerEntry entry, LedgerBody body) {
+    public void append(LedgerEntry entry, LedgerBody body) {
+        append(entry, LedgerBody.encode(body.batch(), LedgerBody.encodeLeaves(body.leaves())));
+    }
+
+    synchronized void append(LedgerEntry entry, List<Bytes> body) {
         if (frontier.size() < inventory.confirmed().end()) {
             frontier = frontier.append(entry.leafHash());
             firstAppended = frontier.size();
         } else {
-            frontier = write(frontier, entry, body.encode());
+            frontier = write(frontier, entry, body);
         }
     }
 
