@@ -11,6 +11,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.Comparator;
 import java.util.List;
 import java.util.Locale;
 import java.util.concurrent.Callable;
@@ -23,31 +24,35 @@ import picocli.CommandLine.Option;
         name = "ledger-cost",
         mixinStandardHelpOptions = true,
         description = {
-            "Compare the voters' CPU time per write in two clusters that run at the same time. One of them has a",
+            "Compare the voters' CPU time per write in two clusters that take turns under load. One of them has a",
             "ledger and two observers. Exits with 1 if that cluster needs more than 110%% of the other's CPU time."
         })
 public final class LedgerCostCommand implements Callable<Integer> {
     private static final double RATIO_MAX = 1.1;
     private static final int OBSERVERS = 2;
-    private static final int INTERVAL_SECONDS = 10;
+    private static final int MEASURED_SECONDS = 12;
+
+    /** The start of a turn, in which the cluster reaches its rate and the other one finishes its background work. */
+    private static final int UNMEASURED_SECONDS = 6;
+
     private static final Poll CATCH_UP = Poll.everyMillis(100, Duration.ofSeconds(5));
 
     @Option(names = "--dir", required = true, paramLabel = "DIR", description = "An empty or missing directory.")
     private Path directory;
 
     @Option(
-            names = "--warm-up",
-            paramLabel = "S",
-            defaultValue = "150",
-            description = "Seconds of load before the measurement (${DEFAULT-VALUE}).")
-    private int warmUpSeconds;
+            names = "--warm-up-rounds",
+            paramLabel = "N",
+            defaultValue = "6",
+            description = "Turns of each cluster before the measurement (${DEFAULT-VALUE}).")
+    private int warmUpRounds;
 
     @Option(
-            names = "--seconds",
-            paramLabel = "S",
-            defaultValue = "60",
-            description = "Seconds to measure (${DEFAULT-VALUE}).")
-    private int seconds;
+            names = "--rounds",
+            paramLabel = "N",
+            defaultValue = "5",
+            description = "Measured turns of each cluster (${DEFAULT-VALUE}).")
+    private int rounds;
 
     @Option(
             names = "--rate",
@@ -55,35 +60,27 @@ public final class LedgerCostCommand implements Callable<Integer> {
             description = "Writes per second in each cluster (default: a closed loop with 1,000 in flight).")
     private double rate;
 
-    /** The totals of one cluster. The CPU time is that of all voters, without their JIT compilers. */
-    private record Sample(double cpuSeconds, long writes) {
-        static Sample of(LoadedCluster cluster, LoadGenerator load) throws IOException {
-            return new Sample(
-                    cluster.service.pids().stream()
-                            .mapToDouble(pid -> ProcessUsage.of(pid).cpuSeconds() - JvmCpuTime.compilerSeconds(pid))
-                            .sum(),
-                    load.completedCount());
-        }
-
-        double microsPerWriteSince(Sample earlier) {
-            return 1e6 * (cpuSeconds - earlier.cpuSeconds) / (writes - earlier.writes);
+    /** One cluster's turn. The CPU time is that of all voters, without their JIT compilers. */
+    private record Turn(double cpuSeconds, long writes) {
+        double microsPerWrite() {
+            return 1e6 * cpuSeconds / writes;
         }
     }
 
-    private record Samples(Sample plain, Sample ledger) {
-        double ratioSince(Samples earlier) {
-            return ledger.microsPerWriteSince(earlier.ledger) / plain.microsPerWriteSince(earlier.plain);
+    private record Round(Turn plain, Turn ledger) {
+        double ratio() {
+            return ledger.microsPerWrite() / plain.microsPerWrite();
         }
 
-        String describeSince(Samples earlier, int seconds) {
+        String describe() {
             return String.format(
                     Locale.ROOT,
                     "%.1f us per write at %,d/s without a ledger, %.1f us at %,d/s with it (%.3fx)",
-                    plain.microsPerWriteSince(earlier.plain),
-                    (plain.writes - earlier.plain.writes) / seconds,
-                    ledger.microsPerWriteSince(earlier.ledger),
-                    (ledger.writes - earlier.ledger.writes) / seconds,
-                    ratioSince(earlier));
+                    plain.microsPerWrite(),
+                    plain.writes / MEASURED_SECONDS,
+                    ledger.microsPerWrite(),
+                    ledger.writes / MEASURED_SECONDS,
+                    ratio());
         }
     }
 
@@ -93,27 +90,29 @@ public final class LedgerCostCommand implements Callable<Integer> {
     }
 
     private Verdict measure() throws Exception {
+        if (rounds < 1 || warmUpRounds < 0) {
+            return new Verdict(false, "--rounds must be at least 1, and --warm-up-rounds at least 0.");
+        }
         NativeProvider.register();
         List<Subprocess> observers = new ArrayList<>();
         try (LoadedCluster plain = new LoadedCluster(directory.resolve("plain"));
-                LoadedCluster ledger = new LoadedCluster(directory.resolve("ledger"), "--ledger");
-                LoadGenerator plainLoad = plain.newLoad();
-                LoadGenerator ledgerLoad = ledger.newLoad()) {
+                LoadedCluster ledger = new LoadedCluster(directory.resolve("ledger"), "--ledger")) {
             for (int i = 0; i < OBSERVERS; i++) {
                 observers.add(startObserver(ledger, observerData(i)));
             }
-            start(plainLoad);
-            start(ledgerLoad);
-            Callable<Samples> sampler = () -> new Samples(Sample.of(plain, plainLoad), Sample.of(ledger, ledgerLoad));
-            Samples first = sampleFor("warm-up", warmUpSeconds, sampler);
-            Samples last = sampleFor("measured", seconds, sampler);
-            String figures = "the voters used " + last.describeSince(first, seconds);
-            try {
-                requireObserversKeptUp(ledger);
-            } catch (IOException e) {
-                return new Verdict(false, figures + ". " + e.getMessage());
+            List<Round> measured = new ArrayList<>();
+            for (int i = -warmUpRounds; i < rounds; i++) {
+                Round round = new Round(takeTurn(plain), takeTurn(ledger));
+                System.out.println((i < 0 ? "warm-up: " : "measured: ") + round.describe());
+                if (i >= 0) {
+                    requireObserversKeptUp(ledger);
+                    measured.add(round);
+                }
             }
-            return new Verdict(last.ratioSince(first) <= RATIO_MAX, figures);
+            measured.sort(Comparator.comparingDouble(Round::ratio));
+            Round median = measured.get(rounds / 2);
+            return new Verdict(
+                    median.ratio() <= RATIO_MAX, "in the median round, the voters used " + median.describe());
         } finally {
             observers.forEach(Subprocess::kill);
         }
@@ -140,25 +139,25 @@ public final class LedgerCostCommand implements Callable<Integer> {
         return observer;
     }
 
-    private void start(LoadGenerator load) {
-        if (rate > 0) {
-            load.startOpenLoop(rate, LoadedCluster.IN_FLIGHT);
-        } else {
-            load.startClosedLoop(LoadedCluster.IN_FLIGHT);
+    private Turn takeTurn(LoadedCluster cluster) throws IOException, InterruptedException {
+        try (LoadGenerator load = cluster.newLoad()) {
+            if (rate > 0) {
+                load.startOpenLoop(rate, LoadedCluster.IN_FLIGHT);
+            } else {
+                load.startClosedLoop(LoadedCluster.IN_FLIGHT);
+            }
+            TimeUnit.SECONDS.sleep(UNMEASURED_SECONDS);
+            double cpuBefore = cpuSeconds(cluster);
+            long writesBefore = load.completedCount();
+            TimeUnit.SECONDS.sleep(MEASURED_SECONDS);
+            return new Turn(cpuSeconds(cluster) - cpuBefore, load.completedCount() - writesBefore);
         }
     }
 
-    /** Prints each interval, so that a reader can see whether the ratio is steady, and returns the last samples. */
-    private static Samples sampleFor(String label, int seconds, Callable<Samples> sampler) throws Exception {
-        Samples latest = sampler.call();
-        for (int left = seconds; left > 0; left -= INTERVAL_SECONDS) {
-            int interval = Math.min(left, INTERVAL_SECONDS);
-            TimeUnit.SECONDS.sleep(interval);
-            Samples earlier = latest;
-            latest = sampler.call();
-            System.out.println(label + ": " + latest.describeSince(earlier, interval));
-        }
-        return latest;
+    private static double cpuSeconds(LoadedCluster cluster) throws IOException {
+        return cluster.service.pids().stream()
+                .mapToDouble(pid -> ProcessUsage.of(pid).cpuSeconds() - JvmCpuTime.compilerSeconds(pid))
+                .sum();
     }
 
     /** An observer that stopped copying would make the ledger look cheaper than it is. */
