@@ -21,7 +21,7 @@ final class WaitingReads {
     /** A read that can be answered once {@code afterSeq} is executed. */
     record PendingRead(long afterSeq, int client, ReadRequest request) {}
 
-    /** Ordered by the sequence number that each read is waiting for. */
+    /** In the order of arrival, so a read may wait behind one that needs a later sequence number. */
     private final ArrayDeque<PendingRead> reads = new ArrayDeque<>();
 
     private final TreeMap<Integer, Long> bytesByClient = new TreeMap<>();
