@@ -153,8 +153,11 @@ public final class SlowPrimaryDetector {
         }
     }
 
+    /** One stalled connection can delay all requests of a period, so the distance counts here too (rule: distant sites). */
     private long slowThresholdTicks() {
-        return Math.max(1, state.progress.backoffTimeoutTicks(state.parameters.requestTimeoutMillis()) / 2);
+        long timeoutTicks = state.progress.backoffTimeoutTicks(state.parameters.requestTimeoutMillis())
+                + state.connections.extensionTicks(PrimaryMonitor.TRANSFER_ROUND_TRIPS);
+        return Math.max(1, timeoutTicks / 2);
     }
 
     /** Advances one tick on a backup in the normal case, and returns whether the primary should be replaced. */

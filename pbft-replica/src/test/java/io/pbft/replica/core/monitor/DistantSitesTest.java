@@ -2,6 +2,7 @@ package io.pbft.replica.core.monitor;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.pbft.protocol.NodeId;
 import io.pbft.protocol.Statement;
 import io.pbft.protocol.message.NewView;
 import io.pbft.protocol.message.Outline;
@@ -130,6 +131,19 @@ class DistantSitesTest {
         assertThat(world.node(3).report().view()).isEqualTo(1);
         tick();
         assertThat(world.node(3).report().view()).isEqualTo(2);
+    }
+
+    /** A round trip of 50 ms extends the request timeout to 170 ticks. */
+    @ParameterizedTest
+    @CsvSource({"50, 40, 0", "50, 90, 1", "0, 40, 1"})
+    void stallBelowHalfTheExtendedTimeoutDoesNotMakeThePrimarySlow(int millis, int stallTicks, int view) {
+        setRoundTrips(millis, millis);
+        world.delay = letter -> letter.from().equals(NodeId.replica(1)) && letter.to() == 0 ? stallTicks : 0;
+        for (int number = 1; number <= SlowPrimaryDetector.SAMPLES_MIN; number++) {
+            world.submit(0, number, "a", 1);
+        }
+        tick(300);
+        assertThat(world.node(1).report().view()).isEqualTo(view);
     }
 
     /** A round trip of 50 ms allows 40 ticks for the transit of a large proposal, and no round trip more than 150. */
