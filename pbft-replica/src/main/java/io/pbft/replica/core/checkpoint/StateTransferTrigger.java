@@ -83,8 +83,9 @@ final class StateTransferTrigger {
             // difference.
             return state.currentTick() - transferStartTick >= timeout ? target : null;
         }
-        boolean stuck =
-                state.currentTick() - Math.max(certificateAheadTick, state.progress.lastProgressTick()) >= timeout;
+        // A stalled connection usually recovers much sooner than a transfer would finish (rule: distant sites).
+        boolean stuck = state.currentTick() - Math.max(certificateAheadTick, state.progress.lastProgressTick())
+                >= timeout + state.connections.extensionTicks();
         if (state.lastExecuted() >= target.seq()) {
             // The replica has executed far enough, so wait for the local checkpoint if there will be one.
             return stuck && !expectsLocalCheckpoint(target.seq()) ? target : null;
@@ -104,7 +105,8 @@ final class StateTransferTrigger {
     CheckpointCertificate weakTargetToFetch(boolean diverged) {
         // After a divergence, a state with f + 1 signatures may come from the wrong application version. Allow time to
         // ask every peer for the votes needed to execute the log before fetching that state.
-        int timeout = TIMEOUT_INTERVALS + (diverged ? state.quorum.replicas() : 0);
+        long extension = state.connections.extensionTicks() / state.toTicks(state.parameters.statusIntervalMillis());
+        long timeout = TIMEOUT_INTERVALS + (diverged ? state.quorum.replicas() : 0) + extension;
         if (idleIntervals < timeout || requestedTarget != null) {
             return null;
         }

@@ -105,6 +105,7 @@ final class CatchUp {
     private int fetchRounds;
 
     private int decisionsSinceRequest;
+    private long lastRequestTick = Long.MIN_VALUE / 2;
 
     /** The next catch-up request is sent as soon as this sequence number is executed. */
     private long nextRequestAfterSeq = Long.MAX_VALUE;
@@ -156,7 +157,9 @@ final class CatchUp {
             retransmitter.retransmit(RESENT_SLOTS_MAX, out);
             checkpoints.resendCheckpoints(out);
             fetchCommittedBatches(out);
-            requestDecisions(out);
+            if (mayRequestDecisions()) {
+                requestDecisions(out);
+            }
         }
         checkpoints.onStatusInterval(stuck, peerStatuses.isAheadOfSelf(), out);
         idleCheckpoints.setAwaitedSeq(state.self, awaitedCheckpointSeq());
@@ -193,6 +196,16 @@ final class CatchUp {
                         checkpoints.awaitedCheckpointSeq(), state.registry.pendingActivationSeq(state.lastExecuted())));
     }
 
+    /**
+     * A response can have megabytes. Across distant sites, repeated responses would fill the connections, and delay the votes
+     * and the state behind them (rule: distant sites).
+     */
+    private boolean mayRequestDecisions() {
+        long transitTicks = state.connections.transitTicks();
+        return transitTicks == 0
+                || (!state.isTransferringState() && state.currentTick() - lastRequestTick >= transitTicks);
+    }
+
     /** Requests decisions from the next peer that is ahead of this replica. */
     private void requestDecisions(Effects out) {
         for (int i = 0; i < peers.length; i++) {
@@ -203,6 +216,7 @@ final class CatchUp {
             if (candidate != state.self && ahead) {
                 nextPeerToQuery = candidate + 1;
                 decisionsSinceRequest = 0;
+                lastRequestTick = state.currentTick();
                 out.add(new Effect.Send(ReplicaState.replicaNode(candidate), localStatus(false)));
                 return;
             }

@@ -41,9 +41,6 @@ public final class PrimaryMonitor {
     /** The number of request timeouts that a lagging replica or the primary waits. */
     public static final int LAGGING_TIMEOUT_FACTOR = 4;
 
-    /** The round trips that are added to the request timeout, for TCP to deliver a large batch despite packet loss. */
-    static final int TRANSFER_ROUND_TRIPS = 24;
-
     /** The round trips for which repeated loss of the same packet may stall a working connection. */
     static final int SILENT_ROUND_TRIPS = 12;
 
@@ -163,7 +160,7 @@ public final class PrimaryMonitor {
     }
 
     private long timeoutTicks() {
-        return localTimeoutTicks() + state.connections.extensionTicks(TRANSFER_ROUND_TRIPS);
+        return localTimeoutTicks() + state.connections.extensionTicks();
     }
 
     private long localTimeoutTicks() {

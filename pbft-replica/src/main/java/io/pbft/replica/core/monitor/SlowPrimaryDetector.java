@@ -156,7 +156,7 @@ public final class SlowPrimaryDetector {
     /** One stalled connection can delay all requests of a period, so the distance counts here too (rule: distant sites). */
     private long slowThresholdTicks() {
         long timeoutTicks = state.progress.backoffTimeoutTicks(state.parameters.requestTimeoutMillis())
-                + state.connections.extensionTicks(PrimaryMonitor.TRANSFER_ROUND_TRIPS);
+                + state.connections.extensionTicks();
         return Math.max(1, timeoutTicks / 2);
     }
 

@@ -9,6 +9,9 @@ public final class Connections {
     /** The round trips that TCP usually needs for a large message, such as a batch or a NEW-VIEW. */
     private static final int TRANSIT_ROUND_TRIPS = 8;
 
+    /** The round trips that TCP may need for a large message despite packet loss. */
+    private static final int TRANSFER_ROUND_TRIPS = 24;
+
     private static final int EXTENSION_TIMEOUTS_MAX = 3;
 
     private final ReplicaState state;
@@ -60,15 +63,20 @@ public final class Connections {
         return distanceTicks;
     }
 
-    /** Returns the ticks by which this many round trips extend a wait. No measurement can extend it without bound. */
-    public long extensionTicks(int count) {
+    /** Returns the ticks by which the distance extends a wait for progress, or 0 on a local network. */
+    public long extensionTicks() {
+        return boundedTicks(TRANSFER_ROUND_TRIPS);
+    }
+
+    /** Returns the ticks of this many round trips. No measurement can extend a wait without bound. */
+    private long boundedTicks(int count) {
         long limit = (long) EXTENSION_TIMEOUTS_MAX * state.toTicks(state.parameters.requestTimeoutMillis());
         return Math.min(limit, (long) count * distanceTicks);
     }
 
     /** Returns for how long a large message may be in transit between distant sites, or 0 on a local network. */
     public long transitTicks() {
-        return extensionTicks(TRANSIT_ROUND_TRIPS);
+        return boundedTicks(TRANSIT_ROUND_TRIPS);
     }
 
     public boolean isOpen(int replica) {
