@@ -66,7 +66,7 @@ class ProposingCommandsTest {
     @CsvSource(delimiter = '|', textBlock = """
             member replace 1 --port 9 --public-key KEY | Remove replica 1 of acme .* Add .* address 127.0.0.1:9
             member move 1 --host b.example             | after b.example:
-            key rotate replica-1 --public-key KEY      | Set the key of replica 1 of acme before \\w+ after KEY
+            key rotate replica-1 --public-key KEY --force | Set the key of replica 1 of acme before \\w+ after KEY
             key rotate client-0 --public-key KEY       | Change client 0 to owner acme name "shop" key KEY
             recover disable                            | after disabled
             timer cancel 0 rent                        | Cancel the timer "rent" of client 0
