@@ -25,17 +25,23 @@ import io.pbft.protocol.service.Timer;
 import io.pbft.replica.Releases;
 import io.pbft.replica.StateMachine;
 import io.pbft.replica.kv.KvStateMachine;
+import io.pbft.replica.server.ReplicaFolder;
+import io.pbft.replica.server.admin.AdminEndpoint;
 import io.pbft.replica.server.net.FreePorts;
 import io.pbft.replica.service.ServiceProvider;
 import io.pbft.replica.service.Timers;
 import java.io.IOException;
 import java.io.InputStream;
+import java.io.UncheckedIOException;
+import java.net.HttpURLConnection;
+import java.net.URI;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
 import java.security.SecureRandom;
 import java.time.Duration;
+import java.time.Instant;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.HashSet;
@@ -153,11 +159,11 @@ class OrganizationsIT {
         List<Path> expiringApprovals = orgs.approve("proposal", expiring, "acme", "birch", "delta");
         List<Path> approvals = orgs.approve("proposal", change, "acme");
 
-        orgs.setClocks(-3);
+        advanceClocks(-3);
         recover(0);
         approvals.addAll(orgs.approve("proposal", change, "birch"));
 
-        orgs.setClocks(0);
+        advanceClocks(0);
         recover(3);
         JsonNode before = config("delta");
         assertThat(before.path("era").asInt()).isEqualTo(3);
@@ -367,6 +373,31 @@ class OrganizationsIT {
                     && result.requireStatus().state().equals("NORMAL")
                     && result.requireStatus().transfer() == null;
         });
+    }
+
+    /** Waits until every founder's replica has the new time, because libfaketime caches the offset for a second or two. */
+    private void advanceClocks(int daysFromNow) throws IOException {
+        orgs.setClocks(daysFromNow);
+        long millis =
+                Instant.now().plus(Duration.ofDays(daysFromNow).minusHours(1)).toEpochMilli();
+        for (int id = 0; id < FOUNDERS.length; id++) {
+            int port = AdminEndpoint.readAddress(
+                            ReplicaFolder.of(orgs.dir(FOUNDERS[id]), id).admin())
+                    .port();
+            Eventually.holds("the clock of replica " + id + " advances", () -> httpDateMillis(port) > millis);
+        }
+    }
+
+    private static long httpDateMillis(int port) {
+        try {
+            URI status = URI.create("http://127.0.0.1:" + port + "/status");
+            var connection = (HttpURLConnection) status.toURL().openConnection();
+            long millis = connection.getDate();
+            connection.disconnect();
+            return millis;
+        } catch (IOException e) {
+            throw new UncheckedIOException(e);
+        }
     }
 
     private List<Object> agentOptions(int id) {
