@@ -21,7 +21,7 @@ final class WaitingReads {
     /** A read that can be answered once {@code afterSeq} is executed. */
     record PendingRead(long afterSeq, int client, ReadRequest request) {}
 
-    /** In the order of arrival, so a read may wait behind one that needs a later sequence number. */
+    /** Reads are served in arrival order, so a read that needs a later sequence number delays those behind it. */
     private final ArrayDeque<PendingRead> reads = new ArrayDeque<>();
 
     private final TreeMap<Integer, Long> bytesByClient = new TreeMap<>();

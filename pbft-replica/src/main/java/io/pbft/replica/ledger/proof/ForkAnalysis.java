@@ -156,7 +156,7 @@ public final class ForkAnalysis {
 
     /**
      * Compares all certificates of one branch with all of the other. The stored heads are merged separately, because they
-     * are unverified, and one that is out of order could hide the certificates that a copy cannot withhold.
+     * are unverified, and a misplaced head could hide the certificates that a copy cannot withhold.
      */
     private void compareHeads(Branch a, Branch b) {
         for (Iterable<CheckpointCertificate> left : List.of(storedHeads(a, b), boundariesAndHead(a))) {

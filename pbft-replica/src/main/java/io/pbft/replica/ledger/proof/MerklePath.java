@@ -49,7 +49,7 @@ record MerklePath(long index, List<Range> siblings) {
         return root;
     }
 
-    /** Computes the root of the leaves before this one. */
+    /** Computes the root of the leaves that precede this path's leaf. */
     Digest prefixRoot(List<Digest> hashes) {
         requireOneHashPerSibling(hashes);
         Digest root = null;
