@@ -110,6 +110,9 @@ final class CatchUp {
     /** The next catch-up request is sent as soon as this sequence number is executed. */
     private long nextRequestAfterSeq = Long.MAX_VALUE;
 
+    /** The peer that completed the last full response. */
+    private int fullResponsePeer;
+
     CatchUp(
             ReplicaState state,
             PeerProgress peerStatuses,
@@ -372,7 +375,7 @@ final class CatchUp {
         slot.offerBatch(certificate.digest(), decision.batch());
         if (++decisionsSinceRequest == DECISIONS_PER_RESPONSE) {
             decisionsSinceRequest = 0;
-            nextPeerToQuery = from;
+            fullResponsePeer = from;
             // afterStep requests more decisions once these are executed.
             nextRequestAfterSeq = certificate.seq();
         }
@@ -382,6 +385,8 @@ final class CatchUp {
     void requestMoreDecisionsIfDue(Effects out) {
         if (state.lastExecuted() >= nextRequestAfterSeq) {
             nextRequestAfterSeq = Long.MAX_VALUE;
+            // Return to the peer only now. Otherwise it could attract every request with decisions that leave a gap.
+            nextPeerToQuery = fullResponsePeer;
             requestDecisions(out);
         }
     }

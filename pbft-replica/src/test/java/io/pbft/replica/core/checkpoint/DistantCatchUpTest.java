@@ -4,6 +4,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.pbft.protocol.NodeId;
 import io.pbft.protocol.message.Checkpoint;
+import io.pbft.protocol.message.Decision;
+import io.pbft.protocol.message.Proposal;
 import io.pbft.protocol.message.StableProof;
 import io.pbft.protocol.message.Status;
 import io.pbft.replica.core.CoreHarness;
@@ -64,6 +66,36 @@ class DistantCatchUpTest {
         leaveReplica3Behind(50, true);
         world.tick(120);
         assertThat(requestsForDecisions()).isEqualTo(3);
+    }
+
+    /** Replica 0 withholds the first decision, and repeats the second one often enough to resemble a full response. */
+    @ParameterizedTest
+    @CsvSource({"0", "50"})
+    void peerCannotAttractEveryRequestWithDecisionsThatLeaveAGap(int millis) {
+        for (int peer = 0; peer < 3; peer++) {
+            world.step(3, new Input.PeerHeard(peer, millis));
+        }
+        world.link = letter -> letter.to() != 3
+                || letter.message() instanceof Status
+                || (letter.message() instanceof Decision && letter.from().index() != 0);
+        for (int number = 1; number <= 2; number++) {
+            world.submit(0, number, "op", 0);
+            world.deliver();
+        }
+        Proposal second = world.sent.stream()
+                .map(CoreHarness.Envelope::message)
+                .filter(Proposal.class::isInstance)
+                .map(Proposal.class::cast)
+                .reduce((earlier, later) -> later)
+                .orElseThrow();
+        Decision decision = world.decision(0, 2, second.batch());
+        for (int interval = 0; interval < 12; interval++) {
+            for (int copy = 0; copy < 64; copy++) {
+                world.receive(3, 0, decision);
+            }
+            world.tick(10);
+        }
+        assertThat(world.node(3).executed).hasSize(2);
     }
 
     @Test
