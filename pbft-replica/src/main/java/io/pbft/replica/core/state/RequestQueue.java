@@ -78,7 +78,7 @@ public final class RequestQueue {
         }
     }
 
-    private static final class QueuedRequest {
+    static final class QueuedRequest {
         final Signed<Request> request;
         /** The ID of the replica that forwarded the request, or {@link #FROM_CLIENT}. */
         final int sourceReplica;
@@ -112,7 +112,7 @@ public final class RequestQueue {
         }
     }
 
-    private static final class ClientQueue {
+    static final class ClientQueue {
         final TreeMap<Key, QueuedRequest> byKey = new TreeMap<>();
         final TreeMap<Long, QueuedRequest> byArrival = new TreeMap<>();
         /** The number of queued requests from each source. */
@@ -165,11 +165,7 @@ public final class RequestQueue {
     private long lastArrivalTick = Long.MIN_VALUE / 2;
     private long otherClientArrivalTick = Long.MIN_VALUE / 2;
 
-    /**
-     * The highest arrival number executed in this view. A request that was executed without being queued here counts as
-     * later than all queued requests.
-     */
-    private long highestExecutedArrival = -1;
+    private final StarvationChecks starvation = new StarvationChecks(clientQueues, this::remove);
 
     public OfferResult offer(Signed<Request> request, long tick) {
         return offer(request, FROM_CLIENT, tick);
@@ -512,8 +508,7 @@ public final class RequestQueue {
      */
     public boolean onExecuted(Request request, long tick) {
         QueuedRequest pending = withSameNumber(request);
-        highestExecutedArrival =
-                Math.max(highestExecutedArrival, pending == null ? nextArrivalNumber : pending.arrivalNumber);
+        starvation.onExecuted(pending == null ? nextArrivalNumber : pending.arrivalNumber);
         if (pending == null) {
             if (clientQueues.get(request.client()) != null) {
                 clientsToRecheck.add(request.client());
@@ -562,7 +557,7 @@ public final class RequestQueue {
 
     /** Marks all requests as unproposed and restarts their waiting times for a new view. */
     public void onViewStarted(long tick) {
-        highestExecutedArrival = -1;
+        starvation.onViewStarted();
         for (QueuedRequest pending : inKeyOrder()) {
             if (pending.proposed) {
                 ClientQueue queue = clientQueue(pending.request.statement().client());
@@ -606,43 +601,14 @@ public final class RequestQueue {
         settled.forEach(this::remove);
     }
 
-    /**
-     * Returns whether the primary is starving a client (Aardvark, NSDI'09, section 4.3, on fairness). A client is
-     * starved if it has waited {@code ticksMax} without being served, although a request that arrived after its oldest
-     * one was executed.
-     */
+    /** See {@link StarvationChecks#hasStarvedClient}. */
     public boolean hasStarvedClient(long tick, long ticksMax, ClientTable table) {
-        List<Request> settled = new ArrayList<>();
-        boolean passedOver = false;
-        for (ClientQueue queue : clientQueues.values()) {
-            QueuedRequest first = queue.byArrival.firstEntry().getValue();
-            long since = Math.max(first.waitStartTick, queue.servedTick);
-            if (tick - since < ticksMax || first.arrivalNumber >= highestExecutedArrival) {
-                continue;
-            }
-            if (table.isSettled(first.request.statement())) {
-                settled.add(first.request.statement());
-            } else {
-                passedOver = true;
-            }
-        }
-        settled.forEach(this::remove);
-        return passedOver;
+        return starvation.hasStarvedClient(tick, ticksMax, table);
     }
 
-    /**
-     * Returns each client's oldest request if it is still unproposed after {@code ticks}, up to {@code max} requests in
-     * total.
-     */
+    /** See {@link StarvationChecks#overdueRequests}. */
     public List<Signed<Request>> overdueRequests(long tick, long ticks, int max) {
-        List<Signed<Request>> overdue = new ArrayList<>();
-        for (ClientQueue queue : clientQueues.values()) {
-            QueuedRequest first = queue.byArrival.firstEntry().getValue();
-            if (!first.proposed && tick - first.waitStartTick >= ticks && overdue.size() < max) {
-                overdue.add(first.request);
-            }
-        }
-        return overdue;
+        return starvation.overdueRequests(tick, ticks, max);
     }
 
     /** Returns the unproposed requests ordered by client, for forwarding to a new primary. */
