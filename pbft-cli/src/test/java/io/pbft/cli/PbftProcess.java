@@ -118,10 +118,22 @@ public final class PbftProcess implements AutoCloseable {
         }
     }
 
-    /** Sends SIGKILL and waits for the process to exit. */
+    /**
+     * Sends SIGKILL to the process and its descendants, and waits for all of them to exit, so that none of them writes
+     * to the test's files afterwards. To kill only the process, use {@link #handle}.
+     */
     @Override
     public void close() {
-        process.toHandle().destroyForcibly();
-        process.onExit().join();
+        // The ID of a process that has exited may already belong to a different process.
+        List<ProcessHandle> descendants =
+                process.isAlive() ? process.descendants().toList() : List.of();
+        try {
+            // The descendants exit first, because an orphan counts as alive until the system's init process reaps it.
+            descendants.forEach(ProcessHandle::destroyForcibly);
+            Eventually.holds("the descendants exit", () -> descendants.stream().noneMatch(ProcessHandle::isAlive));
+        } finally {
+            process.toHandle().destroyForcibly();
+            process.onExit().join();
+        }
     }
 }

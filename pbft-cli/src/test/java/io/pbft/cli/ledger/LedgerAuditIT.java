@@ -45,10 +45,12 @@ class LedgerAuditIT {
             run("client", "add", "--dir", cluster, "--name", "billing");
             run("put", "--dir", cluster, "--client", 1, "invoice/1", "\033[2Jopen");
             run("params", "set", "--dir", cluster, "batchOperationsMax=1000");
-            CommandRun.of("cas", "--dir", cluster, "invoice/1", "paid", "closed");
-            Eventually.holds(
-                    "the last operation is certified",
-                    () -> ledger("show").out().contains("paid"));
+            CommandRun notSwapped = CommandRun.of("cas", "--dir", cluster, "invoice/1", "paid", "closed");
+            assertThat(notSwapped.exit()).as(notSwapped.err()).isEqualTo(Exit.NEGATIVE_RESULT);
+            Eventually.holds("the last operation is certified, and the copy has no gaps", () -> {
+                CommandRun show = ledger("show");
+                return show.exit() == Exit.OK && show.out().contains("paid");
+            });
         }
         Path head = dir.resolve("mine.head");
 
@@ -65,10 +67,10 @@ class LedgerAuditIT {
                         .out())
                 .get("seq")
                 .asLong();
+        // A retransmitted session probe may share the batch. A retransmitted put is skipped, so it is never listed.
         assertThat(ledger("show", "--from", seq, "--to", seq).out().lines())
-                .singleElement()
-                .asString()
-                .contains("put");
+                .allMatch(line -> line.contains("  seq " + seq + "  "))
+                .satisfiesOnlyOnce(line -> assertThat(line).contains("put \"invoice/1\""));
         assertThat(ledger("show", "--until", "2020-01-01").out()).isEmpty();
 
         Path bodies = cluster.resolve("replica-1/ledger/bodies/0/0");
