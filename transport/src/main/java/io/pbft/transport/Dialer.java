@@ -3,6 +3,7 @@ package io.pbft.transport;
 import io.netty.bootstrap.Bootstrap;
 import io.netty.channel.Channel;
 import io.netty.channel.ChannelFuture;
+import io.netty.handler.ssl.SslHandler;
 import io.pbft.protocol.NodeId;
 import java.net.InetSocketAddress;
 import java.util.SplittableRandom;
@@ -26,24 +27,25 @@ final class Dialer {
     private final Backoff backoff;
     private final TransportCounters counters;
     private final Executor resolver;
+    private final DialLimiter limiter;
     private final Executor eventLoop;
     private volatile boolean stopped;
     private volatile boolean singleAttempt;
 
-    /** @param resolver the executor for blocking DNS lookups */
     Dialer(
             NodeId peer,
             InetSocketAddress address,
             Bootstrap bootstrap,
             TransportConfig.Timing timing,
             TransportCounters counters,
-            Executor resolver,
+            TransportThreads threads,
             Executor eventLoop) {
         this.peer = peer;
         this.address = address;
         this.bootstrap = bootstrap;
         this.counters = counters;
-        this.resolver = resolver;
+        this.resolver = threads.dnsExecutor();
+        this.limiter = threads.dialLimiter();
         this.eventLoop = eventLoop;
         this.backoff = new Backoff(timing.reconnectMillisMin(), timing.reconnectMillisMax(), new SplittableRandom());
     }
@@ -71,7 +73,7 @@ final class Dialer {
     private void resolveAndDial() {
         executeUnlessClosing(resolver, () -> {
             InetSocketAddress resolved = new InetSocketAddress(address.getHostString(), address.getPort());
-            executeUnlessClosing(eventLoop, () -> dial(resolved));
+            limiter.acquire(address, () -> executeUnlessClosing(eventLoop, () -> dial(resolved)));
         });
     }
 
@@ -85,10 +87,17 @@ final class Dialer {
 
     private void dial(InetSocketAddress resolved) {
         if (stopped) {
+            limiter.release(address);
             return;
         }
         ChannelFuture connecting = bootstrap.connect(resolved);
         connecting.addListener(done -> {
+            SslHandler ssl = done.isSuccess() ? connecting.channel().pipeline().get(SslHandler.class) : null;
+            if (ssl == null) {
+                limiter.release(address);
+            } else {
+                ssl.handshakeFuture().addListener(ended -> limiter.release(address));
+            }
             if (done.isSuccess()) {
                 onConnected(connecting.channel());
             } else {

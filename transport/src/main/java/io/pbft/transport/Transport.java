@@ -482,7 +482,7 @@ public final class Transport implements AutoCloseable {
                         installPipeline(channel, engines, peer::equals, true, () -> {});
                     }
                 });
-        return new Dialer(peer, address, bootstrap, config.timing(), counters, threads.dnsExecutor(), eventLoop);
+        return new Dialer(peer, address, bootstrap, config.timing(), counters, threads, eventLoop);
     }
 
     private void installPipeline(

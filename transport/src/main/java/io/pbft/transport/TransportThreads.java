@@ -23,6 +23,7 @@ public final class TransportThreads implements AutoCloseable {
     private final EventLoopGroup eventLoops;
     private final ExecutorService dnsExecutor;
     private final ExecutorService handshakeExecutor;
+    private final DialLimiter dialLimiter = new DialLimiter();
     private final ClientReplyGroups replyGroups = new ClientReplyGroups();
 
     /**
@@ -55,6 +56,10 @@ public final class TransportThreads implements AutoCloseable {
 
     ClientReplyGroups replyGroups() {
         return replyGroups;
+    }
+
+    DialLimiter dialLimiter() {
+        return dialLimiter;
     }
 
     ExecutorService dnsExecutor() {
