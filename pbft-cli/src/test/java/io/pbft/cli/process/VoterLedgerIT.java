@@ -17,10 +17,14 @@ import io.pbft.crypto.Ed25519;
 import io.pbft.crypto.KeyFiles;
 import io.pbft.protocol.ClusterConfig;
 import io.pbft.protocol.NodeId;
+import io.pbft.protocol.Outcome;
 import io.pbft.protocol.kv.KvOperation;
 import io.pbft.protocol.ledger.LedgerHead;
+import io.pbft.protocol.message.CheckpointCertificate;
 import io.pbft.replica.kv.KvStateMachine;
+import io.pbft.replica.ledger.HeadFrames;
 import io.pbft.replica.ledger.LedgerBody;
+import io.pbft.replica.ledger.LedgerLayout;
 import io.pbft.replica.ledger.LedgerReader;
 import io.pbft.replica.ledger.LedgerSource;
 import io.pbft.replica.ledger.RemoteLedgerSource;
@@ -32,6 +36,8 @@ import io.pbft.transport.InboundConnection;
 import io.pbft.transport.Lane;
 import io.pbft.transport.Transport;
 import io.pbft.transport.TransportConfig;
+import java.io.IOException;
+import java.io.UncheckedIOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -72,10 +78,10 @@ class VoterLedgerIT {
         }
         assertThat(CommandRun.of("params", "set", "--dir", dir, "ledger=0").err())
                 .contains("cannot disable the ledger");
-        write(100);
+        long lastSeq = write(100);
         try (PbftProcess restarted = startLastReplica()) {
             restarted.awaitErr(line -> line.contains("STATE_TRANSFER_FINISHED"));
-            awaitCompleteLedgers(genesis, 110);
+            awaitCompleteLedgers(genesis, lastSeq, 110);
         }
 
         ReplicaFolder lost = ReplicaFolder.of(dir, 3);
@@ -84,13 +90,13 @@ class VoterLedgerIT {
         Files.move(oldDisk.resolve("key.pem"), lost.key());
         Files.move(oldDisk.resolve("cluster.first.json"), lost.firstCluster());
         try (PbftProcess rejoined = startLastReplica("--rejoin")) {
-            write(5);
+            lastSeq = write(5);
             rejoined.awaitErr(line -> line.contains("STATE_TRANSFER_FINISHED"));
-            awaitCompleteLedgers(genesis, 115);
+            awaitCompleteLedgers(genesis, lastSeq, 115);
         }
 
         int observer = Integer.parseInt(run("client", "add", "--dir", dir, "--observer"));
-        assertThat(readOverTheNetwork(observer, genesis)).hasSizeGreaterThanOrEqualTo(115);
+        assertThat(countWrites(readOverTheNetwork(observer, genesis))).isEqualTo(115);
         assertThatThrownBy(() -> readOverTheNetwork(0, genesis)).hasMessageContaining("only to observers");
     }
 
@@ -102,29 +108,56 @@ class VoterLedgerIT {
         return process;
     }
 
-    private void write(int count) {
+    /** Returns the sequence number of the last write. */
+    private long write(int count) {
+        long seq = 0;
         try (PbftClient client = PbftClient.connect(ClientConfig.fromDirectory(dir, 0))) {
             for (int i = 0; i < count; i++) {
-                client.call(new KvOperation.Put(Bytes.utf8("key"), Bytes.utf8("value " + i)).encode());
+                seq = client.call(new KvOperation.Put(Bytes.utf8("key"), Bytes.utf8("value " + i)).encode())
+                        .seq();
             }
         }
+        return seq;
     }
 
     /** The last writes become certified although no further request arrives. */
-    private void awaitCompleteLedgers(ClusterConfig genesis, int writes) throws Exception {
+    private void awaitCompleteLedgers(ClusterConfig genesis, long lastSeq, int writes) {
         for (int id = 0; id < 4; id++) {
             int replica = id;
-            Eventually.holds(
-                    "replica " + id + " has the whole ledger",
-                    () -> Optional.ofNullable(StatusResult.query(new ClusterDirectory(dir), replica)
-                                    .status())
-                            .map(ReplicaStatus::ledger)
-                            .filter(ledger -> ledger.entries() >= writes && !ledger.hasGaps())
-                            .isPresent());
-            assertThat(read(LedgerSource.open(ReplicaFolder.of(dir, id).ledger().toString()), genesis))
-                    .filteredOn(body -> body.leaves().stream().anyMatch(leaf -> leaf.client() == 0))
-                    .hasSizeGreaterThanOrEqualTo(writes);
+            Eventually.holds("replica " + id + " has the whole ledger", () -> isComplete(replica, lastSeq));
+            LedgerSource copy =
+                    LedgerSource.open(ReplicaFolder.of(dir, id).ledger().toString());
+            assertThat(countWrites(read(copy, genesis))).isEqualTo(writes);
         }
+    }
+
+    /** The number of entries alone proves nothing, because session probes and administrators add entries too. */
+    private boolean isComplete(int replica, long lastSeq) {
+        Optional<LedgerHead> head = publishedHead(replica)
+                .filter(certificate -> certificate.seq() >= lastSeq)
+                .map(HeadFrames::tree);
+        return head.isPresent()
+                && Optional.ofNullable(StatusResult.query(new ClusterDirectory(dir), replica)
+                                .status())
+                        .map(ReplicaStatus::ledger)
+                        .filter(ledger -> ledger.entries() >= head.get().size() && !ledger.hasGaps())
+                        .isPresent();
+    }
+
+    private Optional<CheckpointCertificate> publishedHead(int replica) {
+        Path file = ReplicaFolder.of(dir, replica).ledger().resolve(LedgerLayout.HEAD);
+        try {
+            return Files.exists(file) ? HeadFrames.decode(Bytes.wrap(Files.readAllBytes(file))) : Optional.empty();
+        } catch (IOException e) {
+            throw new UncheckedIOException(e);
+        }
+    }
+
+    private static long countWrites(List<LedgerBody> bodies) {
+        return bodies.stream()
+                .flatMap(body -> body.leaves().stream())
+                .filter(leaf -> leaf.client() == 0 && leaf.outcome() == Outcome.EXECUTED)
+                .count();
     }
 
     private static List<LedgerBody> read(LedgerSource source, ClusterConfig genesis) {
