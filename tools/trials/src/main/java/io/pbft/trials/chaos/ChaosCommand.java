@@ -22,7 +22,7 @@ import picocli.CommandLine.Option;
 import picocli.CommandLine.ParameterException;
 import picocli.CommandLine.Spec;
 
-/** {@code tools/trials/run chaos}: starts itself again in a private mount namespace, and runs the trial there. */
+/** {@code tools/trials/run chaos}: starts itself again in private mount and network namespaces, and runs the trial there. */
 @Command(
         name = "chaos",
         mixinStandardHelpOptions = true,
@@ -102,7 +102,8 @@ public final class ChaosCommand implements Callable<Integer> {
         }
         Path work = Files.createDirectory(out.resolve("work"));
         // Linux kills the child if this process dies, and the child's servers if the child dies.
-        List<String> command = new ArrayList<>(List.of("setpriv", "--pdeathsig", "KILL", "unshare", "--mount"));
+        // Without a network of its own, a thread that belongs to no site could reach a real host with a site's address.
+        List<String> command = new ArrayList<>(List.of("setpriv", "--pdeathsig", "KILL", "unshare", "--mount", "--net"));
         command.addAll(Subprocess.javaCommand(
                 "io.pbft.trials.Main",
                 List.of(

@@ -162,9 +162,9 @@ final class ChaosTrial {
     }
 
     /** Saves each replica's status, threads and files, because its disk disappears with the trial. */
-    private void saveEvidence() throws InterruptedException {
+    private void saveEvidence() throws IOException, InterruptedException {
         for (Machine machine : cluster.machines) {
-            System.err.println(machine.name + ": " + machine.status());
+            System.err.println(machine.name + ": " + sites.call(Cluster.CLIENT_SITE, () -> statusOf(machine)));
         }
         for (Machine machine : cluster.machines) {
             try {
@@ -181,6 +181,15 @@ final class ChaosTrial {
             } catch (IOException e) {
                 System.err.println("The copy of " + machine.name + " is incomplete: " + e.getMessage());
             }
+        }
+    }
+
+    private static String statusOf(Machine machine) {
+        try {
+            return machine.status().toString();
+        } catch (InterruptedException e) {
+            Thread.currentThread().interrupt();
+            return e.toString();
         }
     }
 

@@ -204,7 +204,7 @@ final class FaultInjector {
             case CORRUPT_LEDGER -> {
                 Disk.corrupt(folder.ledger().resolve("bodies/0/0"), Long.MAX_VALUE, random);
                 // Without this file, the replica verifies its ledger now, and not only in its slow background scan.
-                Files.delete(folder.ledger().resolve("ranges"));
+                Files.deleteIfExists(folder.ledger().resolve("ranges"));
             }
             case CORRUPT_JOURNAL -> {
                 try (Stream<Path> files = Files.list(folder.journal())) {
