@@ -103,7 +103,8 @@ public final class ChaosCommand implements Callable<Integer> {
         Path work = Files.createDirectory(out.resolve("work"));
         // Linux kills the child if this process dies, and the child's servers if the child dies.
         // Without a network of its own, a thread that belongs to no site could reach a real host with a site's address.
-        List<String> command = new ArrayList<>(List.of("setpriv", "--pdeathsig", "KILL", "unshare", "--mount", "--net"));
+        List<String> command =
+                new ArrayList<>(List.of("setpriv", "--pdeathsig", "KILL", "unshare", "--mount", "--net"));
         command.addAll(Subprocess.javaCommand(
                 "io.pbft.trials.Main",
                 List.of(
@@ -135,8 +136,14 @@ public final class ChaosCommand implements Callable<Integer> {
             launcher = bug.install(Objects.requireNonNull(launcher.getParent()), out.resolve("work/planted"));
         }
         Schedule schedule = new Schedule(seed, faults == null ? List.of(Fault.Kind.values()) : faults);
-        Settings settings =
-                new Settings(seed, schedule, Duration.ofSeconds(Math.round(60 * minutes)), keys, out, launcher);
+        Settings settings = new Settings(
+                seed,
+                schedule,
+                Duration.ofSeconds(Math.round(60 * minutes)),
+                keys,
+                out,
+                launcher,
+                Optional.ofNullable(bug));
         System.out.println("Seed " + seed + ": " + schedule.describe() + (bug == null ? "" : ", planted " + bug));
         // The links get their delay after the preload, which it would only prolong.
         try (Sites sites = new Sites(Cluster.CLIENT_SITE + 1, new Link(0, 0, 0, 0))) {
@@ -145,26 +152,28 @@ public final class ChaosCommand implements Callable<Integer> {
         }
     }
 
-    private int report(Optional<Throwable> failure, boolean judgedGrowth, Path out) {
+    private int report(List<Throwable> problems, boolean judgedGrowth, Path out) {
         String run = "seed " + seed + ": ";
         String logs = ". The logs are in " + out;
         String growth = judgedGrowth ? "" : ", but the run was too short to judge growth";
-        if (failure.isEmpty() && bug != null) {
+        if (problems.isEmpty() && bug != null) {
             System.out.println("FAILED: " + run + "no check caught " + bug + growth + logs);
             return FAILED;
         }
-        if (failure.isEmpty()) {
+        if (problems.isEmpty()) {
             System.out.println((judgedGrowth ? "PASSED: " : "INCOMPLETE: ") + run + "no check failed" + growth);
             return judgedGrowth ? 0 : INCOMPLETE;
         }
-        if (!(failure.get() instanceof Violation violation)) {
-            LOG.error("The trial cannot continue", failure.get());
-            System.out.println("ERROR: " + run + failure.get() + logs);
-            return CANNOT_RUN;
+        for (Throwable problem : problems) {
+            if (bug != null && bug.caughtBy == Problems.checkOf(problem)) {
+                System.out.println("CAUGHT: " + run + Problems.describe(problem));
+                return 0;
+            }
         }
-        boolean caught = bug != null && bug.caughtBy == violation.check();
-        System.out.println((caught ? "CAUGHT: " : "FAILED: ") + run + violation.check() + ": "
-                + String.valueOf(violation.getMessage()).replace('\n', ' ') + (caught ? "" : logs));
-        return caught ? 0 : FAILED;
+        Throwable first = problems.get(0);
+        String others = problems.size() > 1 ? " (the first of " + problems.size() + " problems)" : "";
+        System.out.println(
+                (first instanceof Violation ? "FAILED: " : "ERROR: ") + run + Problems.describe(first) + others + logs);
+        return first instanceof Violation ? FAILED : CANNOT_RUN;
     }
 }

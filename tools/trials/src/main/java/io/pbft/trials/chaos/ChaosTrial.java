@@ -10,13 +10,15 @@ import java.time.Instant;
 import java.util.List;
 import java.util.Locale;
 import java.util.Objects;
-import java.util.Optional;
-import java.util.concurrent.CompletableFuture;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
-/** One run of the trial. A thread at the clients' site plays it, while the calling thread watches for a failed check. */
+/** One run of the trial. A thread at the clients' site plays it, while the calling thread watches the servers. */
 final class ChaosTrial {
+    private static final Logger LOG = LoggerFactory.getLogger(ChaosTrial.class);
+
     private final Settings settings;
     private final Sites sites;
     private final Cluster cluster;
@@ -26,9 +28,7 @@ final class ChaosTrial {
     private final Server frontEnd;
     private final long startNanos = System.nanoTime();
 
-    /** Completes with the first failure, or with empty if all checks have passed. */
-    private final CompletableFuture<Optional<Throwable>> outcome = new CompletableFuture<>();
-
+    private final Problems problems = new Problems(this::printProblem);
     private volatile @Nullable GrowthCheck growth;
     private volatile boolean measuringGrowth;
     private volatile String ledgerSummary = "not audited";
@@ -36,61 +36,72 @@ final class ChaosTrial {
     ChaosTrial(Settings settings, Sites sites) throws IOException {
         this.settings = settings;
         this.sites = sites;
-        this.cluster = sites.call(Cluster.CLIENT_SITE, () -> new Cluster(settings, sites));
-        this.workload = new Workload(settings, pauses);
+        this.cluster = sites.call(Cluster.CLIENT_SITE, () -> new Cluster(settings, sites, problems));
+        this.workload = new Workload(settings, pauses, problems);
         this.injector = new FaultInjector(settings, cluster, pauses);
         List<String> launcher = Stream.concat(Stream.of("env"), settings.launcherCommand().stream())
                 .toList();
         this.frontEnd = new Server("etcd", sites, Cluster.CLIENT_SITE, launcher, settings.out());
     }
 
-    /** Runs the trial, prints its summary, and returns the first failure. Threads remain, so the JVM must exit next. */
-    Optional<Throwable> run() throws IOException, InterruptedException {
+    /** Runs the trial, prints its summary, and returns its problems. Threads remain, so the JVM must exit next. */
+    List<Throwable> run() throws IOException, InterruptedException {
         // A thread inherits the network namespace of the thread that starts it.
-        sites.call(Cluster.CLIENT_SITE, () -> {
-            new Thread(this::playOrFail, "trial").start();
-            return true;
+        Thread player = sites.call(Cluster.CLIENT_SITE, () -> {
+            Thread thread = new Thread(this::playUntilError, "trial");
+            thread.start();
+            return thread;
         });
-        while (!outcome.isDone()) {
-            try {
-                watch();
-            } catch (Violation e) {
-                fail(e);
-            }
-            Thread.sleep(500);
+        do {
+            player.join(500);
+            watch();
+        } while (player.isAlive() && !mustEndEarly());
+        // These checks need no working cluster, so they also apply to a run that ended early.
+        workload.checkRemainingKeys();
+        if (measuringGrowth) {
+            Objects.requireNonNull(growth).check(problems);
         }
-        if (outcome.join().isPresent()) {
+        List<Throwable> found = problems.close();
+        if (!found.isEmpty()) {
             saveEvidence();
         }
         frontEnd.kill();
         cluster.machines.forEach(machine -> machine.server.kill());
         printSummary();
-        return outcome.join();
+        return found;
     }
 
-    private void fail(Throwable cause) {
-        outcome.complete(Optional.of(cause));
+    /** After a halt, further episodes would exceed the tolerated faults and overwrite the evidence. */
+    private boolean mustEndEarly() {
+        return problems.hasFailed(Violation.Check.HALT)
+                || settings.bug()
+                        .filter(bug -> problems.hasFailed(bug.caughtBy))
+                        .isPresent();
     }
 
-    private void watch() throws IOException {
-        frontEnd.checkRunning();
+    private void watch() throws InterruptedException {
+        problems.attempt(frontEnd::checkRunning);
         for (Machine machine : cluster.machines) {
-            machine.server.checkRunning();
+            problems.attempt(machine.server::checkRunning);
         }
-        pauses.check();
+        problems.attempt(pauses::check);
         if (measuringGrowth) {
             Objects.requireNonNull(growth).sampleDescriptors();
         }
     }
 
-    private void playOrFail() {
+    /** A step that throws leaves the cluster in an unknown condition, so the remaining steps are skipped. */
+    private void playUntilError() {
         try {
             play();
-            watch();
-            outcome.complete(Optional.empty());
         } catch (Throwable e) {
-            fail(e);
+            problems.add(e);
         }
+    }
+
+    private void printProblem(Throwable problem) {
+        print("problem: " + Problems.describe(problem));
+        LOG.error("The problem was found here", problem);
     }
 
     private void play() throws IOException, InterruptedException {
@@ -114,9 +125,9 @@ final class ChaosTrial {
                 () -> frontEnd.logSinceStart().contains(EtcdStore.ADDRESS));
         try (PbftClient first = connect(0, Store.DEADLINE);
                 PbftClient second = connect(1, Store.DEADLINE)) {
-            workload.start("client 0", new KvStore(new KvClient(first)), this::fail);
-            workload.start("client 1", new KvStore(new KvClient(second)), this::fail);
-            workload.start("the etcd front end", new EtcdStore(cluster.http), this::fail);
+            workload.start("client 0", new KvStore(new KvClient(first)));
+            workload.start("client 1", new KvStore(new KvClient(second)));
+            workload.start("the etcd front end", new EtcdStore(cluster.http));
             pauses.resume();
             cluster.awaitHealthy();
             playEpisodes();
@@ -124,30 +135,36 @@ final class ChaosTrial {
             injector.restartAll();
             awaitProgress();
             pauses.suspend();
-            workload.finish();
+            workload.stop();
+            problems.attempt(workload::readRemainingKeys);
         }
         frontEnd.kill();
         print("auditing the ledgers");
-        ledgerSummary = LedgerAudit.run(cluster, workload.kvWrites(), settings.work());
+        ledgerSummary = LedgerAudit.run(cluster, workload.kvWrites(), settings.work(), problems);
     }
 
     private void playEpisodes() throws IOException, InterruptedException {
         GrowthCheck resources = new GrowthCheck(cluster.longLived(), frontEnd);
         growth = resources;
         measuringGrowth = true;
-        resources.sampleSizes();
+        problems.attempt(resources::sampleSizes);
         long end = System.nanoTime() + settings.duration().toNanos();
-        // Episodes on a large state are long, so the time may be over before there are enough samples.
-        boolean mustJudge = settings.duration().compareTo(GrowthCheck.SIZE_SPAN) >= 0;
-        while ((System.nanoTime() - end < 0 || (mustJudge && !resources.isComplete())) && !outcome.isDone()) {
+        // Episodes on a large state are long, so the time may be over before there are enough samples and faults.
+        boolean fullRun = settings.duration().compareTo(GrowthCheck.SIZE_SPAN) >= 0;
+        while (System.nanoTime() - end < 0 || (fullRun && needsMoreEpisodes(resources))) {
             Schedule.Episode episode = settings.schedule().next();
             print(episode.describe());
             injector.play(episode);
             awaitProgress();
-            resources.sampleSizes();
+            problems.attempt(resources::sampleSizes);
         }
         measuringGrowth = false;
-        resources.check();
+        resources.check(problems);
+    }
+
+    private boolean needsMoreEpisodes(GrowthCheck resources) {
+        return problems.isEmpty()
+                && (!resources.isComplete() || settings.schedule().isInFirstRound());
     }
 
     /** Keeps the next outage from excusing a client that has not recovered from the last one. */

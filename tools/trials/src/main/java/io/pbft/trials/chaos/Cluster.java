@@ -33,9 +33,11 @@ final class Cluster {
     final List<Machine> machines = new CopyOnWriteArrayList<>();
 
     private final Settings settings;
+    private final Problems problems;
     private int organizations;
 
-    Cluster(Settings settings, Sites sites) {
+    Cluster(Settings settings, Sites sites, Problems problems) {
+        this.problems = problems;
         this.settings = settings;
         this.sites = sites;
         this.operators = new Operators(settings, members);
@@ -113,7 +115,9 @@ final class Cluster {
         for (Machine member : members) {
             await(Violation.Check.LEDGER, member.name + " has the whole ledger", () -> {
                 Optional<ReplicaStatus> status = member.status();
-                status.ifPresent(present -> checkIntact(member.name, present, member.wasCorrupted()));
+                if (status.isPresent()) {
+                    problems.attempt(() -> checkIntact(member.name, status.get(), member.wasCorrupted()));
+                }
                 return status.map(ReplicaStatus::ledger)
                         .filter(ledger -> ledger.entries() > 0 && !ledger.hasGaps())
                         .isPresent();

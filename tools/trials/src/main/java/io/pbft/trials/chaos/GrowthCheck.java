@@ -73,8 +73,10 @@ final class GrowthCheck {
     }
 
     /** Judges the whole run. An earlier verdict would mistake the filling of caches for a leak. */
-    void check() {
-        trends.forEach(Trend::check);
+    void check(Problems problems) throws InterruptedException {
+        for (Trend trend : trends) {
+            problems.attempt(trend::check);
+        }
     }
 
     boolean isComplete() {

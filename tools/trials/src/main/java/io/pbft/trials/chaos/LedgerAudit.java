@@ -7,6 +7,7 @@ import io.pbft.replica.server.ReplicaStatus;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Optional;
@@ -23,34 +24,32 @@ final class LedgerAudit {
      * @param writes the number of operations that the ledger must at least contain
      * @return a summary
      */
-    static String run(Cluster cluster, long writes, Path work) throws IOException, InterruptedException {
-        cluster.await(
-                Violation.Check.LEDGER, "all replicas have certified the same ledger", () -> isCertified(cluster));
+    static String run(Cluster cluster, long writes, Path work, Problems problems) throws InterruptedException {
+        problems.attempt(() -> cluster.await(
+                Violation.Check.LEDGER, "all replicas have certified the same ledger", () -> isCertified(cluster)));
         cluster.members.forEach(member -> member.server.kill());
         Path genesis = cluster.operators.genesisForAudit();
         Path head = work.resolve("head");
-        String summary = "";
+        List<String> verified = new ArrayList<>();
         for (Machine member : cluster.members) {
-            Operators.Result result = Operators.attempt(
-                    "ledger verify --json",
-                    member.folder().ledger(),
-                    List.of("--genesis", genesis, "--save-head", head),
-                    Files.exists(head) ? List.of("--head", head) : List.of());
-            summary = judge(member.name, result, writes);
+            Operators.Result result =
+                    audit("ledger verify --json", member, genesis, head, List.of("--save-head", head));
+            problems.attempt(() -> verified.add(judge(member.name, result, writes)));
         }
         Machine newest = cluster.members.get(cluster.members.size() - 1);
-        requireSuccess(
-                newest.name,
-                Operators.attempt(
-                        "ledger replay",
-                        newest.folder().ledger(),
-                        "--genesis",
-                        genesis,
-                        "--head",
-                        head,
-                        "--work-dir",
-                        work));
-        return cluster.members.size() + " copies verified and one replayed, " + summary;
+        Operators.Result replay = audit("ledger replay", newest, genesis, head, List.of("--work-dir", work));
+        boolean replayed = problems.attempt(() -> requireSuccess(newest.name, replay));
+        return verified.size() + " copies verified and " + (replayed ? "one" : "none") + " replayed"
+                + (verified.isEmpty() ? "" : ", " + verified.get(verified.size() - 1));
+    }
+
+    private static Operators.Result audit(String command, Machine owner, Path genesis, Path head, List<?> options) {
+        return Operators.attempt(
+                command,
+                owner.folder().ledger(),
+                List.of("--genesis", genesis),
+                Files.exists(head) ? List.of("--head", head) : List.of(),
+                options);
     }
 
     private static boolean isCertified(Cluster cluster) throws InterruptedException {

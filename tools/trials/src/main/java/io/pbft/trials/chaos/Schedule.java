@@ -53,6 +53,7 @@ final class Schedule {
     private final List<Fault.Kind> kinds;
     private final List<Fault.Kind> round = new ArrayList<>();
     private int replicas;
+    private int episodes;
 
     Schedule(long seed, List<Fault.Kind> kinds) {
         // The first values of Random are similar for adjacent seeds.
@@ -74,7 +75,12 @@ final class Schedule {
         return kinds.contains(Fault.Kind.RECOVERY) || kinds.contains(Fault.Kind.BYZANTINE);
     }
 
+    boolean isInFirstRound() {
+        return episodes < kinds.size();
+    }
+
     Episode next() {
+        episodes++;
         Fault first = fault(nextKind());
         List<Fault> faults = new ArrayList<>(List.of(first));
         List<Fault.Kind> further =

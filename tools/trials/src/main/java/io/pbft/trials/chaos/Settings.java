@@ -3,14 +3,17 @@ package io.pbft.trials.chaos;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
+import java.util.Optional;
 
 /**
  * The options of a run, and the limits that follow from them.
  *
  * @param out the directory for the logs
  * @param launcher the {@code pbft} script that starts the servers
+ * @param bug the planted bug, whose detection ends the run
  */
-record Settings(long seed, Schedule schedule, Duration duration, int keys, Path out, Path launcher) {
+record Settings(
+        long seed, Schedule schedule, Duration duration, int keys, Path out, Path launcher, Optional<PlantedBug> bug) {
     /** From this size on, the servers need the optimizing compiler and a larger heap. */
     static final int MANY_KEYS = 500_000;
 

@@ -13,7 +13,6 @@ import java.util.Random;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.atomic.AtomicLong;
-import java.util.function.Consumer;
 
 /** The clients' load, which checks its own history while it runs. */
 final class Workload {
@@ -37,6 +36,7 @@ final class Workload {
 
     private final Settings settings;
     private final PauseCheck pauses;
+    private final Problems problems;
     private final KeyPool registers = new KeyPool("register/");
     private final KeyPool counters = new KeyPool("counter/");
     private final KeyPool etcdKeys = new KeyPool("etcd/");
@@ -48,7 +48,8 @@ final class Workload {
     private final AtomicLong kvWrites = new AtomicLong();
     private volatile boolean stopping;
 
-    Workload(Settings settings, PauseCheck pauses) {
+    Workload(Settings settings, PauseCheck pauses, Problems problems) {
+        this.problems = problems;
         this.settings = settings;
         this.pauses = pauses;
     }
@@ -75,25 +76,28 @@ final class Workload {
         return String.format(Locale.ROOT, "preloaded/%010d", index);
     }
 
-    /** Starts the workers of one client. They report a failed check to {@code onFailure}. */
-    void start(String client, Store store, Consumer<Throwable> onFailure) {
+    /** Starts the workers of one client. */
+    void start(String client, Store store) {
         pauses.onProgress(client);
         for (int i = 0; i < WORKERS_PER_CLIENT; i++) {
             Worker worker = new Worker(workers.size(), client, store);
             Thread thread = new Thread(worker, "worker-" + workers.size());
-            thread.setUncaughtExceptionHandler((failed, cause) -> onFailure.accept(cause));
+            thread.setUncaughtExceptionHandler((failed, cause) -> problems.add(cause));
             workers.add(worker);
             threads.add(thread);
             thread.start();
         }
     }
 
-    /** Stops the workers, and reads and checks all remaining keys. */
-    void finish() throws InterruptedException {
+    void stop() throws InterruptedException {
         stopping = true;
         for (Thread thread : threads) {
             thread.join();
         }
+    }
+
+    /** Adds the final value of each remaining key to its history. */
+    void readRemainingKeys() throws InterruptedException {
         for (KeyPool pool : List.of(registers, counters, etcdKeys)) {
             Worker reader = workers.stream()
                     .filter(worker -> worker.usesEtcd() == pool.equals(etcdKeys))
@@ -104,9 +108,22 @@ final class Workload {
                     throw new Violation(
                             Violation.Check.PAUSE, "Cannot read " + history.key() + " from a healthy cluster");
                 }
-                reader.check(history);
             }
         }
+    }
+
+    void checkRemainingKeys() throws InterruptedException {
+        for (KeyPool pool : List.of(registers, counters, etcdKeys)) {
+            for (KeyHistory history : pool.remaining()) {
+                problems.attempt(() -> check(pool, history));
+            }
+        }
+    }
+
+    private void check(KeyPool pool, KeyHistory history) {
+        long operations = history.check();
+        checked.addAndGet(operations);
+        checkedOnEtcd.addAndGet(pool.equals(etcdKeys) ? operations : 0);
     }
 
     /** Returns the number of acknowledged writes to the key-value service, all of which the ledger must contain. */
@@ -140,7 +157,7 @@ final class Workload {
         public void run() {
             try {
                 while (!stopping) {
-                    step();
+                    problems.attempt(this::step);
                     // Half of the operations follow each other at once, so that they overlap with those of other
                     // workers.
                     Thread.sleep(random.nextBoolean() ? 0 : random.nextInt(2 * THINK_MILLIS_MAX));
@@ -171,7 +188,7 @@ final class Workload {
                 for (Call.Kind last : List.of(Call.Kind.ORDERED_READ, Call.Kind.DELETE)) {
                     perform(rested.get(), Call.of(last));
                 }
-                check(rested.get());
+                check(pool, rested.get());
             }
         }
 
@@ -205,12 +222,6 @@ final class Workload {
                 kvWrites.addAndGet(usesEtcd() ? 0 : 1);
             }
             return true;
-        }
-
-        void check(KeyHistory history) {
-            long operations = history.check();
-            checked.addAndGet(operations);
-            checkedOnEtcd.addAndGet(usesEtcd() ? operations : 0);
         }
     }
 }

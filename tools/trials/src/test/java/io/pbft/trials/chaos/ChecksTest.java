@@ -9,6 +9,7 @@ import io.pbft.replica.server.ReplicaStatus;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.function.IntToLongFunction;
 import org.junit.jupiter.api.Test;
@@ -32,6 +33,21 @@ class ChecksTest {
                 .isInstanceOf(Violation.class);
         trendOf(minute -> minute % 3 * 100L * minute, 30).check();
         trendOf(minute -> minute < 10 ? 0 : 1_000, 30).check();
+    }
+
+    @Test
+    void repeatedFailuresOfOneCheckDoNotHideOtherProblems() throws InterruptedException {
+        List<Throwable> announced = new ArrayList<>();
+        Problems problems = new Problems(announced::add);
+        for (int i = 0; i < 100; i++) {
+            problems.add(new Violation(Violation.Check.LINEARIZABILITY, "key " + i / 2));
+        }
+        assertThat(problems.attempt(() -> Programs.run("false"))).isFalse();
+        problems.add(new Violation(Violation.Check.HALT, "replica"));
+        assertThat(problems.close())
+                .isEqualTo(announced)
+                .extracting(Throwable::getMessage)
+                .containsExactly("key 0", "key 1", "key 2", "Cannot run [false]: ", "replica");
     }
 
     @Test
