@@ -106,7 +106,8 @@ final class Operators {
     void addClient(int client) throws IOException {
         Path directory = clientDirectory(client);
         installGenesis(directory);
-        pass(members, "client add --public-key", mail(run(directory, "key generate")));
+        // An expelled organization loses its clients, and no episode expels the oldest one.
+        pass(members, "client add --org", members.get(0).name, "--public-key", mail(run(directory, "key generate")));
         run(directory, "key install client-" + client);
     }
 
