@@ -155,10 +155,15 @@ final class OrgCreateCommand implements Callable<Integer> {
                 replicas);
     }
 
-    /** A replica that already runs keeps its key, because its cluster is about to adopt a charter. */
+    /**
+     * A replica that already runs keeps its key if its cluster is about to adopt a charter. In a cluster with a charter, the
+     * listed replica belongs to a different organization, which may have been expelled since.
+     */
     private static PublicKey replicaKey(ClusterDirectory directory, String address) throws IOException {
         Optional<ReplicaInfo> running =
-                directory.hasConfig() ? OrgCommand.replicaAt(directory.readNewestConfig(), address) : Optional.empty();
+                directory.hasConfig() && !directory.readNewestConfig().charter().exists()
+                        ? OrgCommand.replicaAt(directory.readNewestConfig(), address)
+                        : Optional.empty();
         return running.isPresent() ? running.get().publicKey() : new UnassignedKeyStore(directory.path()).generate();
     }
 

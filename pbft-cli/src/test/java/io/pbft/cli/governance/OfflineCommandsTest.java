@@ -98,6 +98,15 @@ class OfflineCommandsTest {
         orgs.assertPrivateKeysStayedHome();
     }
 
+    /** The genesis still lists a founder's replica after its expulsion, and a newcomer may take over the address. */
+    @Test
+    void newcomerGetsANewReplicaKeyAtTheAddressOfAFounder() throws Exception {
+        orgs.run("successor", "genesis install", genesis, approvals);
+        Path descriptor = orgs.create("successor", 1, Consortium.Custody.FILE);
+        assertThat(Documents.descriptor(descriptor).replicas().get(0).key())
+                .isNotEqualTo(cluster.replicas().get(0).publicKey());
+    }
+
     @Test
     void founderRefusesAGenesisThatReplacesItsDescriptor() throws Exception {
         Path forged = orgs.mail(orgs.run("attacker", "org create --name delta --replica 127.0.0.1:4"));
