@@ -102,7 +102,7 @@ public final class ChaosCommand implements Callable<Integer> {
         }
         Path work = Files.createDirectory(out.resolve("work"));
         // Linux kills the child if this process dies, and the child's servers if the child dies.
-        // Without a network of its own, a thread that belongs to no site could reach a real host with a site's address.
+        // In the host's network, a thread that belongs to no site could reach a real host with a site's address.
         List<String> command =
                 new ArrayList<>(List.of("setpriv", "--pdeathsig", "KILL", "unshare", "--mount", "--net"));
         command.addAll(Subprocess.javaCommand(

@@ -6,7 +6,7 @@ import java.util.List;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
-/** Collects the problems of a run, so that one failed check does not hide the results of the others. Thread-safe. */
+/** Collects the problems of a run, so that a failed check does not hide the results of the others. Thread-safe. */
 final class Problems {
     /** Keeps a fault that affects every key from burying the other checks. */
     static final int PER_CHECK_MAX = 3;
