@@ -128,12 +128,16 @@ public final class PbftProcess implements AutoCloseable {
         List<ProcessHandle> descendants =
                 process.isAlive() ? process.descendants().toList() : List.of();
         try {
-            // The descendants exit first, because an orphan counts as alive until the system's init process reaps it.
             descendants.forEach(ProcessHandle::destroyForcibly);
-            Eventually.holds("the descendants exit", () -> descendants.stream().noneMatch(ProcessHandle::isAlive));
+            Eventually.holds("the descendants exit", () -> descendants.stream().noneMatch(PbftProcess::isRunning));
         } finally {
             process.toHandle().destroyForcibly();
             process.onExit().join();
         }
+    }
+
+    /** A killed process counts as alive until it is reaped, which a container's init process may never do. */
+    private static boolean isRunning(ProcessHandle handle) {
+        return handle.isAlive() && handle.info().command().isPresent();
     }
 }
