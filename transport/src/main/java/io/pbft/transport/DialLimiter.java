@@ -12,7 +12,7 @@ import java.util.Queue;
  *
  * <p>Concurrent handshakes share one thread on each side, so they all finish at about the same time. If there are too many,
  * they all exceed the handshake timeout and start again. An attempt that waits here has no running timeout. The limit
- * applies to each replica separately, so that a silent replica cannot delay the connections to the others.
+ * applies to each replica separately, so that a silent replica cannot delay the connections to other replicas.
  */
 final class DialLimiter {
     /** An attempt takes two round trips, so this allows 100 connections per second to a replica that is 80 ms away. */

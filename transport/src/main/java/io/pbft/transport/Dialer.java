@@ -69,12 +69,14 @@ final class Dialer {
         return peer.equals(replica) && address.equals(where);
     }
 
-    /** Resolves the host name for every attempt, because the node may have moved. */
     private void resolveAndDial() {
-        executeUnlessClosing(resolver, () -> {
-            InetSocketAddress resolved = new InetSocketAddress(address.getHostString(), address.getPort());
-            limiter.acquire(address, () -> executeUnlessClosing(eventLoop, () -> dial(resolved)));
-        });
+        limiter.acquire(address, () -> executeUnlessClosing(resolver, this::resolve));
+    }
+
+    /** Resolves the host name for every attempt, and only after its wait, because the node may have moved. */
+    private void resolve() {
+        InetSocketAddress resolved = new InetSocketAddress(address.getHostString(), address.getPort());
+        executeUnlessClosing(eventLoop, () -> dial(resolved));
     }
 
     private void executeUnlessClosing(Executor executor, Runnable task) {
