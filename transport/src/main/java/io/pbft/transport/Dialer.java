@@ -3,6 +3,7 @@ package io.pbft.transport;
 import io.netty.bootstrap.Bootstrap;
 import io.netty.channel.Channel;
 import io.netty.channel.ChannelFuture;
+import io.netty.channel.EventLoop;
 import io.netty.handler.ssl.SslHandler;
 import io.pbft.protocol.NodeId;
 import java.net.InetSocketAddress;
@@ -28,7 +29,7 @@ final class Dialer {
     private final TransportCounters counters;
     private final Executor resolver;
     private final DialLimiter limiter;
-    private final Executor eventLoop;
+    private final EventLoop eventLoop;
     private volatile boolean stopped;
     private volatile boolean singleAttempt;
 
@@ -39,7 +40,7 @@ final class Dialer {
             TransportConfig.Timing timing,
             TransportCounters counters,
             TransportThreads threads,
-            Executor eventLoop) {
+            EventLoop eventLoop) {
         this.peer = peer;
         this.address = address;
         this.bootstrap = bootstrap;
@@ -105,7 +106,7 @@ final class Dialer {
             } else {
                 counters.count(Incident.DIAL_FAILED);
                 LOG.debug("cannot dial {} at {}: {}", peer, resolved, String.valueOf(done.cause()));
-                scheduleRedial(connecting.channel());
+                scheduleRedial();
             }
         });
     }
@@ -118,14 +119,15 @@ final class Dialer {
         long since = System.nanoTime();
         channel.closeFuture().addListener(closed -> {
             backoff.onConnectionClosed(TimeUnit.NANOSECONDS.toMillis(System.nanoTime() - since));
-            scheduleRedial(channel);
+            scheduleRedial();
         });
     }
 
-    private void scheduleRedial(Channel channel) {
-        if (stopped || singleAttempt || channel.eventLoop().isShuttingDown()) {
+    /** A failed attempt has no event loop of its own if its socket could not be created. */
+    private void scheduleRedial() {
+        if (stopped || singleAttempt || eventLoop.isShuttingDown()) {
             return;
         }
-        channel.eventLoop().schedule(this::resolveAndDial, backoff.nextMillis(), TimeUnit.MILLISECONDS);
+        eventLoop.schedule(this::resolveAndDial, backoff.nextMillis(), TimeUnit.MILLISECONDS);
     }
 }

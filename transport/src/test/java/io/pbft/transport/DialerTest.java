@@ -1,0 +1,56 @@
+package io.pbft.transport;
+
+import static io.pbft.transport.TransportFixture.R0;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.netty.bootstrap.Bootstrap;
+import io.netty.channel.ChannelException;
+import io.netty.channel.ChannelInboundHandlerAdapter;
+import io.netty.channel.EventLoop;
+import java.net.InetAddress;
+import java.net.InetSocketAddress;
+import java.nio.channels.ServerSocketChannel;
+import java.util.concurrent.atomic.AtomicInteger;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
+
+@Timeout(60)
+class DialerTest {
+    /** More failures than the limiter has slots, so that a slot that is never released also fails the test. */
+    private static final int FAILURES = DialLimiter.ATTEMPTS_MAX + 1;
+
+    @Test
+    void dialerConnectsAfterItCouldNotCreateSockets() throws Exception {
+        try (ServerSocketChannel peer = ServerSocketChannel.open();
+                TransportThreads threads = new TransportThreads("dialer", 1)) {
+            peer.bind(new InetSocketAddress(InetAddress.getLoopbackAddress(), 0));
+            EventLoop eventLoop = threads.eventLoops().next();
+            AtomicInteger attempts = new AtomicInteger();
+            Bootstrap bootstrap = new Bootstrap()
+                    .group(eventLoop)
+                    .channelFactory(() -> {
+                        if (attempts.incrementAndGet() <= FAILURES) {
+                            throw new ChannelException("Too many open files");
+                        }
+                        return Sockets.newClientChannel();
+                    })
+                    .handler(new ChannelInboundHandlerAdapter());
+            Dialer dialer = new Dialer(
+                    R0,
+                    (InetSocketAddress) peer.getLocalAddress(),
+                    bootstrap,
+                    new TransportConfig.Timing(600_000, 500, 600_000, 1, 2),
+                    new TransportCounters(),
+                    threads,
+                    eventLoop);
+
+            dialer.start();
+
+            try (var connection = peer.accept()) {
+                dialer.stop();
+                assertThat(connection.isConnected()).isTrue();
+                assertThat(attempts).hasValue(FAILURES + 1);
+            }
+        }
+    }
+}
