@@ -26,8 +26,9 @@ import org.junit.jupiter.params.provider.CsvSource;
 @Timeout(PbftProcess.TIMEOUT_SECONDS)
 class ProposingCommandsTest {
     private static final List<ReplicaServer> SERVERS = new ArrayList<>();
-    private static final List<Integer> PORTS = FreePorts.reserveOn("127.0.0.1", 5);
+    private static final List<Integer> PORTS = FreePorts.reserveOn("127.0.0.1", 7);
     private static Consortium orgs;
+    private static List<Object> approvedGenesis;
 
     /** Acme can approve alone, and generates the keys of all replicas on a separate machine. */
     @BeforeAll
@@ -41,7 +42,9 @@ class ProposingCommandsTest {
                 "acme",
                 "genesis build --threshold 1 --parameter ledger=1",
                 orgs.mail(orgs.run("acme", create.toString()))));
-        orgs.run("acme", "genesis install", genesis, orgs.approve("genesis", genesis, "acme"));
+        approvedGenesis =
+                List.of(genesis, orgs.approve("genesis", genesis, "acme").get(0));
+        orgs.run("acme", "genesis install", approvedGenesis);
         for (int id = 0; id < 4; id++) {
             Path pack = new ClusterDirectory(orgs.dir("acme")).publicPackFile(id);
             start("machine", ReplicaPack.unpackIfAbsent(pack, new ClusterDirectory(orgs.dir("machine"))));
@@ -111,6 +114,23 @@ class ProposingCommandsTest {
         assertThat(removalWarning()).contains("replica 4 does not report its ledger", "data directory of replica 1");
         pass("member remove 4");
         assertThat(orgs.run("acme", "config")).doesNotContain("replica-4");
+    }
+
+    @Test
+    void newcomerJoinsFromTheGenesisWithTheIdOfAFormerMember() throws Exception {
+        int port = 5;
+        for (String org : List.of("birch", "cedar")) {
+            orgs.run(org, "genesis install", approvedGenesis);
+            Path descriptor = orgs.create(org, PORTS.get(port++), Consortium.Custody.FILE);
+            Path admission = orgs.propose("acme", "org admit", descriptor);
+            orgs.pass(admission, "acme");
+            orgs.run(org, "org join", admission);
+            start(org, 4);
+            assertThat(orgs.run("acme", "member wait")).contains("[0, 1, 2, 3, 4]");
+
+            SERVERS.remove(4).close();
+            pass("org expel " + org);
+        }
     }
 
     @Test

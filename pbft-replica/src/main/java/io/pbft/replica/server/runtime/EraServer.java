@@ -80,12 +80,12 @@ public final class EraServer implements AutoCloseable {
         this.context = new EraContext(id, cluster, folder, options, this::driver);
         this.primaryHandover = new PrimaryHandover(context.inbox);
         EraStore eras = new EraStore(folder);
-        MissedEraFinder missedEras =
-                context.resources.add(new MissedEraFinder(id, cluster, folder, context.connectedMembers, missed));
         JarServices services = JarServices.of(stateMachine);
         try {
             Bytes privateKey = ReplicaIdentity.loadOrPromoteKey(cluster, id, folder);
             Ed25519 scheme = Ed25519.accelerated();
+            MissedEraFinder missedEras = context.resources.add(new MissedEraFinder(
+                    id, scheme.signer(privateKey).publicKey(), cluster, folder, context.connectedMembers, missed));
             EraConfiguration configuration = new EraConfiguration(id, cluster, folder, stateMachine, before != null);
             PeerConfigTracker neighbours = configuration.peerConfigs();
             AtomicReference<Map<Integer, PublicKey>> served = new AtomicReference<>(Map.of());
@@ -118,7 +118,7 @@ public final class EraServer implements AutoCloseable {
                     jars,
                     primaryHandover,
                     this::monitoring,
-                    proof -> endEra(proof, eras, next));
+                    proof -> endEra(proof, eras, missedEras, next));
             EraCore.StartParameters start =
                     new EraCore.StartParameters(config, sealer(scheme, privateKey), stateMachine, disk, recovered);
             this.core = new EraCore(context, start, network, outbox, replies, listener, this::monitoring);
@@ -191,8 +191,14 @@ public final class EraServer implements AutoCloseable {
                 && !Readiness.hasQuorum(context.cluster.quorum(), context.connectedMembers.size());
     }
 
-    private void endEra(Link proof, EraStore eras, Consumer<ClusterConfig> next) {
+    private void endEra(Link proof, EraStore eras, MissedEraFinder missedEras, Consumer<ClusterConfig> next) {
         ClusterConfig following = context.cluster.next(proof);
+        if (missedEras.mustSkip(following)) {
+            // Peers accept the learner only after that member has left, so their greetings start the search for later
+            // eras.
+            LOG.info("replica {} skips the eras in which a former member had its ID", context.id);
+            return;
+        }
         eras.storeEra(proof, following);
         next.accept(following);
     }

@@ -3,6 +3,7 @@ package io.pbft.replica.server.runtime;
 import io.pbft.checkpoint.StorageFailure;
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.KeyFiles;
+import io.pbft.crypto.PublicKey;
 import io.pbft.protocol.ClusterConfig;
 import io.pbft.protocol.ClusterConfig.ReplicaInfo;
 import io.pbft.protocol.Link;
@@ -29,7 +30,8 @@ import org.slf4j.LoggerFactory;
 
 /**
  * Finds the current era for a replica that its peers cannot lead there with LINK messages. Either it does not know their
- * keys, because they were renewed while it was offline, or it needs older proofs than they hold in memory.
+ * keys, because they were renewed while it was offline, or it needs older proofs than they hold in memory, or it is a
+ * learner that must skip the eras in which a former member had its ID.
  *
  * <p>The peers are not trusted. Every proof needs the signatures that a client requires, which is more than a LINK
  * needs, so retired keys gain nothing from this path. Thread-safe.
@@ -40,6 +42,7 @@ final class MissedEraFinder implements AutoCloseable {
     private static final long PAUSE_SECONDS_MAX = 60;
 
     private final int id;
+    private final PublicKey ownKey;
     private final ClusterConfig cluster;
     private final ReplicaFolder directory;
     private final Set<Integer> connectedMembers;
@@ -56,15 +59,25 @@ final class MissedEraFinder implements AutoCloseable {
      */
     MissedEraFinder(
             int id,
+            PublicKey ownKey,
             ClusterConfig cluster,
             ReplicaFolder directory,
             Set<Integer> connectedMembers,
             Consumer<ClusterConfig> onEraFound) {
         this.id = id;
+        this.ownKey = ownKey;
         this.cluster = cluster;
         this.directory = directory;
         this.connectedMembers = connectedMembers;
         this.onEraFound = onEraFound;
+    }
+
+    /** Returns whether this replica is a learner, and a former member has its ID in the given later era. */
+    boolean mustSkip(ClusterConfig later) {
+        return !cluster.era().members().has(id)
+                && later.replica(id)
+                        .filter(member -> !member.publicKey().equals(ownKey))
+                        .isPresent();
     }
 
     void onGreeting(int member, Bytes greeting) {
@@ -110,10 +123,11 @@ final class MissedEraFinder implements AutoCloseable {
                 .filter(peer -> peer.id() != id
                         && (!connectedMembers.contains(peer.id()) || membersFarAhead.contains(peer.id())))
                 .toList();
-        ProofRecorder follower = new ProofRecorder();
+        ClusterConfig target = cluster;
         for (Path key : List.of(directory.key(), directory.nextKey())) {
             try {
-                if (!peers.isEmpty() && follower.provenConfig.equals(cluster) && Files.exists(key)) {
+                if (!peers.isEmpty() && target.equals(cluster) && Files.exists(key)) {
+                    ProofRecorder follower = new ProofRecorder();
                     new ProofSearch(
                                     NodeId.replica(id),
                                     KeyFiles.readPrivate(key),
@@ -121,13 +135,14 @@ final class MissedEraFinder implements AutoCloseable {
                                     0,
                                     ProofSearch.TIMEOUT)
                             .run(cluster, peers, follower);
+                    target = follower.target;
                 }
             } catch (KeyFiles.KeyFileException e) {
                 LOG.warn("replica {} cannot query its peers for later eras: {}", id, e.getMessage());
             }
         }
-        if (!follower.provenConfig.equals(cluster) && !Thread.currentThread().isInterrupted()) {
-            onEraFound.accept(follower.provenConfig);
+        if (!target.equals(cluster) && !Thread.currentThread().isInterrupted()) {
+            onEraFound.accept(target);
         }
     }
 
@@ -135,17 +150,24 @@ final class MissedEraFinder implements AutoCloseable {
     private final class ProofRecorder implements ProofSearch.Listener {
         private volatile ClusterConfig provenConfig = cluster;
 
+        /** The newest proven era that this replica can enter. */
+        private volatile ClusterConfig target = cluster;
+
         @Override
         public boolean onProven(List<Link> proofs) {
             ClusterConfig next = provenConfig;
+            ClusterConfig enterable = target;
             List<Link> followed = new ArrayList<>();
             for (Link proof : proofs) {
-                if (next.era().members().has(id)
-                        && !proof.plan().plan().members().has(id)) {
+                boolean isMember = enterable.era().members().has(id);
+                if (isMember && !proof.plan().plan().members().has(id)) {
                     break;
                 }
                 next = next.next(proof);
                 followed.add(proof);
+                if (isMember || !mustSkip(next)) {
+                    enterable = next;
+                }
             }
             try {
                 new ProofFiles(directory.path()).add(followed);
@@ -154,6 +176,7 @@ final class MissedEraFinder implements AutoCloseable {
                 return false;
             }
             provenConfig = next;
+            target = enterable;
             return followed.size() == proofs.size();
         }
     }
