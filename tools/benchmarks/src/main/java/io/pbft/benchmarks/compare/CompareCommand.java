@@ -111,6 +111,13 @@ public final class CompareCommand implements Callable<Integer> {
     private List<Integer> rates = List.of();
 
     @Option(
+            names = "--warm-up-min",
+            paramLabel = "S",
+            defaultValue = "45",
+            description = "Seconds for which the JIT compilers of the servers warm up at least (${DEFAULT-VALUE}).")
+    private int warmUpMin;
+
+    @Option(
             names = "--warm-up-max",
             paramLabel = "S",
             defaultValue = "75",
@@ -198,6 +205,7 @@ public final class CompareCommand implements Callable<Integer> {
             int clients,
             double openLoopShare,
             int seconds,
+            int warmUpSecondsMin,
             int warmUpSecondsMax,
             int cellWarmUpSecondsMax,
             int budgetSeconds,
@@ -233,6 +241,7 @@ public final class CompareCommand implements Callable<Integer> {
                 identities,
                 orDefault(openLoopShare, defaults.openLoopShare()),
                 orDefault(seconds, defaults.seconds()),
+                Math.min(warmUpMin, warmUpMax),
                 warmUpMax,
                 cellWarmUpMax,
                 orDefault(budget, Integer.MAX_VALUE),

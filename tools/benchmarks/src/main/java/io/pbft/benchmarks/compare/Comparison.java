@@ -28,8 +28,8 @@ import org.jspecify.annotations.Nullable;
 final class Comparison {
     private static final ObjectMapper JSON = new ObjectMapper();
 
-    /** The minimum warm-up before the first cell, which gives the JIT compilers time to finish. */
-    private static final int SERVICE_WARM_UP_SECONDS_MIN = 45;
+    /** etcd's servers are native programs, so only the client's JIT compiler needs to warm up. */
+    private static final int CLIENT_WARM_UP_SECONDS = 45;
 
     private static final int CELL_WARM_UP_SECONDS_MIN = 3;
 
@@ -116,7 +116,7 @@ final class Comparison {
                     throw new IOException("a server of " + name + " has ended; its log is in " + directory);
                 }
             }
-            warmUpService(client, sites == null ? 100 : WARM_UP_IN_FLIGHT_ACROSS_SITES);
+            warmUpService(name, client, sites == null ? 100 : WARM_UP_IN_FLIGHT_ACROSS_SITES);
             for (WorkloadCell cell : missingCells(round, name)) {
                 if (!fitsTimeBudget(cellSeconds())) {
                     return false;
@@ -150,11 +150,11 @@ final class Comparison {
                 hosts, host, Subprocess.javaCommand(List.of("-Xmx1g"), arguments), directory.resolve("client.log"));
     }
 
-    private void warmUpService(Subprocess client, int inFlight) throws IOException {
+    private void warmUpService(String name, Subprocess client, int inFlight) throws IOException {
         WorkloadCell hot = new WorkloadCell(
                 WorkloadCell.Operation.PUT, 100, plan.clients(), Math.max(inFlight, plan.clients()), 0);
-        client.sendLine(Math.min(SERVICE_WARM_UP_SECONDS_MIN, plan.warmUpSecondsMax()) + " " + plan.warmUpSecondsMax()
-                + " 0.1 " + hot.encode());
+        int min = Math.min(plan.warmUpSecondsMin(), name.equals("etcd") ? CLIENT_WARM_UP_SECONDS : Integer.MAX_VALUE);
+        client.sendLine(min + " " + plan.warmUpSecondsMax() + " 0.1 " + hot.encode());
         String[] steady = client.awaitLine("STEADY").split(" ", -1);
         client.sendLine("go");
         double perSecond =
