@@ -113,7 +113,7 @@ final class LedgerVerifyCommand implements Callable<Integer> {
         lines.add("The ledger is valid: " + Failures.pluralize(report.operations(), "operation") + " in "
                 + head.tree().size() + (head.tree().size() == 1 ? " entry." : " entries."));
         lines.add("It reaches sequence number " + head.certificate().seq() + " in era "
-                + head.config().era().number() + ", with the root "
+                + head.config().era().number() + ", with the ledger root "
                 + head.tree().root().toHex() + ".");
         report.lastEntry()
                 .ifPresent(entry -> lines.add(
