@@ -44,7 +44,7 @@
 
   <properties>
     <!-- The version of every module and package. -->
-    <revision>0.4.0-SNAPSHOT</revision>
+    <revision>0.4.0</revision>
     <maven.compiler.release>17</maven.compiler.release>
     <!-- The profile "unchecked" overrides these two. -->
     <classes.directory>classes</classes.directory>
