@@ -42,6 +42,7 @@ class PlantedBugsTest {
         "handover-not-held-down, calm",
         "no-write-throttle, calm",
         "last-stable-forgotten, checkpoints",
+        "chunk-not-verified, robustness",
         "blame-across-checkpoints, blame",
         "left-out-for-all, robustness",
         "recovery-key-changes-parameters, access",
