@@ -326,7 +326,9 @@ final class RollingUpgrade {
     }
 
     private String command(String version, String... words) throws Exception {
-        List<String> all = new ArrayList<>(List.of("io.pbft.cli.Main"));
+        // The launcher starts short commands with these options.
+        List<String> all =
+                new ArrayList<>(List.of("-XX:TieredStopAtLevel=1", "-Dpbft.accelerator=off", "io.pbft.cli.Main"));
         all.addAll(List.of(words));
         Process process = java(version, all.toArray(String[]::new))
                 .redirectError(ProcessBuilder.Redirect.INHERIT)
