@@ -18,7 +18,11 @@ public final class ClusterProbe {
 
     private ClusterProbe() {}
 
-    /** Returns each replica's status or the reason for its absence, ordered by ID. */
+    /**
+     * Returns each replica's status or the reason for its absence, ordered by ID.
+     *
+     * @param timeout how much later than the first response a slow replica's response may arrive
+     */
     public static List<ProbeResult> queryAll(ClientKey client, ClusterConfig cluster, Duration timeout) {
         List<ReplicaQuery> queries = new ArrayList<>();
         try (TransportThreads threads = new TransportThreads("status", 1)) {
@@ -28,12 +32,8 @@ public final class ClusterProbe {
                 }
                 queries.forEach(ReplicaQuery::start);
                 List<ProbeResult> seen = awaitResults(queries, timeout);
-                // If every replica seems slow, this machine may be the cause, so wait longer.
-                return seen.stream().noneMatch(result -> result.news() != null)
-                                && seen.stream()
-                                        .anyMatch(result ->
-                                                result.problem().equals(ProbeResult.UNRESPONSIVE) || result.silent())
-                        ? awaitResults(queries, timeout.multipliedBy(TIMEOUT_EXTENSION_FACTOR))
+                return seen.stream().anyMatch(ClusterProbe::isSlow)
+                        ? awaitResults(queries, remainingTime(queries, timeout))
                         : seen;
             } finally {
                 queries.parallelStream().forEach(ReplicaQuery::close);
@@ -66,6 +66,22 @@ public final class ClusterProbe {
                 queries.parallelStream().forEach(ReplicaQuery::close);
             }
         }
+    }
+
+    private static boolean isSlow(ProbeResult result) {
+        return result.silent() || result.problem().equals(ProbeResult.UNRESPONSIVE);
+    }
+
+    /**
+     * Returns how much longer to wait for slow replicas. The time before the first response does not count against them,
+     * because a new JVM on a busy machine can spend all of it on loading TLS and the JSON parser.
+     */
+    private static Duration remainingTime(List<ReplicaQuery> queries, Duration timeout) {
+        return queries.stream()
+                .flatMap(query -> query.timeSinceResponse().stream())
+                .max(Comparator.naturalOrder())
+                .map(timeout::minus)
+                .orElse(timeout.multipliedBy(TIMEOUT_EXTENSION_FACTOR));
     }
 
     private static List<ProbeResult> awaitResults(List<ReplicaQuery> queries, Duration timeout) {

@@ -24,7 +24,9 @@ import java.net.InetSocketAddress;
 import java.net.Socket;
 import java.net.SocketTimeoutException;
 import java.net.UnknownHostException;
+import java.time.Duration;
 import java.util.Map;
+import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.ArrayBlockingQueue;
 import java.util.concurrent.BlockingQueue;
@@ -47,6 +49,7 @@ final class ReplicaQuery implements FrameHandler, AutoCloseable {
     private final ClusterConfig.ReplicaInfo replica;
     private final Transport transport;
     private final CompletableFuture<ProbeResult> pendingStatus = new CompletableFuture<>();
+    private final CompletableFuture<Long> respondedNanos = pendingStatus.thenApply(status -> System.nanoTime());
 
     /** The unread response. Additional, unsolicited responses are dropped. */
     private final BlockingQueue<EraProofChain.ProofResponse> proofResponses = new ArrayBlockingQueue<>(1);
@@ -90,6 +93,13 @@ final class ReplicaQuery implements FrameHandler, AutoCloseable {
         } catch (ExecutionException e) {
             throw new IllegalStateException("nothing fails this future", e);
         }
+    }
+
+    /** Returns empty if the replica's status has not arrived. */
+    Optional<Duration> timeSinceResponse() {
+        return pendingStatus.isDone()
+                ? Optional.of(Duration.ofNanos(System.nanoTime() - respondedNanos.join()))
+                : Optional.empty();
     }
 
     /**

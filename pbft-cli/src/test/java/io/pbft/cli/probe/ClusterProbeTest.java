@@ -19,6 +19,7 @@ import io.pbft.protocol.message.Checkpoint;
 import io.pbft.protocol.message.CheckpointCertificate;
 import io.pbft.protocol.message.Signed;
 import io.pbft.protocol.proof.EraProofChain;
+import io.pbft.replica.server.status.ProbeResult;
 import io.pbft.transport.FrameHandler;
 import io.pbft.transport.InboundConnection;
 import io.pbft.transport.Lane;
@@ -41,7 +42,7 @@ import java.util.concurrent.atomic.AtomicInteger;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.Test;
 
-/** Tests status queries with an outdated {@code cluster.json}. */
+/** Tests status queries with slow replicas or an outdated {@code cluster.json}. */
 class ClusterProbeTest {
     private static final int ERAS = 3;
     private static final Duration PATIENCE = Duration.ofMinutes(1);
@@ -126,7 +127,7 @@ class ClusterProbeTest {
                     .ifPresent(answer -> from.respond(Lane.BULK, answer)));
         }
 
-        private Bytes status(long nonce) {
+        private static Bytes status(long nonce) {
             byte[] news = ("{\"status\":{\"state\":\"NORMAL\",\"era\":" + ERAS
                             + "},\"ready\":true,\"notReady\":\"\",\"version\":\"\"}")
                     .getBytes(StandardCharsets.UTF_8);
@@ -135,6 +136,29 @@ class ClusterProbeTest {
                     .putLong(nonce)
                     .put(news)
                     .array());
+        }
+
+        @Override
+        public void onPeerConnection(NodeId peer, boolean up) {}
+    }
+
+    /** Sends its status with a delay, which starts once it has the query and {@code after} has completed. */
+    private record DelayedReplica(CompletableFuture<Void> after, int seconds, CompletableFuture<Void> responded)
+            implements FrameHandler {
+        DelayedReplica(CompletableFuture<Void> after, int seconds) {
+            this(after, seconds, new CompletableFuture<>());
+        }
+
+        @Override
+        public void onFrame(InboundConnection from, Bytes frame) {
+            if (EraProofChain.decodeRequest(frame).isEmpty()) {
+                Bytes status = Replica.status(frame.asReadOnlyBuffer().getLong(1));
+                Runnable respond = () -> {
+                    from.respond(Lane.PRIORITY, status);
+                    responded.complete(null);
+                };
+                var unused = after.thenRunAsync(respond, CompletableFuture.delayedExecutor(seconds, TimeUnit.SECONDS));
+            }
         }
 
         @Override
@@ -175,6 +199,23 @@ class ClusterProbeTest {
             return ClusterProbe.discoverConfig(new ClientKey(0, key("client")), first, PATIENCE)
                     .era()
                     .number();
+        } finally {
+            servers.forEach(Transport::close);
+        }
+    }
+
+    /** A command that starts slowly receives only the first response before its timeout. */
+    @Test
+    void timeoutOfSlowReplicasStartsAtFirstResponse() {
+        DelayedReplica first = new DelayedReplica(CompletableFuture.completedFuture(null), 4);
+        DelayedReplica later = new DelayedReplica(first.responded(), 3);
+        DelayedReplica silent = new DelayedReplica(new CompletableFuture<>(), 0);
+        List<Transport> servers = List.of(server(0, first), server(1, later), server(2, later), server(3, silent));
+        try {
+            List<ProbeResult> results =
+                    ClusterProbe.queryAll(new ClientKey(0, key("client")), cluster(servers), Duration.ofMillis(6_900));
+            assertThat(results).extracting(result -> result.news() != null).containsExactly(true, true, true, false);
+            assertThat(results.get(3).silent()).isTrue();
         } finally {
             servers.forEach(Transport::close);
         }
