@@ -81,6 +81,14 @@ class ReleaseScriptTest {
     }
 
     @Test
+    void reportNamesTheFailedTestOfAMavenStage() throws Exception {
+        createRepository("""
+                stage build 1 '' 'echo "[ERROR] Failures: "; echo "[ERROR]   StoreTest.reopens:92"; seq 30; false' fine
+                """);
+        assertThat(run(1, ".ci/release")).contains("StoreTest.reopens:92");
+    }
+
+    @Test
     void resultOfAnotherCommitIsShownButNotCounted() throws Exception {
         String first = createRepository("""
                 stage trial-1 1 '' 'echo fine' fine
