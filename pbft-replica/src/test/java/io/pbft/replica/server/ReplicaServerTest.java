@@ -89,12 +89,23 @@ class ReplicaServerTest {
         assertThat(ReplicaFolder.of(directory, 0).admin()).doesNotExist();
     }
 
+    private static void awaitConnectedPeers(ReplicaServer server, int count) throws InterruptedException {
+        while (server.status().connectedReplicas().size() != count) {
+            if (Thread.interrupted()) {
+                throw new InterruptedException("Expected " + count + " connected peers: " + server.status());
+            }
+            Thread.onSpinWait();
+        }
+    }
+
     private static void awaitReady(TestCluster cluster, int id) throws Exception {
         int port = cluster.servers.get(id).adminPort();
-        for (int i = 0; i < OPERATIONS_MAX && get(port, "/health/ready").statusCode() != 200; i++) {
+        HttpResponse<String> response = get(port, "/health/ready");
+        for (int i = 0; i < OPERATIONS_MAX && response.statusCode() != 200; i++) {
             run(cluster, new KvOperation.Increment(KEY, 1));
+            response = get(port, "/health/ready");
         }
-        assertThat(get(port, "/health/ready").body()).isEqualTo("ready\n");
+        assertThat(response.body()).isEqualTo("ready\n");
     }
 
     @Test
@@ -102,6 +113,8 @@ class ReplicaServerTest {
     void replicaIsReadyOnlyIfConnectedToAQuorum() throws Exception {
         try (TestCluster cluster = new TestCluster(directory)) {
             run(cluster, new KvOperation.Put(KEY, Bytes.utf8("1")));
+            // Readiness needs only two of the three peers.
+            awaitConnectedPeers(cluster.servers.get(0), TestCluster.REPLICAS - 1);
             awaitReady(cluster, 0);
             int port = cluster.servers.get(0).adminPort();
             assertThat(get(port, "/metrics").body())
@@ -116,9 +129,7 @@ class ReplicaServerTest {
             cluster.stop(2);
             cluster.stop(3);
             // Replica 0 notices the closed connections asynchronously.
-            while (cluster.servers.get(0).status().connectedReplicas().size() > 1) {
-                Thread.onSpinWait();
-            }
+            awaitConnectedPeers(cluster.servers.get(0), 1);
             assertThat(cluster.servers.get(0).status().state()).isEqualTo("NO_QUORUM");
             HttpResponse<String> ready = get(port, "/health/ready");
             assertThat(ready.statusCode()).isEqualTo(503);
@@ -260,9 +271,7 @@ class ReplicaServerTest {
     @Tag("slow")
     void primaryHandsOverOnGracefulShutdown(int cpus) throws Exception {
         try (TestCluster cluster = new TestCluster(directory, false, Duration.ZERO, cpus)) {
-            while (cluster.servers.get(0).status().connectedReplicas().size() < TestCluster.REPLICAS - 1) {
-                Thread.onSpinWait();
-            }
+            awaitConnectedPeers(cluster.servers.get(0), TestCluster.REPLICAS - 1);
             cluster.stop(0);
             cluster.start(0);
             // No requests were pending, so only the handover can have changed the view.

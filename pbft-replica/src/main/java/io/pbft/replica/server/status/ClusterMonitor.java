@@ -83,6 +83,7 @@ public final class ClusterMonitor implements AutoCloseable {
     private final ServiceIdentity service;
     private final ReplacedPrimaries replacedPrimaries;
     private final AbuseTracker abuseTracker;
+    private final ReadinessTracker readiness;
 
     /** The time since which a quorum has been connected, or null if none is. */
     private volatile @Nullable Long quorumSinceNanos;
@@ -121,6 +122,7 @@ public final class ClusterMonitor implements AutoCloseable {
         this.registryActivationSeq = readRegistryActivationSeq(new ReplicaFolder(directory));
         this.self = self;
         this.quorum = cluster.quorum();
+        this.readiness = new ReadinessTracker(quorum);
         this.replacedPrimaries = new ReplacedPrimaries(cluster.era().members());
         cluster.replicas().forEach(replica -> addresses.put(replica.id(), replica.address()));
         this.abuseTracker = new AbuseTracker(nanoClock);
@@ -177,7 +179,8 @@ public final class ClusterMonitor implements AutoCloseable {
             } else if (quorumSinceNanos == null) {
                 quorumSinceNanos = nanoClock.getAsLong();
             }
-            if (ticks++ % TICKS_BETWEEN_POLLS == 0 || !notReadyReason(status).isEmpty()) {
+            boolean ready = notReadyReason(status).isEmpty();
+            if (ticks++ % TICKS_BETWEEN_POLLS == 0 || !ready) {
                 for (int other : status.connectedReplicas()) {
                     long nonce = nanoClock.getAsLong();
                     pendingNonces.put(other, nonce);
@@ -315,7 +318,7 @@ public final class ClusterMonitor implements AutoCloseable {
             }
         });
         Long since = quorumSinceNanos;
-        return Readiness.notReadyReason(quorum, status, others, since == null || now - since < STATUS_TIMEOUT_NANOS);
+        return readiness.update(status, others, since == null || now - since < STATUS_TIMEOUT_NANOS, now);
     }
 
     /** Returns the latest probe result for every replica, including this one. */

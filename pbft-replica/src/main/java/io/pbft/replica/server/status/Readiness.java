@@ -28,6 +28,25 @@ public final class Readiness {
      * @param waitForPeers whether to keep waiting for peers that have sent no status, which older builds never do
      */
     static String notReadyReason(Quorum quorum, ReplicaStatus local, List<ReplicaStatus> others, boolean waitForPeers) {
+        String localReason = localReason(quorum, local);
+        if (!localReason.isEmpty()) {
+            return localReason;
+        }
+        if (others.size() < quorum.weak()) {
+            return waitForPeers ? "it has not yet received the status of its peers" : "";
+        }
+        long view = weakQuorumValue(quorum, others, ReplicaStatus::view);
+        if (local.view() < view) {
+            return "it is in view " + local.view() + ", and its peers are in view " + view;
+        }
+        long executed = weakQuorumValue(quorum, others, ReplicaStatus::lastExecuted);
+        return local.lastExecuted() >= executed
+                ? ""
+                : "it has executed up to " + local.lastExecuted() + ", and its peers up to " + executed;
+    }
+
+    /** Returns why the replica is not ready regardless of its peers' progress, or an empty string. */
+    static String localReason(Quorum quorum, ReplicaStatus local) {
         int connected = local.connectedReplicas().size();
         if (local.halted() != null) {
             return "it halted: " + local.halted();
@@ -51,17 +70,7 @@ public final class Readiness {
         if (local.state().equals("VIEW_CHANGE")) {
             return "it is waiting for view " + local.view() + " to start";
         }
-        if (others.size() < quorum.weak()) {
-            return waitForPeers ? "it has not yet received the status of its peers" : "";
-        }
-        long view = weakQuorumValue(quorum, others, ReplicaStatus::view);
-        if (local.view() < view) {
-            return "it is in view " + local.view() + ", and its peers are in view " + view;
-        }
-        long executed = weakQuorumValue(quorum, others, ReplicaStatus::lastExecuted);
-        return local.lastExecuted() >= executed
-                ? ""
-                : "it has executed up to " + local.lastExecuted() + ", and its peers up to " + executed;
+        return "";
     }
 
     /** Returns the highest value that f + 1 peers have reached, because one of them is correct. */

@@ -18,6 +18,7 @@ import org.junit.jupiter.api.io.TempDir;
 
 class ReadinessTest {
     private final Quorum quorum = new Quorum(4);
+    private final ReadinessTracker tracker = new ReadinessTracker(quorum);
 
     private static ReplicaStatus status(String state, int connected, long executed) {
         List<Integer> others = List.of(1, 2, 3).subList(0, connected);
@@ -94,6 +95,35 @@ class ReadinessTest {
             seconds[0] = 66;
             assertThat(watch.healthReport().ready()).isTrue();
         }
+    }
+
+    @Test
+    void replicaThatHasCaughtUpMayTrailItsPeersForTwoSeconds() {
+        assertThat(observe(0, "NORMAL", 46, 47, 47)).contains("up to 46");
+        assertThat(observe(1_000, "NORMAL", 47, 47, 47)).isEmpty();
+        assertThat(observe(1_001, "NORMAL", 47, 48, 48)).isEmpty();
+        assertThat(observe(2_999, "NORMAL", 47, 48, 48)).isEmpty();
+        assertThat(observe(3_000, "NORMAL", 47, 48, 48)).contains("up to 47");
+        assertThat(observe(3_001, "NORMAL", 48, 48, 48)).isEmpty();
+        assertThat(observe(3_002, "NORMAL", 48, 49, 49)).isEmpty();
+    }
+
+    @Test
+    void replicaThatStopsVotingIsNotReadyUntilItHasCaughtUpAgain() {
+        assertThat(observe(0, "NORMAL", 47, 47, 47)).isEmpty();
+        assertThat(observe(1, "REJOINING", 47, 47, 47)).contains("does not vote");
+        assertThat(observe(2, "NORMAL", 47, 48, 48)).contains("up to 47");
+    }
+
+    @Test
+    void missingPeerStatusesDoNotCountAsCatchingUp() {
+        assertThat(observe(0, "NORMAL", 47, 47)).isEmpty();
+        assertThat(observe(1, "NORMAL", 47, 47, 900, 900)).contains("its peers up to 900");
+    }
+
+    private String observe(long millis, String state, long executed, long... executedByPeers) {
+        return tracker.update(
+                status(state, 3, executed), others(executedByPeers), false, TimeUnit.MILLISECONDS.toNanos(millis));
     }
 
     @Test
