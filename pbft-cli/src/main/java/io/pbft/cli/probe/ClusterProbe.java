@@ -21,7 +21,8 @@ public final class ClusterProbe {
     /**
      * Returns each replica's status or the reason for its absence, ordered by ID.
      *
-     * @param timeout how much later than the first response a slow replica's response may arrive
+     * @param timeout how much later than the first response a slow replica's response may arrive. If no replica
+     *     responds within it, the wait is extended once by a fixed time instead.
      */
     public static List<ProbeResult> queryAll(ClientKey client, ClusterConfig cluster, Duration timeout) {
         List<ReplicaQuery> queries = new ArrayList<>();
