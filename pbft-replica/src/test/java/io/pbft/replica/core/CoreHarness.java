@@ -35,6 +35,7 @@ import io.pbft.protocol.message.Prepare;
 import io.pbft.protocol.message.PreparedCertificate;
 import io.pbft.protocol.message.Proposal;
 import io.pbft.protocol.message.Signed;
+import io.pbft.protocol.message.StableProof;
 import io.pbft.protocol.message.ViewChange;
 import io.pbft.protocol.message.client.BroadcastRequest;
 import io.pbft.protocol.message.client.Request;
@@ -728,8 +729,13 @@ public final class CoreHarness {
 
     /** Erases the disk of a crashed replica. */
     void loseDisk(int id) {
+        node(id).snapshots.clear();
+        loseJournal(id);
+    }
+
+    /** Erases the journal of a crashed replica, including the proof of its stable checkpoint, but not its state. */
+    void loseJournal(int id) {
         Node node = node(id);
-        node.snapshots.clear();
         node.stable = node.era.base();
         forgetPromises(node);
     }
@@ -907,5 +913,19 @@ public final class CoreHarness {
 
     public static boolean carries(Envelope letter, Class<? extends Statement> kind) {
         return letter.message() instanceof Signed<?> signed && kind.isInstance(signed.statement());
+    }
+
+    /** Returns the checkpoint that a message proves or votes for, or 0 for any other message. */
+    static long provenCheckpoint(Envelope letter) {
+        if (letter.message() instanceof StableProof proof) {
+            return proof.certificate().seq();
+        }
+        boolean votes = carries(letter, Checkpoint.class);
+        return votes
+                ? ((Signed<?>) letter.message())
+                        .as(Checkpoint.class)
+                        .statement()
+                        .seq()
+                : 0;
     }
 }

@@ -10,13 +10,14 @@ import io.pbft.protocol.message.CheckpointCertificate;
 import io.pbft.protocol.message.Commit;
 import io.pbft.protocol.message.Prepare;
 import io.pbft.protocol.message.Signed;
-import io.pbft.protocol.message.StableProof;
 import io.pbft.protocol.message.Status;
 import io.pbft.protocol.message.ViewChange;
 import io.pbft.replica.core.checkpoint.IdleCheckpointTrigger;
 import java.util.List;
 import org.junit.jupiter.api.DisplayName;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /** Tests that a replica that lost its disk votes only above all of its possible earlier votes (rule: lost disk). */
 class RejoinTest {
@@ -87,7 +88,7 @@ class RejoinTest {
         order(3);
         loseDiskOf(3);
         long bound = 2L * world.parameters.window();
-        world.link = letter -> letter.to() != 3 || provenCheckpoint(letter) < bound;
+        world.link = letter -> letter.to() != 3 || CoreHarness.provenCheckpoint(letter) < bound;
         for (int i = 0; i < 26; i++) {
             order(1);
             world.tick(12);
@@ -102,18 +103,34 @@ class RejoinTest {
         assertThat(world.node(3).report().status()).isEqualTo(ReplicaReport.Status.NORMAL);
     }
 
-    /** Returns the checkpoint that a message proves or votes for, or 0 for any other message. */
-    private static long provenCheckpoint(CoreHarness.Envelope letter) {
-        if (letter.message() instanceof StableProof proof) {
-            return proof.certificate().seq();
+    @ParameterizedTest
+    @ValueSource(ints = {4, 12, 16, 40})
+    void replicaThatKeptItsStateRejoinsIfCheckpointProofArrivesLate(int stateSeq) {
+        order(stateSeq);
+        world.crash(3);
+        world.loseJournal(3);
+        world.node(3).signedStatements.clear();
+        // The replica learns that it is behind and receives one peer's CHECKPOINT, but nothing that moves its window.
+        world.link = letter -> letter.to() != 3
+                || (CoreHarness.carries(letter, Checkpoint.class)
+                        && letter.from().index() == 0)
+                || letter.message() instanceof Status;
+        world.restart(3, true);
+        order(world.parameters.checkpointInterval());
+        world.tick(100);
+        assertThat(world.node(3).report().stableCheckpoint()).isZero();
+        assertThat(world.node(3).report().lastExecuted()).isEqualTo(stateSeq);
+        assertThat(world.node(3).signedStatements).isEmpty();
+
+        world.link = letter -> true;
+        for (int i = 0; i < 60; i++) {
+            order(1);
+            world.tick(7);
         }
-        boolean votes = CoreHarness.carries(letter, Checkpoint.class);
-        return votes
-                ? ((Signed<?>) letter.message())
-                        .as(Checkpoint.class)
-                        .statement()
-                        .seq()
-                : 0;
+        // After this crash, the quorum needs the rejoined replica.
+        world.crash(2);
+        order(10);
+        assertThat(world.node(3).executed).hasSize(submitted).isEqualTo(world.node(0).executed);
     }
 
     @Test

@@ -133,6 +133,10 @@ public final class CheckpointVotes {
      * not prove stability and must not be stored or sent as a certificate.
      */
     public @Nullable CheckpointCertificate highestWeakCertificate(int self, int weak, long above, long end) {
+        if (above >= end) {
+            // A replica that lost only its journal may have executed beyond the end of its window.
+            return null;
+        }
         TreeSet<Long> numbers = new TreeSet<>(Comparator.reverseOrder());
         bySender.values()
                 .forEach(votes ->

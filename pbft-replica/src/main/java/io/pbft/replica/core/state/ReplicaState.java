@@ -43,6 +43,9 @@ import org.jspecify.annotations.Nullable;
  * ^ slots start above h                       ^ nothing is accepted above this
  * </pre>
  *
+ * <p>A replica that lost its journal but kept its state restarts with h at the start of the era. Until it adopts a
+ * stable checkpoint from its peers, {@code lastExecuted} may therefore be any distance above h + L.
+ *
  * <p>Not thread-safe.
  */
 public final class ReplicaState {
