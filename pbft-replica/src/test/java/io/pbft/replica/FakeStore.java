@@ -118,6 +118,11 @@ public final class FakeStore implements StateStore {
     }
 
     @Override
+    public boolean hasUnfinishedInstall() {
+        return false;
+    }
+
+    @Override
     public StateInstall install(long at, Digest certified) {
         return new MemoryStateStore(new MemoryStateStore.Disk()).install(at, certified);
     }

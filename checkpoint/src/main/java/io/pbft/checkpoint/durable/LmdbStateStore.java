@@ -455,6 +455,11 @@ public final class LmdbStateStore implements StateStore {
     }
 
     @Override
+    public boolean hasUnfinishedInstall() {
+        return activeInstall != null;
+    }
+
+    @Override
     public StateInstall install(long seq, Digest root) {
         requireHealthy();
         TreeInstall before = activeInstall;

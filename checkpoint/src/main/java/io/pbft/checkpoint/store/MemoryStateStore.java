@@ -261,6 +261,11 @@ public final class MemoryStateStore implements StateStore {
     }
 
     @Override
+    public boolean hasUnfinishedInstall() {
+        return activeInstall != null;
+    }
+
+    @Override
     public StateInstall install(long seq, Digest root) {
         TreeInstall before = activeInstall;
         if (before != null) {

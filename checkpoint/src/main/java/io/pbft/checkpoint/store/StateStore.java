@@ -117,6 +117,9 @@ public interface StateStore extends AutoCloseable {
      */
     StateInstall install(long seq, Digest root);
 
+    /** Returns whether an {@link #install} has started and has not replaced the state yet. */
+    boolean hasUnfinishedInstall();
+
     /**
      * Sets a hook that the installing thread calls between small units of work. The hook may block to yield the CPU. No
      * checkpoint is written while it blocks.

@@ -81,11 +81,12 @@ public final class SharedStorage implements Executor, AutoCloseable {
     }
 
     /**
-     * Returns whether there was no failure and the state is exactly that of {@code checkpoint}. Must be called while no
-     * core is running.
+     * Returns whether there was no failure, the state is exactly that of {@code checkpoint}, and no transfer or
+     * rollback can still replace it. Must be called while no core is running.
      */
     public synchronized boolean isAtCheckpoint(CheckpointCertificate checkpoint, long executed) {
         return failure == null
+                && !openStores().store().hasUnfinishedInstall()
                 && executed == checkpoint.seq()
                 && openStores().store().durableSeq() == checkpoint.seq()
                 && openStores().store().durableRoot().equals(checkpoint.state());
