@@ -62,6 +62,27 @@ class EraTransitionTest extends ReconfigurableCluster {
     }
 
     @Test
+    void replicaThatRestartsAtBoundaryWithOldStableCheckpointHelpsToEndEra() {
+        long boundary = 16;
+        long lastInterval = boundary - world.parameters.checkpointInterval();
+        world.link = letter -> CoreHarness.provenCheckpoint(letter) < (letter.to() == 3 ? lastInterval : boundary);
+        assertThat(adopt(plan(1, world.parameters, 0, 0, 1, 2, 3))).isEqualTo(Verdict.DONE);
+        tickUntil(20, () -> world.node(3).snapshots.containsKey(boundary));
+        world.crash(3);
+        world.restart(3);
+        assertThat(world.node(3).report().stableCheckpoint()).isLessThan(lastInterval);
+
+        // After this crash, the boundary certificate needs the restarted replica.
+        world.crash(2);
+        world.link = letter -> true;
+        tickUntil(2_000, () -> inEra(1, 0, 1, 3));
+        assertThat(world.node(3).era.base().seq()).isEqualTo(boundary);
+        ask();
+        world.tick(5);
+        allExecutedEverything(0, 1, 3);
+    }
+
+    @Test
     void newReplicaReplacesMember() {
         ask();
         world.deliver();

@@ -88,10 +88,20 @@ final class StateTransferTrigger {
                 >= timeout + state.connections.extensionTicks();
         if (state.lastExecuted() >= target.seq()) {
             // The replica has executed far enough, so wait for the local checkpoint if there will be one.
-            return stuck && !expectsLocalCheckpoint(target.seq()) ? target : null;
+            return stuck && (!expectsLocalCheckpoint(target.seq()) || isNeededToSignBoundary(target)) ? target : null;
         }
         boolean outOfReach = state.lastExecuted() < target.seq() - retainedDecisionCount();
         return outOfReach || stuck ? target : null;
+    }
+
+    /**
+     * Returns whether the replica has taken the era's last checkpoint, but may sign it only after it adopts {@code
+     * target}. It must not wait for the last checkpoint to become stable, because the quorum may need its signature.
+     */
+    private boolean isNeededToSignBoundary(CheckpointCertificate target) {
+        return state.localCheckpoints.root(state.eraBoundary()) != null
+                && !DivergenceRecovery.isLastIntervalOfEra(state, state.lowWaterMark())
+                && DivergenceRecovery.isLastIntervalOfEra(state, target.seq());
     }
 
     /**
