@@ -4,6 +4,7 @@ import ch.qos.logback.classic.Level;
 import ch.qos.logback.classic.LoggerContext;
 import ch.qos.logback.classic.spi.ILoggingEvent;
 import ch.qos.logback.classic.spi.IThrowableProxy;
+import ch.qos.logback.classic.spi.StackTraceElementProxy;
 import ch.qos.logback.classic.spi.ThrowableProxyUtil;
 import ch.qos.logback.core.Appender;
 import ch.qos.logback.core.ConsoleAppender;
@@ -107,12 +108,25 @@ public final class LogSetup {
             line.append(oneLine(event.getFormattedMessage()));
             for (IThrowableProxy at = event.getThrowableProxy(); at != null; at = at.getCause()) {
                 line.append(" <- ").append(at.getClassName()).append(": ").append(oneLine(at.getMessage()));
+                if (!includeStackTraces && event.getLevel().isGreaterOrEqual(Level.ERROR)) {
+                    line.append(origin(at));
+                }
                 for (int i = 0; includeStackTraces && i < at.getStackTraceElementProxyArray().length; i++) {
                     line.append(System.lineSeparator()).append("    ");
                     line.append(at.getStackTraceElementProxyArray()[i].getSTEAsString());
                 }
             }
             return line.append(System.lineSeparator()).toString();
+        }
+
+        /** Returns the innermost stack frame in pbft, because a rare error may not recur with {@code --verbose}. */
+        private static String origin(IThrowableProxy error) {
+            for (StackTraceElementProxy frame : error.getStackTraceElementProxyArray()) {
+                if (frame.getStackTraceElement().getClassName().startsWith("io.pbft.")) {
+                    return " " + frame.getSTEAsString();
+                }
+            }
+            return "";
         }
 
         /** Messages may quote clients and peers, which must not be able to forge lines or control a terminal. */

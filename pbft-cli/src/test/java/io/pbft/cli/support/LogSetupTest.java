@@ -1,6 +1,7 @@
 package io.pbft.cli.support;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.catchThrowable;
 
 import ch.qos.logback.classic.Level;
 import com.fasterxml.jackson.databind.JsonNode;
@@ -26,6 +27,23 @@ class LogSetupTest {
         }
         assertThat(log.toString(StandardCharsets.UTF_8))
                 .contains("Peer: name \\x1b[2J <- java.lang.IllegalStateException: two\\x0d lines");
+    }
+
+    @Test
+    void textLogNamesTheOriginOfAnErrorOnOneLine() {
+        Throwable thrownByJdk = catchThrowable(() -> Integer.parseInt("x"));
+        PrintStream before = System.err;
+        ByteArrayOutputStream log = new ByteArrayOutputStream();
+        System.setErr(new PrintStream(log, true, StandardCharsets.UTF_8));
+        try {
+            LogSetup.setUp(Level.INFO, false, LogSetup.Format.TEXT);
+            LoggerFactory.getLogger("a.b.Server").error("halted", thrownByJdk);
+        } finally {
+            System.setErr(before);
+            LogSetup.setUp(Level.WARN, false, LogSetup.Format.TEXT);
+        }
+        assertThat(log.toString(StandardCharsets.UTF_8))
+                .containsPattern("Server: halted <- .* at .*LogSetupTest.java:\\d+");
     }
 
     @Test
