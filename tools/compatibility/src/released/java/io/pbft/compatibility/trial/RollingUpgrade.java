@@ -189,6 +189,7 @@ final class RollingUpgrade {
         for (int id = 0; id < REPLICAS; id++) {
             awaitReady(id);
         }
+        checkReleasedCommand();
         clients.add(client("released", released, 0));
         clients.add(client("today's", today, 1));
         step("three released replicas and one of today's");
@@ -210,9 +211,10 @@ final class RollingUpgrade {
         step("newest services and a size limit activated");
         System.out.println("new client: " + command(today, "client", "add", "--dir", cluster.toString()));
         end();
+        checkReleasedCommand();
     }
 
-    /** Checks that the current command distinguishes the builds, and that the released command reads a current replica. */
+    /** Checks that the current command distinguishes the builds. */
     private void checkMixedCluster() throws Exception {
         System.out.println(command(today, "upgrade", "status", "--dir", cluster.toString()));
         List<String> builds = builds(today);
@@ -222,9 +224,19 @@ final class RollingUpgrade {
                         && builds.lastIndexOf(expected) == REPLICAS - 2
                         && builds.stream().distinct().count() == 2,
                 "upgrade status does not distinguish the builds: " + builds);
+    }
+
+    /**
+     * Checks that the released command reads current replicas. The load must not be running, because a released command
+     * counts its own startup against its status timeout. On busy CPUs, it misses even replicas of its own release.
+     */
+    private void checkReleasedCommand() throws Exception {
         command(released, "status", "--dir", cluster.toString());
         if (!release.equals(FIRST_RELEASE)) {
-            require(!builds(released).contains("null"), "the released command cannot read every replica's status");
+            List<String> builds = builds(released);
+            require(
+                    builds.size() == REPLICAS && !builds.contains("null"),
+                    "the released command cannot read every replica's status: " + builds);
         }
     }
 
