@@ -211,7 +211,10 @@ final class RollingUpgrade {
         step("newest services and a size limit activated");
         System.out.println("new client: " + command(today, "client", "add", "--dir", cluster.toString()));
         end();
-        checkReleasedCommand();
+        // The activation added administrators to cluster.json, which the first release cannot read.
+        if (!release.equals(FIRST_RELEASE)) {
+            checkReleasedCommand();
+        }
     }
 
     /** Checks that the current command distinguishes the builds. */
