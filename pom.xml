@@ -46,8 +46,7 @@
     <!-- The version of every module and package. -->
     <revision>0.4.0</revision>
     <maven.compiler.release>17</maven.compiler.release>
-    <!-- The profile "unchecked" overrides these two. -->
-    <classes.directory>classes</classes.directory>
+    <!-- The profile "main-only" overrides this. -->
     <test.compile.phase>test-compile</test.compile.phase>
     <!-- The profile "release" attaches sources and Javadoc earlier, so that they can be signed. -->
     <attach.phase>install</attach.phase>
@@ -88,7 +87,7 @@
     <errorprone.version>2.42.0</errorprone.version>
 
     <!--
-      All default errors and warnings of Error Prone fail the build, plus a few checks for dead or misleading code.
+      The profile "checks" fails on all default errors and warnings of Error Prone, and on dead or misleading code.
       These checks are disabled:
         MissingSummary, InvalidParam, EmptyBlockTag   They concern Javadoc style, not correctness.
         StringSplitter                                It requires Guava.
@@ -218,7 +217,6 @@
   </dependencies>
 
   <build>
-    <outputDirectory>${project.build.directory}/${classes.directory}</outputDirectory>
     <resources>
       <resource><directory>src/main/resources</directory></resource>
       <!-- Every jar contains the license. -->
@@ -248,6 +246,23 @@
           </configuration>
         </plugin>
         <plugin><groupId>org.apache.maven.plugins</groupId><artifactId>maven-deploy-plugin</artifactId><version>3.1.4</version></plugin>
+        <plugin>
+          <groupId>com.diffplug.spotless</groupId>
+          <artifactId>spotless-maven-plugin</artifactId>
+          <version>3.11.0</version>
+          <configuration>
+            <lineEndings>UNIX</lineEndings>
+            <java>
+              <palantirJavaFormat>
+                <version>${palantir.version}</version>
+                <style>PALANTIR</style>
+                <formatJavadoc>false</formatJavadoc>
+              </palantirJavaFormat>
+              <trimTrailingWhitespace/>
+              <endWithNewline/>
+            </java>
+          </configuration>
+        </plugin>
       </plugins>
     </pluginManagement>
     <plugins>
@@ -282,28 +297,6 @@
         <version>3.14.1</version>
         <executions>
           <execution>
-            <id>default-compile</id>
-            <configuration>
-              <annotationProcessorPaths combine.children="append">
-                <path><groupId>com.google.errorprone</groupId><artifactId>error_prone_core</artifactId><version>${errorprone.version}</version></path>
-                <path><groupId>com.uber.nullaway</groupId><artifactId>nullaway</artifactId><version>${nullaway.version}</version></path>
-              </annotationProcessorPaths>
-              <compilerArgs>
-                <!--
-                  requires-automatic is off because some dependencies have no module descriptor.
-                  missing-explicit-ctor is off because an empty constructor adds nothing.
-                -->
-                <arg>-Xlint:all,-processing,-serial,-requires-automatic,-requires-transitive-automatic,-missing-explicit-ctor</arg>
-                <arg>-Xdoclint:all/protected,-missing</arg>
-                <arg>-Werror</arg>
-                <arg>-XDcompilePolicy=simple</arg>
-                <arg>--should-stop=ifError=FLOW</arg>
-                <arg>${javac.newer}</arg>
-                <arg>-Xplugin:ErrorProne ${errorprone.checks} ${errorprone.newer} ${nullaway.checks} ${errorprone.module.checks}</arg>
-              </compilerArgs>
-            </configuration>
-          </execution>
-          <execution>
             <id>default-testCompile</id>
             <phase>${test.compile.phase}</phase>
             <configuration>
@@ -313,18 +306,6 @@
               </compileSourceRoots>
               <!-- Tests share packages with the code under test, which the module path forbids. -->
               <useModulePath>false</useModulePath>
-              <annotationProcessorPaths combine.children="append">
-                <path><groupId>com.google.errorprone</groupId><artifactId>error_prone_core</artifactId><version>${errorprone.version}</version></path>
-                <path><groupId>com.uber.nullaway</groupId><artifactId>nullaway</artifactId><version>${nullaway.version}</version></path>
-              </annotationProcessorPaths>
-              <compilerArgs>
-                <arg>-Xlint:all,-processing,-serial</arg>
-                <arg>-Werror</arg>
-                <arg>-XDcompilePolicy=simple</arg>
-                <arg>--should-stop=ifError=FLOW</arg>
-                <arg>${javac.newer}</arg>
-                <arg>-Xplugin:ErrorProne ${errorprone.checks} ${errorprone.newer} -Xep:NullAway:OFF -XepOpt:NullAway:AnnotatedPackages=io.pbft ${errorprone.module.checks}</arg>
-              </compilerArgs>
             </configuration>
           </execution>
         </executions>
@@ -338,30 +319,6 @@
           <trimStackTrace>false</trimStackTrace>
           <useModulePath>false</useModulePath>
         </configuration>
-      </plugin>
-      <plugin>
-        <groupId>com.diffplug.spotless</groupId>
-        <artifactId>spotless-maven-plugin</artifactId>
-        <version>3.11.0</version>
-        <configuration>
-          <lineEndings>UNIX</lineEndings>
-          <java>
-            <palantirJavaFormat>
-              <version>${palantir.version}</version>
-              <style>PALANTIR</style>
-              <formatJavadoc>false</formatJavadoc>
-            </palantirJavaFormat>
-            <trimTrailingWhitespace/>
-            <endWithNewline/>
-          </java>
-        </configuration>
-        <executions>
-          <execution>
-            <id>format</id>
-            <phase>verify</phase>
-            <goals><goal>check</goal></goals>
-          </execution>
-        </executions>
       </plugin>
       <!-- Replaces ${revision} with the version in the POMs that are installed or published. -->
       <plugin>
@@ -398,8 +355,7 @@
         <artifactId>maven-javadoc-plugin</artifactId>
         <version>3.12.0</version>
         <configuration>
-          <doclint>all,-missing</doclint>
-          <failOnWarnings>true</failOnWarnings>
+          <doclint>none</doclint>
           <quiet>true</quiet>
           <detectOfflineLinks>false</detectOfflineLinks>
           <additionalJOptions><option>-J-XX:TieredStopAtLevel=1</option><option>-J-XX:+UseSerialGC</option></additionalJOptions>
@@ -428,35 +384,109 @@
   </build>
 
   <profiles>
-    <!--
-      -DskipTests compiles only the main code, without static analysis. The launcher builds this way. The classes go to a
-      directory of their own, and the compiler runs under an execution ID of its own, which names its incremental state.
-      A later "mvn verify" therefore never mistakes unchecked classes for checked ones.
-    -->
+    <!-- "mvn verify -Pchecks" adds the static checks. They are optional, because their findings depend on the JDK. -->
     <profile>
-      <id>unchecked</id>
+      <id>checks</id>
+      <build>
+        <plugins>
+          <!-- The compiler skips classes that are up to date, even if they were compiled without checks or by another JDK. -->
+          <plugin>
+            <groupId>org.apache.maven.plugins</groupId>
+            <artifactId>maven-clean-plugin</artifactId>
+            <executions>
+              <execution>
+                <id>force-recompilation</id>
+                <phase>initialize</phase>
+                <goals><goal>clean</goal></goals>
+                <configuration>
+                  <excludeDefaultDirectories>true</excludeDefaultDirectories>
+                  <filesets>
+                    <fileset>
+                      <directory>${project.build.directory}</directory>
+                      <includes><include>classes/**/*.class</include><include>test-classes/**/*.class</include></includes>
+                    </fileset>
+                  </filesets>
+                </configuration>
+              </execution>
+            </executions>
+          </plugin>
+          <plugin>
+            <groupId>org.apache.maven.plugins</groupId>
+            <artifactId>maven-compiler-plugin</artifactId>
+            <executions>
+              <execution>
+                <id>default-compile</id>
+                <configuration>
+                  <annotationProcessorPaths combine.children="append">
+                    <path><groupId>com.google.errorprone</groupId><artifactId>error_prone_core</artifactId><version>${errorprone.version}</version></path>
+                    <path><groupId>com.uber.nullaway</groupId><artifactId>nullaway</artifactId><version>${nullaway.version}</version></path>
+                  </annotationProcessorPaths>
+                  <compilerArgs>
+                    <!--
+                      requires-automatic is off because some dependencies have no module descriptor.
+                      missing-explicit-ctor is off because an empty constructor adds nothing.
+                    -->
+                    <arg>-Xlint:all,-processing,-serial,-requires-automatic,-requires-transitive-automatic,-missing-explicit-ctor</arg>
+                    <arg>-Xdoclint:all/protected,-missing</arg>
+                    <arg>-Werror</arg>
+                    <arg>-XDcompilePolicy=simple</arg>
+                    <arg>--should-stop=ifError=FLOW</arg>
+                    <arg>${javac.newer}</arg>
+                    <arg>-Xplugin:ErrorProne ${errorprone.checks} ${errorprone.newer} ${nullaway.checks} ${errorprone.module.checks}</arg>
+                  </compilerArgs>
+                </configuration>
+              </execution>
+              <execution>
+                <id>default-testCompile</id>
+                <configuration>
+                  <annotationProcessorPaths combine.children="append">
+                    <path><groupId>com.google.errorprone</groupId><artifactId>error_prone_core</artifactId><version>${errorprone.version}</version></path>
+                    <path><groupId>com.uber.nullaway</groupId><artifactId>nullaway</artifactId><version>${nullaway.version}</version></path>
+                  </annotationProcessorPaths>
+                  <compilerArgs>
+                    <arg>-Xlint:all,-processing,-serial</arg>
+                    <arg>-Werror</arg>
+                    <arg>-XDcompilePolicy=simple</arg>
+                    <arg>--should-stop=ifError=FLOW</arg>
+                    <arg>${javac.newer}</arg>
+                    <arg>-Xplugin:ErrorProne ${errorprone.checks} ${errorprone.newer} -Xep:NullAway:OFF -XepOpt:NullAway:AnnotatedPackages=io.pbft ${errorprone.module.checks}</arg>
+                  </compilerArgs>
+                </configuration>
+              </execution>
+            </executions>
+          </plugin>
+          <plugin>
+            <groupId>com.diffplug.spotless</groupId>
+            <artifactId>spotless-maven-plugin</artifactId>
+            <executions>
+              <execution>
+                <id>format</id>
+                <phase>verify</phase>
+                <goals><goal>check</goal></goals>
+              </execution>
+            </executions>
+          </plugin>
+          <plugin>
+            <groupId>org.apache.maven.plugins</groupId>
+            <artifactId>maven-javadoc-plugin</artifactId>
+            <configuration>
+              <doclint>all,-missing</doclint>
+              <failOnWarnings>true</failOnWarnings>
+            </configuration>
+          </plugin>
+        </plugins>
+      </build>
+    </profile>
+    <!-- -DskipTests builds only the main code, and loads as few plugins as possible. The launcher builds this way. -->
+    <profile>
+      <id>main-only</id>
       <activation><property><name>skipTests</name><value>true</value></property></activation>
       <properties>
-        <classes.directory>unchecked-classes</classes.directory>
         <test.compile.phase>none</test.compile.phase>
         <maven.test.skip>true</maven.test.skip>
       </properties>
       <build>
         <plugins>
-          <plugin>
-            <groupId>org.apache.maven.plugins</groupId>
-            <artifactId>maven-compiler-plugin</artifactId>
-            <executions>
-              <execution><id>default-compile</id><phase>none</phase></execution>
-              <execution>
-                <id>unchecked-compile</id>
-                <goals><goal>compile</goal></goals>
-                <configuration>
-                  <generatedSourcesDirectory>${project.build.directory}/generated-unchecked</generatedSourcesDirectory>
-                </configuration>
-              </execution>
-            </executions>
-          </plugin>
           <plugin>
             <groupId>org.apache.maven.plugins</groupId>
             <artifactId>maven-surefire-plugin</artifactId>
@@ -466,11 +496,6 @@
             <groupId>org.apache.maven.plugins</groupId>
             <artifactId>maven-enforcer-plugin</artifactId>
             <executions><execution><id>enforce</id><phase>none</phase></execution></executions>
-          </plugin>
-          <plugin>
-            <groupId>com.diffplug.spotless</groupId>
-            <artifactId>spotless-maven-plugin</artifactId>
-            <executions><execution><id>format</id><phase>none</phase></execution></executions>
           </plugin>
         </plugins>
       </build>

@@ -40,8 +40,6 @@
             <phase>generate-resources</phase>
             <goals><goal>unpack</goal></goals>
             <configuration>
-              <!-- Checked and unchecked builds each unpack into their own output directory. -->
-              <markersDirectory>${project.build.directory}/${classes.directory}-markers</markersDirectory>
               <artifactItems>
                 <artifactItem>
                   <groupId>org.lmdbjava</groupId><artifactId>native</artifactId><version>${lmdb.version}</version>
