@@ -6,6 +6,7 @@ import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import io.pbft.crypto.KeyFiles.KeyFileException;
 import java.io.IOException;
+import java.nio.charset.Charset;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -234,7 +235,8 @@ class KeyFilesTest {
         for (String mark : List.of("", "\uFEFF")) {
             Path file = directory.resolve("key" + mark.length() + ".pem");
             KeyFiles.writePrivate(file, key);
-            Files.write(file, (mark + KeyFiles.privatePem(key).replace("\n", "\r\n")).getBytes(encoding));
+            Files.write(
+                    file, (mark + KeyFiles.privatePem(key).replace("\n", "\r\n")).getBytes(Charset.forName(encoding)));
             assertThat(KeyFiles.readPrivate(file)).isEqualTo(key);
         }
     }

@@ -39,7 +39,7 @@ class ModulePathTest {
     @TempDir
     private Path folder;
 
-    private record Jdk(Path home, Runtime.Version version) {
+    record Jdk(Path home, Runtime.Version version) {
         static Optional<Jdk> at(Path home) {
             try {
                 Matcher version = VERSION.matcher(Files.readString(home.resolve("release")));

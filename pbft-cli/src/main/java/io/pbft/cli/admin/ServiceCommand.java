@@ -23,7 +23,7 @@ import picocli.CommandLine.Spec;
         description = "Disable or enable a built-in service.",
         subcommands = {ServiceCommand.Disable.class, ServiceCommand.Enable.class})
 public final class ServiceCommand extends CommandGroup {
-    private abstract static class ToggleCommand implements Callable<Integer> {
+    abstract static class ToggleCommand implements Callable<Integer> {
         @Spec
         private CommandSpec spec;
 

@@ -59,7 +59,7 @@ final class ReconfigurationBenchmark {
         while (currentConfig().replicas().size() < GROWN_REPLICA_COUNT) {
             joined.add(addReplica(load, "member", "add", "--host", "127.0.0.1", "--port", reservePort()));
         }
-        int replaced = joined.remove(0);
+        int replaced = joined.remove(/* index */ 0);
         joined.add(addReplica(load, "member", "replace", Integer.toString(replaced), "--port", reservePort()));
         cluster.kill(replaced);
         runChange(load, "key", "rotate", "replica-1");

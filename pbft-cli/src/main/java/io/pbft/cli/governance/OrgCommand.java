@@ -50,7 +50,7 @@ public final class OrgCommand extends CommandGroup {
 
     /** A command that proposes a change to the charter. */
     @SuppressWarnings("UnusedVariable") // ProposeOptions reads --dir and --json.
-    private abstract static class ProposingCommand implements Callable<Integer> {
+    abstract static class ProposingCommand implements Callable<Integer> {
         @Mixin
         ClusterDirOption dir;
 

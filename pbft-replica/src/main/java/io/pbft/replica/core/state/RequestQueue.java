@@ -66,7 +66,7 @@ public final class RequestQueue {
         REMOVED
     }
 
-    private record Key(long epoch, long firstNumber) implements Comparable<Key> {
+    record Key(long epoch, long firstNumber) implements Comparable<Key> {
         static Key of(Request request) {
             return new Key(request.epoch(), request.firstNumber());
         }

@@ -94,7 +94,7 @@ final class AvailabilityChecks {
         while (!broken.isEmpty()) {
             int worst = Collections.max(
                     broken.keySet(),
-                    Comparator.comparing((Integer id) ->
+                    Comparator.comparingInt((Integer id) ->
                                     broken.getOrDefault(id, Set.of()).size())
                             .thenComparing(Comparator.reverseOrder()));
             List<Integer> unreached = List.copyOf(broken.getOrDefault(worst, Set.of()));

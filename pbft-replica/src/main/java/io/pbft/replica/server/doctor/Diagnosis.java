@@ -339,7 +339,7 @@ public final class Diagnosis {
         List<List<Integer>> seen = runningReplicas.stream()
                 .flatMap(probe -> Stream.ofNullable(probe.news()))
                 .map(HealthReport::replacedPrimaries)
-                .sorted(Comparator.comparing((List<Integer> replaced) -> replaced.size())
+                .sorted(Comparator.comparingInt((List<Integer> replaced) -> replaced.size())
                         .reversed())
                 .toList();
         if (seen.size() < quorum.weak() || seen.get(quorum.weak() - 1).size() <= primaryChangesMax) {

@@ -246,9 +246,9 @@ final class Model {
             boolean cut = range.limit() > 0 && range.sortOrder() == SortOrder.NONE && !filtered;
             Comparator<KeyValue> order = switch (range.sortTarget()) {
                 case KEY -> Comparator.comparing(KeyValue::key);
-                case VERSION -> Comparator.comparing(KeyValue::version);
-                case CREATE -> Comparator.comparing(KeyValue::createRevision);
-                case MOD -> Comparator.comparing(KeyValue::modRevision);
+                case VERSION -> Comparator.comparingLong(KeyValue::version);
+                case CREATE -> Comparator.comparingLong(KeyValue::createRevision);
+                case MOD -> Comparator.comparingLong(KeyValue::modRevision);
                 case VALUE -> Comparator.comparing(KeyValue::value);
             };
             List<KeyValue> kvs = all.stream()

@@ -354,8 +354,9 @@ class EtcdServerTest {
     @Test
     void gatewayStreamsOneResultPerLine() throws Exception {
         long revision = put("lines", Bytes.utf8("1"));
-        String create = "{\"create_request\":{\"key\":\"%s\",\"start_revision\":%d}}";
-        HttpRequest request = http(url("/v3/watch"), create.formatted(base64("lines"), revision));
+        String create =
+                "{\"create_request\":{\"key\":\"%s\",\"start_revision\":%d}}".formatted(base64("lines"), revision);
+        HttpRequest request = http(url("/v3/watch"), create);
         try (var body = HTTP.send(request, HttpResponse.BodyHandlers.ofLines()).body()) {
             Iterator<String> lines = body.iterator();
             assertThat(JSON.readTree(lines.next()).at("/result/created").asBoolean())

@@ -191,7 +191,7 @@ class ZookeeperImportTest {
     private List<Path> logs() throws IOException {
         try (Stream<Path> all = Files.list(files)) {
             return all.filter(file -> file.getFileName().toString().startsWith("log."))
-                    .sorted(Comparator.comparing(
+                    .sorted(Comparator.comparingLong(
                             file -> Long.parseLong(file.getFileName().toString().substring(4), 16)))
                     .toList();
         }
