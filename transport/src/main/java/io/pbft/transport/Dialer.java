@@ -8,9 +8,9 @@ import io.netty.handler.ssl.SslHandler;
 import io.pbft.protocol.NodeId;
 import java.net.InetSocketAddress;
 import java.util.SplittableRandom;
-import java.util.concurrent.Executor;
 import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.TimeUnit;
+import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -24,18 +24,22 @@ final class Dialer {
 
     final NodeId peer;
     private final InetSocketAddress address;
+    private final Predicate<InetSocketAddress> leadsToOtherReplica;
     private final Bootstrap bootstrap;
     private final Backoff backoff;
     private final TransportCounters counters;
-    private final Executor resolver;
+    private final NameResolver resolver;
+    private final ConnectedAddresses connectedAddresses;
     private final DialLimiter limiter;
     private final EventLoop eventLoop;
     private volatile boolean stopped;
     private volatile boolean singleAttempt;
 
+    /** @param leadsToOtherReplica tests a resolved address; see {@link ConnectedAddresses} */
     Dialer(
             NodeId peer,
             InetSocketAddress address,
+            Predicate<InetSocketAddress> leadsToOtherReplica,
             Bootstrap bootstrap,
             TransportConfig.Timing timing,
             TransportCounters counters,
@@ -43,9 +47,11 @@ final class Dialer {
             EventLoop eventLoop) {
         this.peer = peer;
         this.address = address;
+        this.leadsToOtherReplica = leadsToOtherReplica;
         this.bootstrap = bootstrap;
         this.counters = counters;
-        this.resolver = threads.dnsExecutor();
+        this.resolver = threads.resolver();
+        this.connectedAddresses = threads.connectedAddresses();
         this.limiter = threads.dialLimiter();
         this.eventLoop = eventLoop;
         this.backoff = new Backoff(timing.reconnectMillisMin(), timing.reconnectMillisMax(), new SplittableRandom());
@@ -71,18 +77,28 @@ final class Dialer {
     }
 
     private void resolveAndDial() {
-        limiter.acquire(address, () -> executeUnlessClosing(resolver, this::resolve));
+        limiter.acquire(address, () -> executeUnlessClosing(this::resolve));
     }
 
     /** Resolves the host name for every attempt, and only after its wait, because the node may have moved. */
     private void resolve() {
-        InetSocketAddress resolved = new InetSocketAddress(address.getHostString(), address.getPort());
-        executeUnlessClosing(eventLoop, () -> dial(resolved));
+        if (stopped) {
+            limiter.release(address);
+            return;
+        }
+        var unused = resolver.resolve(address.getHostString())
+                .whenComplete((found, failure) -> executeUnlessClosing(() -> {
+                    if (failure == null) {
+                        dial(new InetSocketAddress(found.get(0), address.getPort()));
+                    } else {
+                        failAttempt(Incident.DIAL_FAILED, address, String.valueOf(failure.getCause()));
+                    }
+                }));
     }
 
-    private void executeUnlessClosing(Executor executor, Runnable task) {
+    private void executeUnlessClosing(Runnable task) {
         try {
-            executor.execute(task);
+            eventLoop.execute(task);
         } catch (RejectedExecutionException e) {
             LOG.debug("not dialling {} because the transport is closing", peer);
         }
@@ -93,21 +109,40 @@ final class Dialer {
             limiter.release(address);
             return;
         }
+        if (leadsToOtherReplica.test(resolved)) {
+            failAttempt(Incident.REFUSED_KEY, resolved, "a different replica listens there");
+            return;
+        }
         ChannelFuture connecting = bootstrap.connect(resolved);
         connecting.addListener(done -> {
-            SslHandler ssl = done.isSuccess() ? connecting.channel().pipeline().get(SslHandler.class) : null;
-            if (ssl == null) {
-                limiter.release(address);
-            } else {
-                ssl.handshakeFuture().addListener(ended -> limiter.release(address));
-            }
             if (done.isSuccess()) {
+                releaseAfterHandshake(connecting.channel(), resolved);
                 onConnected(connecting.channel());
             } else {
-                counters.count(Incident.DIAL_FAILED);
-                LOG.debug("cannot dial {} at {}: {}", peer, resolved, String.valueOf(done.cause()));
-                scheduleRedial();
+                failAttempt(Incident.DIAL_FAILED, resolved, String.valueOf(done.cause()));
             }
+        });
+    }
+
+    private void failAttempt(Incident incident, InetSocketAddress target, String cause) {
+        limiter.release(address);
+        counters.count(incident);
+        LOG.debug("cannot dial {} at {}: {}", peer, target, cause);
+        scheduleRedial();
+    }
+
+    private void releaseAfterHandshake(Channel channel, InetSocketAddress resolved) {
+        SslHandler ssl = channel.pipeline().get(SslHandler.class);
+        if (ssl == null) {
+            limiter.release(address);
+            return;
+        }
+        ssl.handshakeFuture().addListener(handshake -> {
+            if (handshake.isSuccess()) {
+                connectedAddresses.add(peer, resolved);
+                channel.closeFuture().addListener(closed -> connectedAddresses.remove(peer, resolved));
+            }
+            limiter.release(address);
         });
     }
 

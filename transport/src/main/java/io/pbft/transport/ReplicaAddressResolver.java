@@ -1,70 +1,70 @@
 package io.pbft.transport;
 
+import com.google.errorprone.annotations.concurrent.GuardedBy;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
-import java.net.UnknownHostException;
-import java.util.Arrays;
 import java.util.Collection;
-import java.util.HashSet;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
 import java.util.Set;
-import java.util.concurrent.Executor;
-import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.TimeUnit;
-import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.Consumer;
+import java.util.stream.Collectors;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** Resolves the replicas' host names on demand, because DNS records can change at any time. Thread-safe. */
+/**
+ * Resolves the replicas' host names on demand, because DNS records can change at any time. It publishes each result
+ * as it arrives, so that a silent name does not withhold the other addresses. Thread-safe.
+ */
 final class ReplicaAddressResolver {
     private static final Logger LOG = LoggerFactory.getLogger(ReplicaAddressResolver.class);
 
-    /** The minimum pause between lookups. Unauthenticated peers trigger them, and dialling needs the same thread. */
+    /** The minimum pause between lookups, because unauthenticated peers trigger them. */
     private static final long LOOKUP_PAUSE_NANOS = TimeUnit.SECONDS.toNanos(5);
 
     /** Limits the addresses per host name, because a faulty replica's name could resolve to any number of them. */
     private static final int ADDRESSES_PER_HOST_MAX = 4;
 
-    private final Executor resolver;
+    private final NameResolver resolver;
     private final Consumer<Set<InetAddress>> onResolved;
-    private final AtomicBoolean lookupInFlight = new AtomicBoolean();
-    private volatile long nextLookupNanos = System.nanoTime();
 
-    ReplicaAddressResolver(Executor resolver, Consumer<Set<InetAddress>> onResolved) {
+    @GuardedBy("this")
+    private final Map<String, List<InetAddress>> addressesByHost = new HashMap<>();
+
+    @GuardedBy("this")
+    private long nextLookupNanos = System.nanoTime();
+
+    ReplicaAddressResolver(NameResolver resolver, Consumer<Set<InetAddress>> onResolved) {
         this.resolver = resolver;
         this.onResolved = onResolved;
     }
 
-    /** Starts an asynchronous lookup, unless one is running or finished recently. */
-    void lookUp(Collection<InetSocketAddress> replicas) {
-        if (System.nanoTime() - nextLookupNanos < 0 || !lookupInFlight.compareAndSet(false, true)) {
+    /** Starts asynchronous lookups, unless it did so recently. */
+    synchronized void lookUp(Collection<InetSocketAddress> replicas) {
+        if (System.nanoTime() - nextLookupNanos < 0) {
             return;
         }
-        try {
-            resolver.execute(() -> {
-                try {
-                    onResolved.accept(resolve(replicas));
-                } finally {
-                    nextLookupNanos = System.nanoTime() + LOOKUP_PAUSE_NANOS;
-                    lookupInFlight.set(false);
-                }
-            });
-        } catch (RejectedExecutionException e) {
-            LOG.debug("skipping the DNS lookup because the transport is closing");
+        nextLookupNanos = System.nanoTime() + LOOKUP_PAUSE_NANOS;
+        Set<String> hosts =
+                replicas.stream().map(InetSocketAddress::getHostString).collect(Collectors.toSet());
+        addressesByHost.keySet().retainAll(hosts);
+        for (String host : hosts) {
+            addressesByHost.putIfAbsent(host, List.of());
+            var unused = resolver.resolve(host)
+                    .exceptionally(failure -> {
+                        LOG.debug("cannot look up {}: {}", host, String.valueOf(failure.getCause()));
+                        return List.of();
+                    })
+                    .thenAccept(addresses -> publish(host, addresses));
         }
     }
 
-    private static Set<InetAddress> resolve(Collection<InetSocketAddress> replicas) {
-        Set<InetAddress> addresses = new HashSet<>();
-        for (InetSocketAddress replica : replicas) {
-            try {
-                Arrays.stream(InetAddress.getAllByName(replica.getHostString()))
-                        .limit(ADDRESSES_PER_HOST_MAX)
-                        .forEach(addresses::add);
-            } catch (UnknownHostException e) {
-                LOG.debug("cannot look up {}: {}", replica, e.getMessage());
-            }
-        }
-        return addresses;
+    private synchronized void publish(String host, List<InetAddress> addresses) {
+        addressesByHost.replace(
+                host, addresses.stream().limit(ADDRESSES_PER_HOST_MAX).toList());
+        onResolved.accept(
+                addressesByHost.values().stream().flatMap(List::stream).collect(Collectors.toSet()));
     }
 }

@@ -120,7 +120,7 @@ public final class Transport implements AutoCloseable {
         this.registeredKeys = config.keys();
         this.connections = new ConnectionRegistry(config.admission(), handler);
         this.handshakeLimiter = new HandshakeLimiter(config.admission());
-        this.addressResolver = new ReplicaAddressResolver(threads.dnsExecutor(), handshakeLimiter::setReplicaAddresses);
+        this.addressResolver = new ReplicaAddressResolver(threads.resolver(), handshakeLimiter::setReplicaAddresses);
         this.threads = threads;
         this.ownsThreads = ownsThreads;
         this.homeEventLoop = threads.eventLoops().next();
@@ -482,7 +482,10 @@ public final class Transport implements AutoCloseable {
                         installPipeline(channel, engines, peer::equals, true, () -> {});
                     }
                 });
-        return new Dialer(peer, address, bootstrap, config.timing(), counters, threads, eventLoop);
+        Predicate<InetSocketAddress> leadsToOtherReplica = resolved -> config.replicaAddresses().keySet().stream()
+                .anyMatch(other ->
+                        !other.equals(peer) && threads.connectedAddresses().contains(other, resolved));
+        return new Dialer(peer, address, leadsToOtherReplica, bootstrap, config.timing(), counters, threads, eventLoop);
     }
 
     private void installPipeline(

@@ -8,8 +8,8 @@ import java.util.concurrent.ThreadPoolExecutor;
 import java.util.concurrent.TimeUnit;
 
 /**
- * The threads of one or more transports: the event loops, a DNS thread and a thread for handshake cryptography. The
- * last two start on demand and stop when idle. Thread-safe.
+ * The threads of one or more transports: the event loops, and a thread for handshake cryptography that starts on
+ * demand and stops when idle. Thread-safe.
  *
  * <p>Each node needs its own transport. Without sharing, a process with a thousand clients would have thousands of
  * threads and pay for a context switch per frame.
@@ -21,9 +21,10 @@ public final class TransportThreads implements AutoCloseable {
     private static final long HANDSHAKE_STEP_SECONDS_MAX = 2;
 
     private final EventLoopGroup eventLoops;
-    private final ExecutorService dnsExecutor;
+    private final NameResolver resolver;
     private final ExecutorService handshakeExecutor;
     private final DialLimiter dialLimiter = new DialLimiter();
+    private final ConnectedAddresses connectedAddresses = new ConnectedAddresses();
     private final ClientReplyGroups replyGroups = new ClientReplyGroups();
 
     /**
@@ -33,8 +34,12 @@ public final class TransportThreads implements AutoCloseable {
      * @param eventLoops the number of event loops, at least 1
      */
     public TransportThreads(String name, int eventLoops) {
+        this(name, eventLoops, NameResolver.SYSTEM);
+    }
+
+    TransportThreads(String name, int eventLoops, NameResolver resolver) {
         this.eventLoops = Sockets.newEventLoopGroup(eventLoops, new DefaultThreadFactory(name + "-net", true));
-        this.dnsExecutor = onDemandExecutor(name + "-dns");
+        this.resolver = resolver;
         this.handshakeExecutor = onDemandExecutor(name + "-tls");
     }
 
@@ -62,8 +67,12 @@ public final class TransportThreads implements AutoCloseable {
         return dialLimiter;
     }
 
-    ExecutorService dnsExecutor() {
-        return dnsExecutor;
+    ConnectedAddresses connectedAddresses() {
+        return connectedAddresses;
+    }
+
+    NameResolver resolver() {
+        return resolver;
     }
 
     ExecutorService handshakeExecutor() {
@@ -76,7 +85,6 @@ public final class TransportThreads implements AutoCloseable {
      */
     @Override
     public void close() {
-        dnsExecutor.shutdownNow();
         handshakeExecutor.shutdown();
         boolean mayWait = !inEventLoop();
         if (mayWait) {
