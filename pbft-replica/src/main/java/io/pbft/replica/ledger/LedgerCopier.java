@@ -18,9 +18,11 @@ import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.Executor;
+import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.Function;
+import java.util.function.LongSupplier;
 import java.util.function.Supplier;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
@@ -39,9 +41,13 @@ public final class LedgerCopier {
     private static final int CONFIG_BYTES_MAX = 16 << 20;
     private static final CompletableFuture<Boolean> NO_PROGRESS = CompletableFuture.completedFuture(false);
 
+    /** A source that needs longer for one step loses its preference, so that it cannot set the pace of the copier. */
+    private static final long SLOW_STEP_NANOS = TimeUnit.SECONDS.toNanos(1);
+
     private final LedgerDirectory directory;
     private final SignatureScheme scheme;
     private final Executor executor;
+    private final LongSupplier nanoClock;
     private final LedgerReader local;
 
     /** The newest era whose transition proof and all earlier ones are stored, or null before it is loaded. */
@@ -60,6 +66,11 @@ public final class LedgerCopier {
 
     /** Creates a copier that verifies and writes on {@code executor}, which must run one task at a time. */
     public LedgerCopier(LedgerDirectory directory, SignatureScheme scheme, Executor executor) {
+        this(directory, scheme, executor, System::nanoTime);
+    }
+
+    LedgerCopier(LedgerDirectory directory, SignatureScheme scheme, Executor executor, LongSupplier nanoClock) {
+        this.nanoClock = nanoClock;
         this.directory = directory;
         this.scheme = scheme;
         this.executor = executor;
@@ -355,16 +366,21 @@ public final class LedgerCopier {
         return orElse(tolerate(local, step.apply(local)), () -> any(sources, 0, step));
     }
 
-    /** Tries each source once, until one makes progress. The next step starts with that source. */
+    /** Tries each source once, until one makes progress. The next step starts with that source, unless it was slow. */
     private CompletableFuture<Boolean> any(
             List<LedgerSource> sources, int tried, Function<LedgerReader, CompletableFuture<Boolean>> step) {
         if (tried == sources.size()) {
             return NO_PROGRESS;
         }
-        LedgerReader source = reader(sources.get(Math.floorMod(preferredSource.get(), sources.size())));
-        return orElse(tolerate(source, step.apply(source)), () -> {
-            preferredSource.incrementAndGet();
-            return any(sources, tried + 1, step);
+        int position = preferredSource.get();
+        LedgerReader source = reader(sources.get(Math.floorMod(position, sources.size())));
+        long startNanos = nanoClock.getAsLong();
+        return tolerate(source, step.apply(source)).thenCompose(progress -> {
+            if (!progress || nanoClock.getAsLong() - startNanos > SLOW_STEP_NANOS) {
+                // The step may have advanced the preference already, and a second advance would skip a source.
+                preferredSource.set(position + 1);
+            }
+            return progress ? CompletableFuture.completedFuture(true) : any(sources, tried + 1, step);
         });
     }
 

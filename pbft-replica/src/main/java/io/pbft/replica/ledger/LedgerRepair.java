@@ -45,7 +45,8 @@ final class LedgerRepair {
         this.directory = directory;
         this.superseded = superseded;
         this.peers = peers;
-        this.copier = new LedgerCopier(directory, environment.scheme(), environment.executor());
+        this.copier =
+                new LedgerCopier(directory, environment.scheme(), environment.executor(), environment.nanoClock());
         this.scrubber = new LedgerScrubber(directory, copier, this::reportCorruption);
         // Start anywhere, so that a replica with frequent era changes does not check only its oldest entries.
         scrubber.skipTo(Math.floorMod(

@@ -7,9 +7,11 @@ import io.pbft.crypto.Bytes;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Optional;
 import java.util.Random;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicInteger;
+import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Function;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -121,6 +123,28 @@ class LedgerCopierTest {
 
         run(copier::fillGap, failing, forged, complete(history));
         assertComplete();
+    }
+
+    @Test
+    void sourceThatDripsValidResponsesServesOnlyOneStep() {
+        LedgerSource correct = complete(history);
+        AtomicLong nanos = new AtomicLong();
+        LedgerSource dripping = (file, offset, length) -> {
+            nanos.addAndGet(RemoteLedgerSource.TIMEOUT_NANOS - 1);
+            return correct.read(file, offset, length);
+        };
+        LedgerCopier timed = new LedgerCopier(directory, SignedHistory.SCHEME, Runnable::run, nanos::get);
+
+        int slowSteps = 0;
+        while (!directory.head().equals(Optional.of(history.head()))
+                || !directory.gaps().isEmpty()) {
+            long before = nanos.get();
+            assertThat(timed.follow(List.of(dripping, correct)).join()).isTrue();
+            slowSteps += nanos.get() > before ? 1 : 0;
+        }
+
+        assertComplete();
+        assertThat(slowSteps).isEqualTo(1);
     }
 
     @Test
