@@ -70,7 +70,9 @@ public final class ClusterProbe {
     }
 
     private static boolean isSlow(ProbeResult result) {
-        return result.silent() || result.problem().equals(ProbeResult.UNRESPONSIVE);
+        return result.silent()
+                || result.problem().equals(ProbeResult.UNRESPONSIVE)
+                || result.problem().equals(ProbeResult.LOOKUP_TIMED_OUT);
     }
 
     /**

@@ -13,6 +13,7 @@ import io.pbft.transport.FrameHandler;
 import io.pbft.transport.InboundConnection;
 import io.pbft.transport.Incident;
 import io.pbft.transport.Lane;
+import io.pbft.transport.NameResolver;
 import io.pbft.transport.Transport;
 import io.pbft.transport.TransportConfig;
 import io.pbft.transport.TransportStats;
@@ -20,10 +21,10 @@ import io.pbft.transport.TransportThreads;
 import java.io.IOException;
 import java.net.BindException;
 import java.net.ConnectException;
+import java.net.InetAddress;
 import java.net.InetSocketAddress;
 import java.net.Socket;
 import java.net.SocketTimeoutException;
-import java.net.UnknownHostException;
 import java.time.Duration;
 import java.util.Map;
 import java.util.Optional;
@@ -192,10 +193,19 @@ final class ReplicaQuery implements FrameHandler, AutoCloseable {
     /** Opens a plain connection to find the cause of the failure, because the transport only counts failures. */
     private String diagnoseTcpConnect() {
         try (Socket socket = new Socket()) {
-            socket.connect(new InetSocketAddress(replica.host(), replica.port()), CONNECT_TIMEOUT_MILLIS);
+            InetAddress host = NameResolver.SYSTEM
+                    .resolve(replica.host())
+                    .get(CONNECT_TIMEOUT_MILLIS, TimeUnit.MILLISECONDS)
+                    .get(0);
+            socket.connect(new InetSocketAddress(host, replica.port()), CONNECT_TIMEOUT_MILLIS);
             return ProbeResult.UNRESPONSIVE;
-        } catch (UnknownHostException e) {
-            return ProbeResult.NO_SUCH_HOST;
+        } catch (TimeoutException e) {
+            return ProbeResult.LOOKUP_TIMED_OUT;
+        } catch (ExecutionException e) {
+            return e.getCause() instanceof TimeoutException ? ProbeResult.LOOKUP_TIMED_OUT : ProbeResult.NO_SUCH_HOST;
+        } catch (InterruptedException e) {
+            Thread.currentThread().interrupt();
+            return "interrupted";
         } catch (SocketTimeoutException e) {
             return ProbeResult.CONNECT_TIMED_OUT;
         } catch (BindException e) {

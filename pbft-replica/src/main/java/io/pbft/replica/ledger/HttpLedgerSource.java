@@ -1,8 +1,11 @@
 package io.pbft.replica.ledger;
 
 import io.pbft.crypto.Bytes;
+import io.pbft.transport.NameResolver;
 import java.io.IOException;
 import java.io.UncheckedIOException;
+import java.net.Proxy;
+import java.net.ProxySelector;
 import java.net.URI;
 import java.net.http.HttpClient;
 import java.net.http.HttpRequest;
@@ -45,6 +48,27 @@ final class HttpLedgerSource implements LedgerSource {
     @Override
     public CompletableFuture<Bytes> read(String file, long offset, int length) {
         URI uri = base.resolve(file);
+        return lookUpHost(uri).thenCompose(done -> request(uri, offset, length));
+    }
+
+    /**
+     * Fails if the name server is silent, because the HTTP client would block one more thread for every read. The client
+     * finds any other outcome in the JVM's cache.
+     */
+    private static CompletableFuture<Void> lookUpHost(URI uri) {
+        ProxySelector proxies = ProxySelector.getDefault();
+        if (proxies != null && proxies.select(uri).stream().anyMatch(proxy -> proxy.type() == Proxy.Type.HTTP)) {
+            return CompletableFuture.completedFuture(null);
+        }
+        return NameResolver.SYSTEM.resolve(uri.getHost()).handle((found, failure) -> {
+            if (failure != null && failure.getCause() instanceof TimeoutException) {
+                throw unreadable(uri, "the name server does not respond");
+            }
+            return null;
+        });
+    }
+
+    private CompletableFuture<Bytes> request(URI uri, long offset, int length) {
         HttpRequest request = HttpRequest.newBuilder(uri)
                 .header("Range", "bytes=" + offset + "-" + (offset + length - 1))
                 .header("Cache-Control", "no-cache")

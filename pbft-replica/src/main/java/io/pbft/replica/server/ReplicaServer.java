@@ -12,6 +12,7 @@ import io.pbft.replica.server.admin.AdminEndpoint;
 import io.pbft.replica.server.config.ProtocolUpgradeWatcher;
 import io.pbft.replica.server.config.ServiceIdentity;
 import io.pbft.replica.server.disk.Storage;
+import io.pbft.replica.server.net.ListenAddress;
 import io.pbft.replica.server.net.ReplicaIdentity;
 import io.pbft.replica.server.runtime.EraHandoff;
 import io.pbft.replica.server.runtime.EraServer;
@@ -19,7 +20,7 @@ import io.pbft.replica.server.runtime.ProofMerger;
 import java.io.IOException;
 import java.net.InetSocketAddress;
 import java.nio.file.Path;
-import java.util.function.Consumer;
+import java.util.Optional;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -185,12 +186,14 @@ public final class ReplicaServer implements AutoCloseable {
 
     private void switchEra(ClusterConfig next, boolean skips) {
         try {
+            // Resolve outside the lock, so that closing the server does not wait for a name server.
+            Optional<InetSocketAddress> moved = resolveNewAddress(next);
             synchronized (lifecycleLock) {
                 // The core and the search for missed eras may both request a switch.
                 long era = cluster().era().number();
                 boolean isOutdated = era > 0 && next.era().number() <= era;
                 if (!closed && !isOutdated && !(skips && status().halted() != null)) {
-                    currentServer = startNextEra(currentServer, next, skips);
+                    currentServer = startNextEra(currentServer, next, skips, moved);
                     proofMerger.startMergeIfDue(next.era().number());
                 }
             }
@@ -202,19 +205,29 @@ public final class ReplicaServer implements AutoCloseable {
                     String.valueOf(cause.getMessage()),
                     cause);
             // Call outside the lock, because a handler that exits the process waits for this server to close.
-            haltHandler().accept(cause);
+            currentOptions().onHalt().accept(cause);
         }
     }
 
-    private Consumer<Throwable> haltHandler() {
+    /** Returns the address to bind if {@code next} moves this replica and the options name no address. */
+    private Optional<InetSocketAddress> resolveNewAddress(ClusterConfig next) {
+        Optional<String> present = cluster().replica(id).map(ClusterConfig.ReplicaInfo::address);
+        return next.replica(id)
+                .filter(own -> present.isPresent() && !present.get().equals(own.address()))
+                .filter(own -> currentOptions().listen().isEmpty())
+                .map(own -> ListenAddress.of(id, own.host(), own.port()));
+    }
+
+    private ServerOptions currentOptions() {
         synchronized (lifecycleLock) {
-            return options.onHalt();
+            return options;
         }
     }
 
     /** Ends the current era and starts the next. */
     @GuardedBy("lifecycleLock")
-    private EraServer startNextEra(EraServer before, ClusterConfig next, boolean skips) {
+    private EraServer startNextEra(
+            EraServer before, ClusterConfig next, boolean skips, Optional<InetSocketAddress> moved) {
         InetSocketAddress listening = before.listenAddress();
         boolean keepsAddress = ReplicaIdentity.address(before.cluster(), id, replicaDirectory)
                 .equals(ReplicaIdentity.address(next, id, replicaDirectory));
@@ -232,8 +245,10 @@ public final class ReplicaServer implements AutoCloseable {
         }
         // The rejoin option applies only to the first start. Keep the bound port, because peers already use it.
         options = options.withRejoin(false);
+        Optional<InetSocketAddress> listen = keepsAddress ? Optional.of(listening) : moved;
         try {
-            EraServer after = startEraServer(next, keepsAddress ? options.withListen(listening) : options, crossing);
+            EraServer after =
+                    startEraServer(next, listen.map(options::withListen).orElse(options), crossing);
             after.recentEvents().addEarlierEvents(before.recentEvents());
             LOG.info(
                     "replica {} entered era {} with replicas {}",

@@ -65,6 +65,9 @@ final class AvailabilityChecks {
                 "Start its machine, or allow connections to " + seen.address()
                         + " in the firewall. The replica itself may be healthy.";
             case ProbeResult.NO_SUCH_HOST -> "Correct the name in DNS, or in /etc/hosts of this machine.";
+            case ProbeResult.LOOKUP_TIMED_OUT ->
+                "Check the name servers of that domain and of this machine, or add the name to /etc/hosts."
+                        + " The replica itself may be healthy.";
             case ProbeResult.KEY_MISMATCH, ProbeResult.HANDSHAKE_ABORTED ->
                 "If another program uses " + seen.address()
                         + ", stop it, because replica " + seen.id()

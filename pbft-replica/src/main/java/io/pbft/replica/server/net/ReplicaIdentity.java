@@ -116,7 +116,9 @@ public final class ReplicaIdentity {
             cluster.clients().forEach(client -> keys.put(NodeId.client(client.id()), client.publicKey()));
         }
         InetSocketAddress listen = options.listen()
-                .map(chosen -> new InetSocketAddress(chosen.getHostString(), chosen.getPort()))
+                .map(chosen -> chosen.isUnresolved()
+                        ? new InetSocketAddress(chosen.getHostString(), chosen.getPort())
+                        : chosen)
                 .orElseGet(() -> ListenAddress.of(self.index(), ownAddress.getHostString(), ownAddress.getPort()));
         return TransportConfig.replica(self, privateKey, listen, TransportConfig.addresses(cluster), keys)
                 .withThreads(options.verifierThreads() == 0 ? 1 : options.networkThreads());

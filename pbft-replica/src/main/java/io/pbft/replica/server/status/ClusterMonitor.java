@@ -8,6 +8,7 @@ import io.pbft.protocol.NodeId;
 import io.pbft.protocol.Quorum;
 import io.pbft.protocol.membership.Succession;
 import io.pbft.protocol.proof.EraProofChain;
+import io.pbft.protocol.wire.Addresses;
 import io.pbft.replica.core.ExecutionParameters;
 import io.pbft.replica.server.EraStore;
 import io.pbft.replica.server.ReplicaFolder;
@@ -20,13 +21,13 @@ import io.pbft.replica.server.net.ReplicaIdentity;
 import io.pbft.replica.server.net.TransportOutbox;
 import io.pbft.transport.InboundConnection;
 import io.pbft.transport.Lane;
+import io.pbft.transport.NameResolver;
 import java.io.IOException;
-import java.net.InetAddress;
 import java.net.InetSocketAddress;
-import java.net.UnknownHostException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
+import java.util.Collection;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
@@ -38,6 +39,7 @@ import java.util.concurrent.Executors;
 import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.TimeUnit;
+import java.util.function.Consumer;
 import java.util.function.LongSupplier;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
@@ -139,28 +141,30 @@ public final class ClusterMonitor implements AutoCloseable {
 
     /** Starts polling. {@code listening} is this replica's bind address. */
     public void start(InetSocketAddress listening) {
-        schedule(() -> loopbackHint(listening, List.copyOf(addresses.values())).ifPresent(problemLog::setNoQuorumHint));
+        findLoopbackHint(listening, addresses.values(), hint -> schedule(() -> problemLog.setNoQuorumHint(hint)));
         var unused = scheduler.scheduleWithFixedDelay(this::tick, TICK_MILLIS, TICK_MILLIS, TimeUnit.MILLISECONDS);
     }
 
-    /** Returns a hint if the replica listens on loopback although a peer is on a different machine. */
-    static Optional<String> loopbackHint(InetSocketAddress listening, List<String> addresses) {
+    /** Reports a hint, without blocking, if the replica listens on loopback although a peer is on a different machine. */
+    static void findLoopbackHint(InetSocketAddress listening, Collection<String> addresses, Consumer<String> onHint) {
         if (listening.isUnresolved() || !listening.getAddress().isLoopbackAddress()) {
-            return Optional.empty();
+            return;
         }
         for (String address : addresses) {
-            try {
-                String host = address.substring(0, address.lastIndexOf(':'));
-                if (!InetAddress.getByName(host).isLoopbackAddress()) {
-                    return Optional.of("it listens at " + listening.getAddress().getHostAddress()
+            String host = Addresses.parse(address).getHostString();
+            var unused = NameResolver.SYSTEM.resolve(host).whenComplete((found, failure) -> {
+                if (failure != null) {
+                    LOG.warn(
+                            "the host name in {} cannot be resolved here: {}",
+                            address,
+                            String.valueOf(failure.getCause()));
+                } else if (!found.get(0).isLoopbackAddress()) {
+                    onHint.accept("it listens at " + listening.getAddress().getHostAddress()
                             + ", which other machines cannot reach, but a peer is at " + address
                             + ": start it with --listen 0.0.0.0, unless a proxy forwards connections to it");
                 }
-            } catch (UnknownHostException e) {
-                LOG.warn("the host name in {} cannot be resolved here: {}", address, e.getMessage());
-            }
+            });
         }
-        return Optional.empty();
     }
 
     void tick() {

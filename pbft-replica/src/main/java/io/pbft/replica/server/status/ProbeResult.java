@@ -36,6 +36,8 @@ public record ProbeResult(
 
     public static final String NO_SUCH_HOST = "the host name cannot be resolved here";
 
+    public static final String LOOKUP_TIMED_OUT = "the host name cannot be resolved: the name server does not respond";
+
     /** A replica with a different key listens on the address. */
     public static final String KEY_MISMATCH =
             "the process there has a key that does not match cluster.json: it uses the cluster.json or"

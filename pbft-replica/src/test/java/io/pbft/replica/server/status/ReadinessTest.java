@@ -9,6 +9,7 @@ import io.pbft.replica.server.ReplicaStatus;
 import io.pbft.replica.server.net.ListenAddress;
 import java.net.InetSocketAddress;
 import java.nio.file.Path;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.TimeUnit;
@@ -152,11 +153,18 @@ class ReadinessTest {
     @Test
     void loopbackBindWithRemotePeersProducesAHint() {
         List<String> hosts = List.of("127.0.1.1:7000", "10.0.0.2:7000");
-        assertThat(ClusterMonitor.loopbackHint(new InetSocketAddress("127.0.1.1", 7000), hosts))
-                .hasValueSatisfying(why -> assertThat(why).contains("10.0.0.2:7000", "--listen 0.0.0.0"));
-        assertThat(ClusterMonitor.loopbackHint(new InetSocketAddress("0.0.0.0", 7000), hosts))
+        assertThat(loopbackHints("127.0.1.1", hosts))
+                .singleElement()
+                .satisfies(why -> assertThat(why).contains("10.0.0.2:7000", "--listen 0.0.0.0"));
+        assertThat(loopbackHints("0.0.0.0", hosts)).isEmpty();
+        assertThat(loopbackHints("127.0.0.1", List.of("127.0.0.1:7000", "[::1]:7000")))
                 .isEmpty();
-        assertThat(ClusterMonitor.loopbackHint(new InetSocketAddress("127.0.0.1", 7000), List.of("127.0.0.1:7000")))
-                .isEmpty();
+    }
+
+    /** The hints for IP addresses arrive immediately. */
+    private static List<String> loopbackHints(String listening, List<String> addresses) {
+        List<String> hints = new ArrayList<>();
+        ClusterMonitor.findLoopbackHint(new InetSocketAddress(listening, 7000), addresses, hints::add);
+        return hints;
     }
 }
