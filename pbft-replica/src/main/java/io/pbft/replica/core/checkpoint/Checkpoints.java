@@ -54,7 +54,7 @@ public final class Checkpoints {
         this.votes = new CheckpointVotes(state.config::isCheckpoint);
         this.divergenceRecovery = new DivergenceRecovery(state, votes);
         this.transferTrigger = new StateTransferTrigger(state, execution, votes);
-        this.boundary = new EraBoundary(state, transferTrigger);
+        this.boundary = new EraBoundary(state, transferTrigger, votes);
     }
 
     /** Signs a checkpoint that has become durable locally. */
@@ -97,8 +97,7 @@ public final class Checkpoints {
      * Promises at most one CHECKPOINT per sequence number, even if the state later proved incorrect and was replaced.
      */
     private void signCheckpoint(long seq, Digest root, Effects out) {
-        boolean early =
-                seq == state.eraBoundary() && !DivergenceRecovery.isLastIntervalOfEra(state, state.lowWaterMark());
+        boolean early = seq == state.eraBoundary() && !boundary.maySign(root);
         if (!state.isRejoining()
                 && !early
                 && DivergenceRecovery.mayHaveCheckpoint(state, seq)
@@ -110,6 +109,7 @@ public final class Checkpoints {
                     state.config.era().number(),
                     state.registry.reconfiguration().boundaryAt(seq),
                     execution.ledger().headAt(seq));
+            state.recordCheckpointSigned(checkpoint);
             out.add(new Effect.JournalAndSend(new Promise.SendCheckpoint(checkpoint)));
         }
     }
@@ -139,6 +139,7 @@ public final class Checkpoints {
             if (certificate != null) {
                 onCertificate(certificate, out);
             }
+            signBoundaryCheckpoint(out);
         }
     }
 
@@ -211,6 +212,7 @@ public final class Checkpoints {
                 CoreEvent.CHECKPOINT_STABLE,
                 certificate.seq(),
                 certificate.state().toString());
+        boundary.onStateMatchedStable();
         signBoundaryCheckpoint(out);
         boundary.endEraIfReached(out);
     }
@@ -221,6 +223,15 @@ public final class Checkpoints {
         if (ownRoot != null && state.eraBoundary() > state.lowWaterMark()) {
             signCheckpoint(state.eraBoundary(), ownRoot, out);
         }
+    }
+
+    /** Returns whether this replica has the checkpoint at the era boundary, but cannot tell whether it is correct. */
+    private boolean isUnableToSignBoundary() {
+        long seq = state.eraBoundary();
+        return localRoot(seq) != null
+                && seq > state.lowWaterMark()
+                && !signedRoots.containsKey(seq)
+                && !state.isRejoining();
     }
 
     /** Handles the proof that the peers have moved to the next era. */
@@ -273,6 +284,7 @@ public final class Checkpoints {
         }
         state.finishStateTransfer(installed.seq());
         execution.resetToCheckpoint(installed.seq(), installed.root(), installed.systemEntries());
+        boundary.onStateLoaded(installed.seq(), installed.root());
         if (state.lowWaterMark() == target.seq() && target.seq() > 0) {
             out.add(new Effect.TruncateJournal(target));
             boundary.endEraIfReached(out);
@@ -386,11 +398,19 @@ public final class Checkpoints {
                 externallyAwaitedSeq > state.lowWaterMark() ? externallyAwaitedSeq : 0);
     }
 
-    /** Starts a state transfer if the replica is behind a stable checkpoint and cannot catch up by executing. */
+    /**
+     * Starts a state transfer if the replica is behind a stable checkpoint and cannot catch up by executing, or if it
+     * needs a certified state to sign the era boundary.
+     */
     public void tick(Effects out) {
         CheckpointCertificate target = transferTrigger.stableTargetToFetch();
-        if (target != null) {
+        if (target == null && isUnableToSignBoundary()) {
+            target = transferTrigger.targetToSignBoundary();
+        }
+        if (target != null && target.seq() > state.lowWaterMark()) {
             moveWindowAndFetchState(target, out);
+        } else if (target != null) {
+            fetchWithoutMovingWindow(target, out);
         }
     }
 
@@ -421,6 +441,7 @@ public final class Checkpoints {
                 InvariantViolation.check(
                         earlier == null, "the journal contains two CHECKPOINTs for one sequence number");
                 signedRoots.put(vote.statement().seq(), vote.statement().state());
+                state.recordCheckpointSigned(vote.statement());
             }
         }
         if (recovered.holdsStable() && recovered.stateSeq() > state.lowWaterMark()) {
@@ -432,6 +453,7 @@ public final class Checkpoints {
         if (state.lowWaterMark() > recovered.stateSeq() || rootMismatch) {
             transferTrigger.requestTransfer(state.stableCheckpoint());
         }
+        boundary.onStateLoaded(recovered.stateSeq(), recovered.stateRoot());
         signUnstableCheckpoints(out);
         boundary.endEraIfReached(out);
     }

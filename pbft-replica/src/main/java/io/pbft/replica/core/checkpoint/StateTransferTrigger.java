@@ -22,6 +22,9 @@ final class StateTransferTrigger {
     private final Execution execution;
     private final CheckpointVotes votes;
 
+    /** {@link #TIMEOUT_INTERVALS} in ticks. */
+    private final long timeout;
+
     /** Consecutive status intervals in which nothing was executed. */
     private int idleIntervals;
 
@@ -39,6 +42,7 @@ final class StateTransferTrigger {
         this.state = state;
         this.execution = execution;
         this.votes = votes;
+        this.timeout = (long) TIMEOUT_INTERVALS * state.toTicks(state.parameters.statusIntervalMillis());
     }
 
     /** Records a certificate whose state is not available locally. */
@@ -77,31 +81,34 @@ final class StateTransferTrigger {
         if (target == null || requestedTarget != null) {
             return null;
         }
-        long timeout = (long) TIMEOUT_INTERVALS * state.toTicks(state.parameters.statusIntervalMillis());
         if (state.isTransferringState()) {
             // The peers keep advancing and eventually discard the current target. Retargeting fetches only the
             // difference.
             return state.currentTick() - transferStartTick >= timeout ? target : null;
         }
-        // A stalled connection usually recovers much sooner than a transfer would finish (rule: distant sites).
-        boolean stuck = state.currentTick() - Math.max(certificateAheadTick, state.progress.lastProgressTick())
-                >= timeout + state.connections.extensionTicks();
+        boolean stuck = isStuck();
         if (state.lastExecuted() >= target.seq()) {
             // The replica has executed far enough, so wait for the local checkpoint if there will be one.
-            return stuck && (!expectsLocalCheckpoint(target.seq()) || isNeededToSignBoundary(target)) ? target : null;
+            return stuck && !expectsLocalCheckpoint(target.seq()) ? target : null;
         }
         boolean outOfReach = state.lastExecuted() < target.seq() - retainedDecisionCount();
         return outOfReach || stuck ? target : null;
     }
 
     /**
-     * Returns whether the replica has taken the era's last checkpoint, but may sign it only after it adopts {@code
-     * target}. It must not wait for the last checkpoint to become stable, because the quorum may need its signature.
+     * Returns the certified checkpoint to install now in order to execute up to the era boundary again, or null. The
+     * replica must not wait indefinitely for the boundary to become stable, because the quorum may need its signature.
      */
-    private boolean isNeededToSignBoundary(CheckpointCertificate target) {
-        return state.localCheckpoints.root(state.eraBoundary()) != null
-                && !DivergenceRecovery.isLastIntervalOfEra(state, state.lowWaterMark())
-                && DivergenceRecovery.isLastIntervalOfEra(state, target.seq());
+    @Nullable
+    CheckpointCertificate targetToSignBoundary() {
+        CheckpointCertificate target = certificateAhead != null ? certificateAhead : state.stableCheckpoint();
+        return DivergenceRecovery.isLastIntervalOfEra(state, target.seq()) && isStuck() ? target : null;
+    }
+
+    private boolean isStuck() {
+        // A stalled connection usually recovers much sooner than a transfer would finish (rule: distant sites).
+        return state.currentTick() - Math.max(certificateAheadTick, state.progress.lastProgressTick())
+                >= timeout + state.connections.extensionTicks();
     }
 
     /**
@@ -116,12 +123,16 @@ final class StateTransferTrigger {
         // After a divergence, a state with f + 1 signatures may come from the wrong application version. Allow time to
         // ask every peer for the votes needed to execute the log before fetching that state.
         long extension = state.connections.extensionTicks() / state.toTicks(state.parameters.statusIntervalMillis());
-        long timeout = TIMEOUT_INTERVALS + (diverged ? state.quorum.replicas() : 0) + extension;
-        if (idleIntervals < timeout || requestedTarget != null) {
+        long intervals = TIMEOUT_INTERVALS + (diverged ? state.quorum.replicas() : 0) + extension;
+        if (idleIntervals < intervals || requestedTarget != null) {
             return null;
         }
         CheckpointCertificate running = state.transferTarget();
         long above = running == null ? state.lastExecuted() : running.seq();
+        if (DivergenceRecovery.isLastIntervalOfEra(state, state.lowWaterMark())) {
+            // An uncertified state below the boundary would not allow this replica to sign the boundary.
+            above = Math.max(above, state.eraBoundary() - 1);
+        }
         CheckpointCertificate known = votes.highestWeakCertificate(
                 state.self, state.quorum.weak(), above, state.lowWaterMark() + state.parameters.window());
         return known != null && (certificateAhead == null || certificateAhead.seq() < known.seq()) ? known : null;

@@ -128,7 +128,7 @@ public final class EventSubscriptions {
             return;
         }
         if (subscribe.upToDate()
-                && (state.isAtEraBoundary() || !state.registry.reconfiguration().mayReadFromEra(subscribe.era()))) {
+                && (state.mayEraHaveEnded() || !state.registry.reconfiguration().mayReadFromEra(subscribe.era()))) {
             // As with reads, a quorum of the members that the client knows may have missed this era's decisions.
             state.countIgnored(IgnoreReason.FOLLOW_ACROSS_ERA_BOUNDARY);
             return;

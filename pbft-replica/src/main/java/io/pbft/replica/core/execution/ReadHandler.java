@@ -42,7 +42,7 @@ public final class ReadHandler {
             state.countIgnored(IgnoreReason.READ_WHILE_REJOINING);
         } else if (client.index() >= Administrators.FIRST_ID) {
             serveEraQuery(client, request, out);
-        } else if (state.isAtEraBoundary() || !state.registry.reconfiguration().mayReadFromEra(request.era())) {
+        } else if (state.mayEraHaveEnded() || !state.registry.reconfiguration().mayReadFromEra(request.era())) {
             // The client would count replies from two eras and could miss decisions of the later era.
             state.countIgnored(IgnoreReason.READ_ACROSS_ERA_BOUNDARY);
         } else if (!execution.isExecutingBatch()
@@ -120,7 +120,7 @@ public final class ReadHandler {
 
     /** Implements {@link io.pbft.replica.core.Core#mayRead}, consistently with {@link #onRead} and {@link #runQuery}. */
     public Optional<Rights> readPermissions(int client) {
-        boolean canReply = !state.isRejoining() && !state.isTransferringState() && !state.isAtEraBoundary();
+        boolean canReply = !state.isRejoining() && !state.isTransferringState() && !state.mayEraHaveEnded();
         return canReply && state.registry.maySendRequests(client)
                 ? Optional.of(state.registry.permissions(client))
                 : Optional.empty();

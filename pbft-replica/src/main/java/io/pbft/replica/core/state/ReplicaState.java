@@ -6,6 +6,7 @@ import io.pbft.protocol.ProtocolParameters;
 import io.pbft.protocol.Quorum;
 import io.pbft.protocol.Statement;
 import io.pbft.protocol.membership.Members;
+import io.pbft.protocol.message.Checkpoint;
 import io.pbft.protocol.message.Checkpoint.Boundary;
 import io.pbft.protocol.message.CheckpointCertificate;
 import io.pbft.protocol.message.NewView;
@@ -82,6 +83,7 @@ public final class ReplicaState {
 
     private CheckpointCertificate stableCheckpoint;
     private long highestKnownStableSeq;
+    private boolean signedEraBoundary;
     private boolean statesDiffer;
     private @Nullable CheckpointCertificate transferTarget;
 
@@ -353,6 +355,23 @@ public final class ReplicaState {
     /** Returns whether every sequence number of this era is executed. */
     public boolean isAtEraBoundary() {
         return lastExecuted >= eraBoundary();
+    }
+
+    /** Records that this replica has promised a CHECKPOINT, now or before a restart. */
+    public void recordCheckpointSigned(Checkpoint checkpoint) {
+        signedEraBoundary |= checkpoint
+                .boundary()
+                .filter(boundary -> boundary.seq() == checkpoint.seq())
+                .isPresent();
+    }
+
+    /**
+     * Returns whether this replica must assume that the next era has started, and must therefore reject reads. Unlike
+     * {@link #isAtEraBoundary}, this stays true if a replica that signed the boundary rolls back, restarts or loses its
+     * state, because its signature remains valid (rule: no reads after the boundary).
+     */
+    public boolean mayEraHaveEnded() {
+        return isAtEraBoundary() || signedEraBoundary || stableCheckpoint.isEraBoundary();
     }
 
     // Execution and state transfer
