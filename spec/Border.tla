@@ -7,7 +7,7 @@ CONSTANTS
     r0, r1, r2,     \* members of both eras
     old, new,       \* the removed replica and its replacement
     a, b,           \* batches
-    Accidents,      \* the allowed faults: "disk" (disk loss) and "state" (corrupt state)
+    Accidents,      \* the allowed faults: "disk" (disk loss), "state" (corrupt state) and "rollback" (divergence)
     Mistake
 
 VARIABLES
@@ -18,9 +18,12 @@ VARIABLES
     vouched,        \* [replica -> the last sequence number for which it sent a CHECKPOINT in era 0]
     votes,          \* the votes of correct replicas: by, era, seq, batch
     damaged,        \* replicas that detected a corrupt state
+    compared,       \* replicas whose state matched the certificate of the checkpoint before the boundary
+    diverged,       \* replicas whose state differs from the certified one
+    missigned,      \* replicas that signed a diverged state at the boundary
     step
 
-vars == <<liars, lost, era, executed, vouched, votes, damaged>>
+vars == <<liars, lost, era, executed, vouched, votes, damaged, compared, diverged, missigned>>
 
 Replicas == {r0, r1, r2, old, new}
 Members(e) == {r0, r1, r2, IF e = 0 THEN old ELSE new}
@@ -72,16 +75,17 @@ Vote(r, n, d) ==
     /\ IF era[r] = 0 THEN MayVoteBefore(r, n) ELSE MayVoteAfter(r, n)
     /\ votes' = votes \cup {[by |-> r, era |-> era[r], seq |-> n, batch |-> d]}
     /\ step' = <<r, "votes in era", era[r], "at", n, "for", d>>
-    /\ UNCHANGED <<liars, lost, era, executed, vouched, damaged>>
+    /\ UNCHANGED <<liars, lost, era, executed, vouched, damaged, compared, diverged, missigned>>
 
-(* Executes up to the checkpoint at `n' and sends a CHECKPOINT. *)
+(* Executes up to the checkpoint at `n' and sends a CHECKPOINT. If states can diverge, signing the boundary is a *)
+(* separate step. *)
 Execute(r, n) ==
     /\ r \in Members(0) \ Faulty /\ era[r] = 0
     /\ IF n = Border THEN executed[r] = Border - 1 /\ \E d \in Batches : Decided(0, n, d) ELSE n > executed[r]
     /\ executed' = [executed EXCEPT ![r] = n]
-    /\ vouched' = [vouched EXCEPT ![r] = Max(@, n)]
+    /\ vouched' = IF n = Border /\ "rollback" \in Accidents THEN vouched ELSE [vouched EXCEPT ![r] = Max(@, n)]
     /\ step' = <<r, "executes up to", n>>
-    /\ UNCHANGED <<liars, lost, era, votes, damaged>>
+    /\ UNCHANGED <<liars, lost, era, votes, damaged, compared, diverged, missigned>>
 
 (* Fetches a state that a correct replica has signed or, after the boundary, the new era's initial state. *)
 Install(r, n) ==
@@ -89,8 +93,46 @@ Install(r, n) ==
     /\ IF era[r] = 1 THEN n = Border ELSE r \in Members(0) /\ Certified(n, Weak)
     /\ executed' = [executed EXCEPT ![r] = n]
     /\ vouched' = IF era[r] = 1 THEN vouched ELSE [vouched EXCEPT ![r] = Max(@, n)]
+    /\ diverged' = diverged \ {r}
     /\ step' = <<r, "installs the state at", n>>
-    /\ UNCHANGED <<liars, lost, era, votes, damaged>>
+    /\ UNCHANGED <<liars, lost, era, votes, damaged, compared, missigned>>
+
+InLastInterval(r) == "rollback" \in Accidents /\ r \in Members(0) \ Faulty /\ era[r] = 0 /\ executed[r] >= Border - 1
+
+(* Finds that the certificate of the checkpoint before the boundary matches the local state. *)
+(* [EraBoundary.onStateMatchedStable] *)
+Compare(r) ==
+    /\ InLastInterval(r) /\ Certified(Border - 1, Quorum) /\ r \notin compared \cup diverged
+    /\ vouched[r] < Border
+    /\ compared' = compared \cup {r}
+    /\ step' = <<r, "compares its state with the certificate at", Border - 1>>
+    /\ UNCHANGED <<liars, lost, era, executed, vouched, votes, damaged, diverged, missigned>>
+
+(* Installs the certified state before the boundary, even after signing the boundary. The journal is unchanged. *)
+(* [DivergenceRecovery.shouldRollBack, StateTransferTrigger.targetToSignBoundary] *)
+RollBack(r) ==
+    /\ InLastInterval(r) /\ Certified(Border - 1, Quorum)
+    /\ executed' = [executed EXCEPT ![r] = Border - 1]
+    /\ diverged' = diverged \ {r}
+    /\ compared' = IF vouched[r] < Border THEN compared \cup {r} ELSE compared
+    /\ step' = <<r, "rolls back to", Border - 1>>
+    /\ UNCHANGED <<liars, lost, era, vouched, votes, damaged, missigned>>
+
+(* The peers that have signed the same state at the boundary as `r' has. *)
+SameSigners(r) == {p \in Members(0) \ {r} : p \in liars \/ (vouched[p] = Border /\ (p \in missigned) = (r \in diverged))}
+
+(* A replica signs the boundary once, and only a state that it has compared or that f + 1 peers have signed. Knowing *)
+(* the certificate is not enough. [EraBoundary.maySign] *)
+Sign(r) ==
+    /\ InLastInterval(r) /\ executed[r] = Border /\ vouched[r] < Border
+    /\ \/ r \in compared
+       \/ Cardinality(SameSigners(r)) >= IF Mistake = "signs-after-one-peer" THEN F ELSE Weak
+       \/ Mistake = "signs-without-comparing" /\ Certified(Border - 1, Quorum)
+    /\ vouched' = [vouched EXCEPT ![r] = Border]
+    /\ missigned' = missigned \cup (diverged \cap {r})
+    /\ compared' = compared \ {r}
+    /\ step' = <<r, "signs the boundary">>
+    /\ UNCHANGED <<liars, lost, era, executed, votes, damaged, diverged>>
 
 (* After this step, the replica never votes in the old era, even after a restart. *)
 (* [EraBoundary.endEraIfReached, .onTransitionProof, EraStore] *)
@@ -98,9 +140,11 @@ EnterEra(r) ==
     /\ r \in Members(1) \ liars /\ era[r] = 0 /\ Linked
     /\ r \in lost => Mistake = "border-gives-votes-back"
     /\ era' = [era EXCEPT ![r] = 1]
-    /\ executed' = IF r \in lost THEN [executed EXCEPT ![r] = Border] ELSE executed
+    \* The proof reveals a diverged state, which the replica then replaces.
+    /\ executed' = [executed EXCEPT ![r] = IF r \in lost THEN Border ELSE IF r \in diverged THEN 0 ELSE @]
+    /\ compared' = compared \ {r} /\ diverged' = diverged \ {r}
     /\ step' = <<r, "crosses the border">>
-    /\ UNCHANGED <<liars, lost, vouched, votes, damaged>>
+    /\ UNCHANGED <<liars, lost, vouched, votes, damaged, missigned>>
 
 ---------------------------------------------------------------------------
 (* Faults *)
@@ -121,8 +165,9 @@ Corrupt(r) ==
     /\ era' = [era EXCEPT ![r] = 0]
     /\ executed' = [executed EXCEPT ![r] = 0]
     /\ vouched' = [vouched EXCEPT ![r] = 0]
+    /\ compared' = compared \ {r} /\ diverged' = diverged \ {r}
     /\ step' = <<r, IF r = old THEN "has a key that others know" ELSE "is Byzantine from now on">>
-    /\ UNCHANGED <<lost, damaged>>
+    /\ UNCHANGED <<lost, damaged, missigned>>
 
 LoseDisk(r) ==
     /\ "disk" \in Accidents
@@ -131,7 +176,7 @@ LoseDisk(r) ==
     /\ era' = [era EXCEPT ![r] = 0]
     /\ executed' = [executed EXCEPT ![r] = 0]
     /\ step' = <<r, "loses its disk">>
-    /\ UNCHANGED <<liars, vouched, votes, damaged>>
+    /\ UNCHANGED <<liars, vouched, votes, damaged, compared, diverged, missigned>>
 
 (* The journal and its votes remain intact. *)
 DamageState(r) ==
@@ -140,10 +185,19 @@ DamageState(r) ==
     /\ damaged' = {r}
     /\ executed' = [executed EXCEPT ![r] = 0]
     /\ step' = <<r, "finds its state damaged">>
-    /\ UNCHANGED <<liars, lost, era, vouched, votes>>
+    /\ UNCHANGED <<liars, lost, era, vouched, votes, compared, diverged, missigned>>
+
+(* The replica has run a different version of the application. Null requests follow the checkpoint before the *)
+(* boundary, so a state that was compared there cannot diverge. One replica has diverged at a time. *)
+Diverge(r) ==
+    /\ InLastInterval(r) /\ r \notin compared /\ vouched[r] < Border /\ diverged = {}
+    /\ diverged' = {r}
+    /\ step' = <<r, "has a diverged state">>
+    /\ UNCHANGED <<liars, lost, era, executed, vouched, votes, damaged, compared, missigned>>
 
 BorderInit ==
     /\ liars = {} /\ lost = {} /\ votes = {} /\ damaged = {}
+    /\ compared = {} /\ diverged = {} /\ missigned = {}
     /\ era = [r \in Replicas |-> 0]
     /\ executed = [r \in Replicas |-> 0]
     /\ vouched = [r \in Replicas |-> 0]
@@ -152,7 +206,8 @@ BorderInit ==
 BorderNext == \E r \in Replicas :
     \/ \E n \in Seqs, d \in Batches : Vote(r, n, d)
     \/ \E n \in Checkpoints \ {0} : Execute(r, n) \/ Install(r, n)
-    \/ EnterEra(r) \/ Corrupt(r) \/ LoseDisk(r) \/ DamageState(r)
+    \/ Compare(r) \/ RollBack(r) \/ Sign(r) \/ EnterEra(r)
+    \/ Corrupt(r) \/ LoseDisk(r) \/ DamageState(r) \/ Diverge(r)
 
 Symmetry == Permutations({r0, r1, r2}) \cup Permutations({a, b})
 State == vars
@@ -183,12 +238,15 @@ ExecutedIsCommitted ==
 AnsweredStays ==
     HasBegun => Cardinality({r \in Members(1) : r \in Faulty \cup damaged \/ executed[r] >= Border}) >= Quorum
 
+(* No correct replica spends its only signature for the boundary on a diverged state. *)
+SignsCertifiedState == missigned = {}
+
 (* An unordered read needs a quorum of matching replies. Once the new era has made a decision, the old era cannot *)
-(* form such a quorum, because a replica does not answer at the boundary or before it has executed its own votes. *)
-(* [ReadHandler.onRead, ReplicaState.isAtEraBoundary] *)
+(* form such a quorum, because a replica accepts no read at the boundary or after it has signed the boundary. *)
+(* [ReadHandler.onRead, ReplicaState.mayEraHaveEnded] *)
 Answers(r) ==
     /\ r \notin lost /\ era[r] = 0
-    /\ executed[r] < Border \/ Mistake = "reads-at-the-border"
-    /\ \A v \in votes : v.by = r => v.seq <= executed[r]
+    /\ \/ executed[r] < Border /\ (vouched[r] < Border \/ Mistake = "reads-after-rollback")
+       \/ Mistake = "reads-at-the-border"
 ReadsAreFresh == HasBegun => Cardinality({r \in Members(0) : r \in liars \/ Answers(r)}) < Quorum
 =============================================================================
