@@ -47,6 +47,12 @@ final class StateSource {
     /** Probes and requests that have timed out, oldest first. Their responses are still accepted. */
     final Deque<SentRequest> timedOutRequests = new ArrayDeque<>();
 
+    /** Whether the nodes of the requests in flight were offered to other sources. It then gets no further request. */
+    boolean overtaken;
+
+    /** The last tick in which the source sent only some of the requested nodes. The rest go to a different source. */
+    long partialResponseTick = -1;
+
     boolean banned;
 
     /** The tick at which the source's backoff ends. */
@@ -76,6 +82,14 @@ final class StateSource {
 
     StateSource(int replica) {
         this.replica = replica;
+    }
+
+    boolean isAvailable(long tick) {
+        return !banned && backoffUntilTick <= tick && partialResponseTick < tick;
+    }
+
+    boolean hasRequestSentBy(long tick) {
+        return requestsInFlight.stream().anyMatch(request -> request.tick() <= tick);
     }
 
     void addTimedOut(SentRequest request) {

@@ -22,6 +22,7 @@ import java.util.List;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.Set;
+import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
@@ -39,6 +40,8 @@ import org.jspecify.annotations.Nullable;
  * backoff that doubles until it responds. A late response is accepted and ends the backoff, but the source gets one
  * request at a time until it responds in time. The timeout is derived from measured round trips, including late ones,
  * so sources do not time out just because all of them are distant.
+ *   <li>A source that responds just before the timeout would delay every level of the tree. If a different source is
+ * idle, the nodes of a late request are therefore also requested there (rule: slow progress).
  *   <li>A source that does not have the checkpoint is retried after a short delay, because it may still reach it.
  *   <li>A source that is itself fetching the same checkpoint serves the parts that it has; see {@link MissingNodeTracker}.
  * </ul>
@@ -51,9 +54,9 @@ import org.jspecify.annotations.Nullable;
  * every request, by denying the node just before the timeout or by supplying it only after the target has changed.
  *
  * <p><b>Probes</b> (rule: stalled transfers probe). After a long outage, every correct source is in a long backoff.
- * While no node arrives, the replica therefore requests one node per {@link #TIMEOUT_MILLIS} from such
- * sources in rotation. A probe counts as a request that has already timed out. It reserves no node and leaves the backoff
- * unchanged, so a silent source delays nothing, and a response has the same effect as any late response.
+ * The replica therefore requests one node per {@link #TIMEOUT_MILLIS} from such sources in rotation, even if a
+ * different source is supplying nodes. A probe counts as a request that has already timed out. It reserves no node and
+ * leaves the backoff unchanged, so a silent source delays nothing, and a response has the same effect as any late response.
  *
  * <p><b>Limits.</b> A request names as many nodes as are expected to fit into {@link #RESPONSE_TARGET_BYTES}. A response
  * exceeds {@link StateServer#RESPONSE_TARGET_BYTES} by at most one node. At most {@link #REQUESTS_IN_FLIGHT_MAX} requests
@@ -108,6 +111,9 @@ public final class StateSync {
     /** The request timeout for nearby sources, in typical round trips. */
     static final int NEARBY_TIMEOUT_FACTOR = 8;
 
+    /** After this many typical round trips, the nodes of a request may also be requested from an idle source. */
+    static final int OVERTAKE_FACTOR = 2;
+
     /** The delay before retrying a source that does not have the checkpoint. */
     static final int RETRY_DELAY_MILLIS = 100;
 
@@ -153,8 +159,8 @@ public final class StateSync {
 
     private final List<StateSource> sources = new ArrayList<>();
 
-    /** The paths of all requests in flight. */
-    private final TreeSet<Bytes> pathsInFlight = new TreeSet<>();
+    /** The paths that are reserved for a request in flight, each with the ID of its source. */
+    private final TreeMap<Bytes, Integer> pathsInFlight = new TreeMap<>();
 
     private final MissingNodeTracker missingNodes;
 
@@ -301,6 +307,9 @@ public final class StateSync {
         if (!response.nodes().isEmpty()) {
             recordResponseTime(source, request);
         }
+        if (response.nodes().size() < request.paths().size()) {
+            source.partialResponseTick = tick;
+        }
         if (!response.available()) {
             source.stillHasCheckpoint &= response.seq() != current.seq();
             if (response.seq() == current.seq()) {
@@ -330,7 +339,7 @@ public final class StateSync {
         }
         StateSource.SentRequest request = StateSource.removeMatching(source.requestsInFlight, response);
         if (request != null) {
-            request.paths().forEach(pathsInFlight::remove);
+            releasePaths(source, request);
         }
         return request;
     }
@@ -351,7 +360,6 @@ public final class StateSync {
             source.lastSuppliedSeq = current.seq();
             source.stillHasCheckpoint = true;
             stallReportTick = tick + stallTicks;
-            nextProbeTick = tick + timeoutTicks;
             nodesReceived++;
             nodeBytesReceived += node.content().size();
             source.bytesReceived += node.content().size();
@@ -397,7 +405,7 @@ public final class StateSync {
         }
         long timeout = requestTimeoutTicks();
         for (StateSource source : sources) {
-            if (source.requestsInFlight.stream().anyMatch(request -> tick - request.tick() >= timeout)) {
+            if (source.hasRequestSentBy(tick - timeout)) {
                 onRequestTimeout(source, current, timeout);
             }
         }
@@ -413,7 +421,29 @@ public final class StateSync {
         if (tick >= nextProbeTick) {
             probeSourceInBackoff(current);
         }
+        overtakeLateSources();
         fetchOrInstall();
+    }
+
+    /** Frees the nodes of late requests for an idle source. The late sources may still respond until their timeout. */
+    private void overtakeLateSources() {
+        long usual = scaledMedianRoundTrip();
+        if (usual < 0
+                || sources.stream()
+                        .noneMatch(source -> source.isAvailable(tick) && source.requestsInFlight.isEmpty())) {
+            return;
+        }
+        long lateTicks = Math.max(2, OVERTAKE_FACTOR * usual / StateSource.ROUND_TRIP_SCALE);
+        for (StateSource source : sources) {
+            if (!source.overtaken && source.hasRequestSentBy(tick - lateTicks)) {
+                source.overtaken = true;
+                source.requestsInFlight.forEach(request -> releasePaths(source, request));
+            }
+        }
+    }
+
+    private void releasePaths(StateSource source, StateSource.SentRequest request) {
+        request.paths().forEach(path -> pathsInFlight.remove(path, source.replica));
     }
 
     /** Requests one missing node, which may already be in flight, from the next source in a long backoff. */
@@ -508,7 +538,7 @@ public final class StateSync {
 
     /** Allows the nodes requested from this source to be requested from other sources. */
     private void releaseRequests(StateSource source) {
-        source.requestsInFlight.forEach(request -> request.paths().forEach(pathsInFlight::remove));
+        source.requestsInFlight.forEach(request -> releasePaths(source, request));
         source.requestsInFlight.clear();
     }
 
@@ -579,15 +609,15 @@ public final class StateSync {
         int requests = 0;
         for (StateSource source : sources) {
             requests += source.requestsInFlight.size();
-            boolean isInBackoff = source.banned || source.backoffUntilTick > tick;
-            if (!isInBackoff && source.requestsInFlight.size() < perSource) {
+            source.overtaken &= !source.requestsInFlight.isEmpty();
+            if (source.isAvailable(tick) && !source.overtaken && source.requestsInFlight.size() < perSource) {
                 free.add(source);
             }
         }
         free.sort(Comparator.comparingLong(source -> source.lastRequestOrdinal));
         int capacity = Math.min(free.size(), REQUESTS_IN_FLIGHT_MAX - requests);
-        List<Bytes> wanted = new ArrayList<>(
-                current.missingPaths(missingNodes.excludedPaths(pathsInFlight), Math.max(0, capacity) * perRequest));
+        List<Bytes> wanted = new ArrayList<>(current.missingPaths(
+                missingNodes.excludedPaths(pathsInFlight.keySet()), Math.max(0, capacity) * perRequest));
         int share = Math.min(
                 perRequest, Math.max(PATHS_PER_REQUEST_MIN, -Math.floorDiv(-wanted.size(), Math.max(1, capacity))));
         for (StateSource source : free) {
@@ -598,7 +628,7 @@ public final class StateSync {
                 continue;
             }
             source.requestsInFlight.add(send(source, current, paths));
-            pathsInFlight.addAll(paths);
+            paths.forEach(path -> pathsInFlight.put(path, source.replica));
         }
     }
 

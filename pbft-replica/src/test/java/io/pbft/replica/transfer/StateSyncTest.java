@@ -172,10 +172,12 @@ class StateSyncTest extends StateSyncFixture {
         assertThat(notes).allMatch(note -> note.startsWith(CoreEvent.STATE_SOURCE_SLOW + " replica 0 "));
     }
 
+    /** The state is large, because a small one is complete before the slow source times out. */
     @Test
     void aSourceFarSlowerThanTheOthersLosesItsRequests() {
         List<MessageInFlight> held = new ArrayList<>();
-        fetch(SEQ);
+        becomesLarge(2 * SEQ);
+        fetch(2 * SEQ);
         for (int i = 0; i < 200 && installed.isEmpty(); i++) {
             syncs.forEach(StateSync::tick);
             servers.forEach(StateServer::tick);
@@ -188,7 +190,7 @@ class StateSyncTest extends StateSyncFixture {
                 }
             }
         }
-        isInstalled(SEQ);
+        isInstalled(2 * SEQ);
         assertThat(notes).isNotEmpty().allMatch(note -> note.startsWith(CoreEvent.STATE_SOURCE_SLOW + " replica 2 "));
         assertThat(held).isNotEmpty();
     }
