@@ -7,6 +7,7 @@ import io.pbft.protocol.membership.AdminOperation;
 import io.pbft.protocol.membership.AdminResult.Verdict;
 import io.pbft.protocol.membership.LearnerIds;
 import io.pbft.protocol.membership.Plan;
+import io.pbft.protocol.message.StableProof;
 import io.pbft.protocol.message.client.Request;
 import io.pbft.replica.core.replicated.ClientTable;
 import io.pbft.replica.core.replicated.ReconfigurationState;
@@ -42,6 +43,24 @@ class LearnerJoinTest extends ReconfigurableCluster {
         allExecutedEverything(0, 1, 2, 4);
         assertThat(world.node(4).report().status()).isEqualTo(ReplicaReport.Status.NORMAL);
         assertThat(eraStatus().waitingPlan()).isEmpty();
+    }
+
+    /** Only the Byzantine member still has that state, and it could serve it as slowly as it likes. */
+    @Test
+    void outdatedProofFromOneMemberDoesNotDelayLearner() {
+        assertThat(await(plan(1, world.parameters, 0, 0, 1, 2, 4))).isEqualTo(Verdict.DONE);
+        world.tick(100);
+        StableProof outdated = new StableProof(world.node(3).stable);
+        for (int i = 0; i < 30; i++) {
+            ask();
+            world.deliver();
+        }
+        world.nodes.forEach(node -> node.snapshots.remove(outdated.certificate().seq()));
+        world.join(4, 0);
+        world.receive(4, 3, outdated);
+        assertThat(world.node(4).installing).contains(outdated.certificate());
+
+        tickUntil(100, () -> inEra(1, 0, 1, 2, 4));
     }
 
     @Test

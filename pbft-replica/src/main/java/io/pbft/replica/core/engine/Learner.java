@@ -22,6 +22,7 @@ import io.pbft.replica.core.execution.Execution;
 import java.util.List;
 import java.util.Optional;
 import java.util.TreeMap;
+import java.util.TreeSet;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -60,6 +61,9 @@ public final class Learner implements Core {
     /** The latest stable checkpoint for which the learner has received a proof. */
     private CheckpointCertificate latestStable = CheckpointCertificate.GENESIS;
 
+    /** The members that have sent a proof. Until there are f + 1, {@link #latestStable} may be arbitrarily old. */
+    private final TreeSet<Integer> provingMembers = new TreeSet<>();
+
     private @Nullable CheckpointCertificate transferTarget;
     private long transferStartTick;
     private long readyReportCount;
@@ -80,7 +84,7 @@ public final class Learner implements Core {
         if (input instanceof Input.Tick) {
             onTick(out);
         } else if (input instanceof Input.Received received) {
-            onReceived(received.message().message(), out);
+            onReceived(received.message().from().index(), received.message().message(), out);
         } else if (input instanceof Input.StateInstalled installed) {
             onInstalled(installed, out);
         }
@@ -107,12 +111,13 @@ public final class Learner implements Core {
         }
     }
 
-    private void onReceived(Message message, Effects out) {
+    private void onReceived(int from, Message message, Effects out) {
         if (message instanceof StableProof proof) {
             if (proof.certificate().seq() > latestStable.seq()) {
                 latestStable = proof.certificate();
                 fetchStateIfBehind(out);
             }
+            provingMembers.add(from);
         } else if (message instanceof Link transitionProof
                 && transitionProof.plan().plan().era() == config.era().number() + 1) {
             out.add(new Effect.EnterNextEra(transitionProof));
@@ -130,9 +135,10 @@ public final class Learner implements Core {
 
     private void fetchStateIfBehind(Effects out) {
         CheckpointCertificate activeTarget = transferTarget;
-        boolean shouldWait = activeTarget != null
-                && (activeTarget.seq() == latestStable.seq()
-                        || (tick - transferStartTick) * config.parameters().tickMillis() < RETARGET_MILLIS);
+        // A faulty member may have proven an old checkpoint that only it can serve (rule: slow progress).
+        boolean mayKeepTarget = provingMembers.size() >= config.quorum().weak()
+                && (tick - transferStartTick) * config.parameters().tickMillis() < RETARGET_MILLIS;
+        boolean shouldWait = activeTarget != null && (activeTarget.seq() == latestStable.seq() || mayKeepTarget);
         if (shouldWait || latestStable.seq() <= stateSeq || isReady()) {
             return;
         }
