@@ -18,6 +18,12 @@ final class StateTransferTrigger {
     /** Status intervals without progress after which a replica behind a stable checkpoint fetches the state. */
     private static final int TIMEOUT_INTERVALS = 3;
 
+    /**
+     * Progress extends the wait for a checkpoint to at most this many timeouts, because a faulty peer that alone has the
+     * decisions could supply one per timeout (rule: slow progress).
+     */
+    private static final int PROGRESS_TIMEOUTS_MAX = 3;
+
     private final ReplicaState state;
     private final Execution execution;
     private final CheckpointVotes votes;
@@ -27,6 +33,11 @@ final class StateTransferTrigger {
 
     /** Consecutive status intervals in which nothing was executed. */
     private int idleIntervals;
+
+    /** An unexecuted checkpoint that f + 1 peers have signed, and the status intervals for which it has been known. */
+    private long weakSeq;
+
+    private int weakSeqIntervals;
 
     /** The highest certificate whose state is not available locally, or null. */
     private @Nullable CheckpointCertificate certificateAhead;
@@ -68,10 +79,12 @@ final class StateTransferTrigger {
     /** Counts a status interval. An idle interval is one in which nothing was executed. */
     void onStatusInterval(boolean idle) {
         idleIntervals = idle ? idleIntervals + 1 : 0;
+        weakSeqIntervals++;
     }
 
     void resetIdleIntervals() {
         idleIntervals = 0;
+        weakSeq = 0;
     }
 
     /** Returns the stable checkpoint to fetch now, or null if the replica may still catch up without a new transfer. */
@@ -92,6 +105,8 @@ final class StateTransferTrigger {
             return stuck && !expectsLocalCheckpoint(target.seq()) ? target : null;
         }
         boolean outOfReach = state.lastExecuted() < target.seq() - retainedDecisionCount();
+        stuck |= state.currentTick() - certificateAheadTick
+                >= PROGRESS_TIMEOUTS_MAX * (timeout + state.connections.extensionTicks());
         return outOfReach || stuck ? target : null;
     }
 
@@ -124,7 +139,7 @@ final class StateTransferTrigger {
         // ask every peer for the votes needed to execute the log before fetching that state.
         long extension = state.connections.extensionTicks() / state.toTicks(state.parameters.statusIntervalMillis());
         long intervals = TIMEOUT_INTERVALS + (diverged ? state.quorum.replicas() : 0) + extension;
-        if (idleIntervals < intervals || requestedTarget != null) {
+        if (requestedTarget != null) {
             return null;
         }
         CheckpointCertificate running = state.transferTarget();
@@ -135,7 +150,14 @@ final class StateTransferTrigger {
         }
         CheckpointCertificate known = votes.highestWeakCertificate(
                 state.self, state.quorum.weak(), above, state.lowWaterMark() + state.parameters.window());
-        return known != null && (certificateAhead == null || certificateAhead.seq() < known.seq()) ? known : null;
+        if (known == null || weakSeq <= above) {
+            weakSeq = known == null ? 0 : known.seq();
+            weakSeqIntervals = 0;
+        }
+        if (known == null || (certificateAhead != null && certificateAhead.seq() >= known.seq())) {
+            return null;
+        }
+        return idleIntervals >= intervals || weakSeqIntervals >= PROGRESS_TIMEOUTS_MAX * intervals ? known : null;
     }
 
     /** Requests a transfer of the state of {@code target}. See {@link #startRequestedTransfer}. */

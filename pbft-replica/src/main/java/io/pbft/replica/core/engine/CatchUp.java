@@ -85,6 +85,7 @@ final class CatchUp {
     private final PeerProgress peerStatuses;
     private final ClockEstimator clocks;
     private final VoteRetransmitter retransmitter;
+    private final DecisionRequester decisionRequester;
     private final Checkpoints checkpoints;
     private final ViewChanger viewChanger;
     private final RequestForwarder forwarder;
@@ -99,19 +100,9 @@ final class CatchUp {
     private final TreeMap<Integer, Long> learnerStatusTicks = new TreeMap<>();
 
     private long lastIntervalExecutedSeq;
-    private int nextPeerToQuery;
 
-    /** Separate from {@link #nextPeerToQuery}, because a shared counter could skip the same replica forever. */
+    /** Separate from the rotation of decision requests, because a shared counter could skip the same replica forever. */
     private int fetchRounds;
-
-    private int decisionsSinceRequest;
-    private long lastRequestTick = Long.MIN_VALUE / 2;
-
-    /** The next catch-up request is sent as soon as this sequence number is executed. */
-    private long nextRequestAfterSeq = Long.MAX_VALUE;
-
-    /** The peer that completed the last full response. */
-    private int fullResponsePeer;
 
     CatchUp(
             ReplicaState state,
@@ -127,6 +118,7 @@ final class CatchUp {
         this.peerStatuses = peerStatuses;
         this.clocks = clocks;
         this.retransmitter = new VoteRetransmitter(state);
+        this.decisionRequester = new DecisionRequester(state, peerStatuses, () -> localStatus(false));
         this.checkpoints = checkpoints;
         this.viewChanger = viewChanger;
         this.forwarder = forwarder;
@@ -160,10 +152,8 @@ final class CatchUp {
             retransmitter.retransmit(RESENT_SLOTS_MAX, out);
             checkpoints.resendCheckpoints(out);
             fetchCommittedBatches(out);
-            if (mayRequestDecisions()) {
-                requestDecisions(out);
-            }
         }
+        decisionRequester.onStatusInterval(stuck, out);
         checkpoints.onStatusInterval(stuck, peerStatuses.isAheadOfSelf(), out);
         idleCheckpoints.setAwaitedSeq(state.self, awaitedCheckpointSeq());
         viewChanger.resendViewChange(out);
@@ -197,33 +187,6 @@ final class CatchUp {
                 toCopy,
                 Math.max(
                         checkpoints.awaitedCheckpointSeq(), state.registry.pendingActivationSeq(state.lastExecuted())));
-    }
-
-    /**
-     * A response can have megabytes. Across distant sites, repeated responses would fill the connections, and delay the votes
-     * and the state behind them (rule: distant sites).
-     */
-    private boolean mayRequestDecisions() {
-        long transitTicks = state.connections.transitTicks();
-        return transitTicks == 0
-                || (!state.isTransferringState() && state.currentTick() - lastRequestTick >= transitTicks);
-    }
-
-    /** Requests decisions from the next peer that is ahead of this replica. */
-    private void requestDecisions(Effects out) {
-        for (int i = 0; i < peers.length; i++) {
-            int candidate = (nextPeerToQuery + i) % peers.length;
-            Status status = peerStatuses.lastStatus(candidate);
-            boolean ahead = status != null
-                    && (status.lastExecuted() > state.lastExecuted() || status.stableSeq() > state.lowWaterMark());
-            if (candidate != state.self && ahead) {
-                nextPeerToQuery = candidate + 1;
-                decisionsSinceRequest = 0;
-                lastRequestTick = state.currentTick();
-                out.add(new Effect.Send(ReplicaState.replicaNode(candidate), localStatus(false)));
-                return;
-            }
-        }
     }
 
     void onConnectionChanged(int replica, boolean up, Effects out) {
@@ -362,6 +325,7 @@ final class CatchUp {
     }
 
     void onDecision(int from, Decision decision, Effects out) {
+        decisionRequester.onDecision(from);
         CommitCertificate certificate = decision.certificate();
         if (certificate.seq() <= state.lastExecuted() || !state.inWindow(certificate.seq())) {
             state.countIgnored(IgnoreReason.DECISION_NOT_NEEDED);
@@ -373,22 +337,10 @@ final class CatchUp {
             state.reportEvent(out, CoreEvent.DECISION_LEARNED, certificate.seq(), "from replica " + from);
         }
         slot.offerBatch(certificate.digest(), decision.batch());
-        if (++decisionsSinceRequest == DECISIONS_PER_RESPONSE) {
-            decisionsSinceRequest = 0;
-            fullResponsePeer = from;
-            // afterStep requests more decisions once these are executed.
-            nextRequestAfterSeq = certificate.seq();
-        }
     }
 
-    /** Requests more decisions after a full response is executed, without waiting for the next status interval. */
     void requestMoreDecisionsIfDue(Effects out) {
-        if (state.lastExecuted() >= nextRequestAfterSeq) {
-            nextRequestAfterSeq = Long.MAX_VALUE;
-            // Return to the peer only now. Otherwise it could attract every request with decisions that leave a gap.
-            nextPeerToQuery = fullResponsePeer;
-            requestDecisions(out);
-        }
+        decisionRequester.requestMoreIfDue(out);
     }
 
     /**
