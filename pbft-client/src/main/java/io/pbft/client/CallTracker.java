@@ -103,6 +103,8 @@ final class CallTracker {
                     case ORDERED_READ -> new Input.Submit(ticket, call.operation, true);
                     case FAST_READ -> new Input.Read(ticket, call.operation, true);
                     case STALE_READ -> new Input.Read(ticket, call.operation, false);
+                    case FAST_RESULT_ONLY_READ -> new Input.Read(ticket, call.operation, true, false);
+                    case STALE_RESULT_ONLY_READ -> new Input.Read(ticket, call.operation, false, false);
                 });
     }
 

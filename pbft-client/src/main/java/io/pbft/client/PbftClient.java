@@ -165,6 +165,8 @@ public final class PbftClient implements AutoCloseable {
             case ORDERED -> PendingCall.Kind.ORDERED_READ;
             case FAST -> PendingCall.Kind.FAST_READ;
             case STALE -> PendingCall.Kind.STALE_READ;
+            case FAST_RESULT_ONLY -> PendingCall.Kind.FAST_RESULT_ONLY_READ;
+            case STALE_RESULT_ONLY -> PendingCall.Kind.STALE_RESULT_ONLY_READ;
         };
     }
 
@@ -265,11 +267,12 @@ public final class PbftClient implements AutoCloseable {
         }
     }
 
+    /** Listeners of earlier releases know only three modes, and traces are labeled with them. */
     private static ReadMode toReadMode(PendingCall.Kind kind) {
         return switch (kind) {
             case OPERATION, ORDERED_READ -> ReadMode.ORDERED;
-            case FAST_READ -> ReadMode.FAST;
-            case STALE_READ -> ReadMode.STALE;
+            case FAST_READ, FAST_RESULT_ONLY_READ -> ReadMode.FAST;
+            case STALE_READ, STALE_RESULT_ONLY_READ -> ReadMode.STALE;
         };
     }
 

@@ -10,7 +10,9 @@ final class PendingCall extends CompletableFuture<Reply> {
         OPERATION,
         ORDERED_READ,
         FAST_READ,
-        STALE_READ
+        STALE_READ,
+        FAST_RESULT_ONLY_READ,
+        STALE_RESULT_ONLY_READ
     }
 
     final Bytes operation;

@@ -6,13 +6,21 @@ public enum ReadMode {
     ORDERED,
     /**
      * A quorum of replicas replies from committed state. The read is linearizable, needs one round trip and has no
-     * receipt. If too few replies match in time, the read falls back to ordering.
+     * receipt. {@link Reply#seq()} names a state that has the result, so a watch can continue from it. If too few replies
+     * match in time, or fewer than f + 1 of them come from the same state, the read falls back to ordering.
      */
     FAST,
     /**
      * At least f + 1 replicas, and therefore one correct replica, reply from committed state. The result was current at
-     * some point, but it may be stale, and a later read may return an older state. {@link Reply#seq()} is a lower bound
-     * for the state that was read. Without f + 1 matching replies, the read falls back to ordering.
+     * some point, but it may be stale, and a later read may return an older state. {@link Reply#seq()} names the state
+     * that was read. Without f + 1 matching replies from the same state, the read falls back to ordering.
      */
-    STALE
+    STALE,
+    /**
+     * Like {@link #FAST}, but the matching replies may come from different states, so fewer reads are ordered under write
+     * load. {@link Reply#seq()} is only a lower bound, and a watch from it may repeat events that the result reflects.
+     */
+    FAST_RESULT_ONLY,
+    /** Like {@link #STALE}, with the same difference as {@link #FAST_RESULT_ONLY}. */
+    STALE_RESULT_ONLY
 }

@@ -126,7 +126,7 @@ public final class ExportCommand implements Callable<Integer> {
             while (more) {
                 KvOperation page = new KvOperation.Scan(beginning, after, KvOperation.SCAN_ENTRIES_MAX);
                 KvResult result = KvResult.decode(
-                        client.query(page.encode(), ReadMode.FAST).result());
+                        client.query(page.encode(), ReadMode.FAST_RESULT_ONLY).result());
                 if (!(result instanceof KvResult.Entries found)) {
                     throw KvCommand.unexpectedResultError(result);
                 }

@@ -161,7 +161,7 @@ public final class ClientCore {
             }
         } else if (input instanceof Input.Read read) {
             if (admitCall(read.ticket(), read.operation(), out)) {
-                reads.submit(read.ticket(), read.operation(), read.linearizable());
+                reads.submit(read.ticket(), read.operation(), read.linearizable(), read.needsExactSeq());
             }
         } else if (input instanceof Input.Received received) {
             onMessage(received.message(), out);
@@ -308,7 +308,7 @@ public final class ClientCore {
         batcher.tick(tick);
         sender.tick(tick, out);
         resultFetches.tick(tick, out);
-        reads.tick(tick);
+        reads.tick(tick, out);
         subscriptions.tick(tick, out);
     }
 

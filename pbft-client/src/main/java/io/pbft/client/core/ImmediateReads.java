@@ -63,10 +63,18 @@ final class ImmediateReads {
     }
 
     /** @param fullResultReplica the fast read's choice, which is -1 if results are small */
-    ReadInFlight start(long nonce, long ticket, Bytes operation, int fullResultReplica) {
+    ReadInFlight start(long nonce, long ticket, Bytes operation, boolean needsExactSeq, int fullResultReplica) {
         int replier = fullResultReplica < 0 ? -1 : mostAdvancedReplica;
         ReadInFlight query = new ReadInFlight(
-                nonce, ticket, operation, ReadInFlight.Kind.IMMEDIATE, replier, 0, replicas.members(), resultBuffers);
+                nonce,
+                ticket,
+                operation,
+                ReadInFlight.Kind.IMMEDIATE,
+                needsExactSeq,
+                replier,
+                0,
+                replicas.members(),
+                resultBuffers);
         inFlight.put(nonce, query);
         return query;
     }

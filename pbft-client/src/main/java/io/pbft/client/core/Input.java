@@ -26,8 +26,13 @@ public sealed interface Input {
      *
      * @param ticket identifies the call in later inputs and effects; must exceed every earlier ticket
      * @param linearizable true for a linearizable read, false if a stale result is acceptable
+     * @param needsExactSeq false if a lower bound for {@link AgreedRead#seq} is acceptable
      */
-    record Read(long ticket, Bytes operation, boolean linearizable) implements Input {}
+    record Read(long ticket, Bytes operation, boolean linearizable, boolean needsExactSeq) implements Input {
+        public Read(long ticket, Bytes operation, boolean linearizable) {
+            this(ticket, operation, linearizable, true);
+        }
+    }
 
     /** Abandons a call that has timed out or was cancelled. The core responds with {@link Effect.FailCall}. */
     record AbandonCall(long ticket) implements Input {}

@@ -55,6 +55,8 @@ final class PendingOperation {
 
     int fetchCount;
 
+    long agreedAtTick;
+
     PendingOperation(
             long number,
             long ticket,

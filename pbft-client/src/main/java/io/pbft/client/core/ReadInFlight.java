@@ -6,6 +6,8 @@ import io.pbft.protocol.membership.Members;
 import io.pbft.protocol.message.client.ReadReply;
 import java.util.ArrayList;
 import java.util.Arrays;
+import java.util.Collections;
+import java.util.Comparator;
 import java.util.List;
 import java.util.Optional;
 import java.util.function.Predicate;
@@ -19,6 +21,9 @@ import org.jspecify.annotations.Nullable;
  * A reply <em>supports</em> the result if it matches or has a lower sequence number. The result is therefore at least as
  * recent as the state of every correct supporter. Each {@link Kind} requires enough supporters to include a correct replica
  * that has executed every completed write (based on Berger, Reiser, Bessani, SRDS'21, and Paxos Quorum Reads).
+ *
+ * <p>The attested sequence number is only a lower bound, and may be the claim of a faulty replica. If the caller needs the
+ * exact state, f + 1 of the matching replies must also name the same sequence number and time (rule: exact read position).
  */
 final class ReadInFlight {
     enum Kind {
@@ -37,10 +42,23 @@ final class ReadInFlight {
     final long ticket;
     final Bytes operation;
     final Kind kind;
+    final boolean needsExactSeq;
     final long sentAtTick;
 
     /** The replica that sends the full result, or -1 if all replicas do. */
     final int fullResultReplica;
+
+    /** The tick since which the read has depended on replicas that may be faulty, or -1. */
+    long waitingSinceTick = -1;
+
+    /** The tick of the last {@link #markFetched}. */
+    long fetchedAtTick;
+
+    /** Bit i is set if replica i was asked for the full result after it had sent the digest. */
+    private int fetchedReplicaBits;
+
+    /** Whether a fetch returned a different result, which usually means that the state has changed. */
+    private boolean fetchFailed;
 
     private final int requiredReplies;
     private final ReadReply[] replies;
@@ -51,6 +69,7 @@ final class ReadInFlight {
             long ticket,
             Bytes operation,
             Kind kind,
+            boolean needsExactSeq,
             int fullResultReplica,
             long nowTick,
             Members members,
@@ -59,6 +78,7 @@ final class ReadInFlight {
         this.ticket = ticket;
         this.operation = operation;
         this.kind = kind;
+        this.needsExactSeq = needsExactSeq;
         this.fullResultReplica = fullResultReplica;
         this.sentAtTick = nowTick;
         this.requiredReplies = switch (kind) {
@@ -71,29 +91,62 @@ final class ReadInFlight {
     }
 
     boolean sendsFullResult(int replica) {
-        return fullResultReplica < 0 || fullResultReplica == replica;
+        return fullResultReplica < 0 || fullResultReplica == replica || wasFetched(replica);
+    }
+
+    private boolean wasFetched(int replica) {
+        return (fetchedReplicaBits & (1 << replica)) != 0;
+    }
+
+    void markFetched(int replica, long tick) {
+        fetchedReplicaBits |= 1 << replica;
+        fetchedAtTick = tick;
+    }
+
+    int fetchCount() {
+        return Integer.bitCount(fetchedReplicaBits);
+    }
+
+    /** Returns whether the replica sent the digest of this result and has not been asked for the bytes. */
+    boolean canFetchFrom(int replica, ReadReply result) {
+        return replies[replica] != null && isSameResult(replies[replica], result) && !sendsFullResult(replica);
+    }
+
+    int replyCount() {
+        return select(reply -> true).size();
     }
 
     boolean hasReplyFrom(int replica) {
         return replies[replica] != null;
     }
 
+    /** Only a replica's first reply counts. The reply to a fetch may come from a later state, so it adds only the bytes. */
     Optional<Ignored> recordReply(int replica, ReadReply reply) {
-        if (replies[replica] != null) {
-            return Optional.of(replies[replica].equals(reply) ? Ignored.REPEATED : Ignored.CONTRADICTION);
+        ReadReply first = replies[replica];
+        if (first == null) {
+            return store(replica, reply, reply.result());
         }
-        if (reply.result().isEmpty()) {
-            replies[replica] = reply;
+        if (!wasFetched(replica) || first.result().isPresent() || reply.result().isEmpty()) {
+            return Optional.of(first.equals(reply) ? Ignored.REPEATED : Ignored.CONTRADICTION);
+        }
+        if (!isSameResult(first, reply)) {
+            fetchFailed = true;
             return Optional.empty();
         }
-        Bytes result = reply.result().get();
-        if (!resultBuffers.tryReserve(replica, result.size())) {
-            replies[replica] = new ReadReply(
-                    nonce, reply.seq(), reply.timeMillis(), reply.outcome(), reply.digest(), Optional.empty());
-            return Optional.of(Ignored.TOO_MUCH_HELD);
-        }
-        replies[replica] = reply;
-        return Optional.empty();
+        return store(replica, first, reply.result());
+    }
+
+    private Optional<Ignored> store(int replica, ReadReply reply, Optional<Bytes> result) {
+        boolean fits = result.isEmpty()
+                || resultBuffers.tryReserve(replica, result.get().size());
+        replies[replica] = new ReadReply(
+                nonce,
+                reply.seq(),
+                reply.timeMillis(),
+                reply.outcome(),
+                reply.digest(),
+                fits ? result : Optional.empty());
+        return fits ? Optional.empty() : Optional.of(Ignored.TOO_MUCH_HELD);
     }
 
     void releaseBuffers() {
@@ -107,18 +160,47 @@ final class ReadInFlight {
     /** Returns the result once enough replies support it and the result bytes have arrived. */
     Optional<AgreedRead> agreedRead(Quorum quorum) {
         for (ReadReply candidate : replies) {
-            if (candidate == null || candidate.result().isEmpty() || countMatching(candidate) < quorum.weak()) {
-                continue;
-            }
-            long seq = attested(select(other -> isSameResult(other, candidate)), ReadReply::seq, quorum);
-            List<ReadReply> supporters = select(other -> isSameResult(other, candidate) || other.seq() < seq);
-            if (supporters.size() >= requiredReplies) {
-                long timeMillis = attested(supporters, ReadReply::timeMillis, quorum);
-                return Optional.of(
-                        new AgreedRead(candidate.outcome(), candidate.result().get(), seq, timeMillis));
+            if (candidate != null && candidate.result().isPresent()) {
+                Bytes result = candidate.result().get();
+                Position position = supportedPosition(candidate, quorum);
+                if (position != null) {
+                    return Optional.of(
+                            new AgreedRead(candidate.outcome(), result, position.seq(), position.timeMillis()));
+                }
             }
         }
         return Optional.empty();
+    }
+
+    /** Returns a reply whose result has enough support, whether or not its bytes have arrived. */
+    Optional<ReadReply> supportedReply(Quorum quorum) {
+        return select(reply -> supportedPosition(reply, quorum) != null).stream()
+                .findFirst();
+    }
+
+    private record Position(long seq, long timeMillis) {}
+
+    /** Returns the position to report with the candidate's result, or null if that result lacks support. */
+    private @Nullable Position supportedPosition(ReadReply candidate, Quorum quorum) {
+        if (countMatching(candidate) < quorum.weak()) {
+            return null;
+        }
+        List<ReadReply> matching = select(other -> isSameResult(other, candidate));
+        long seq = attested(matching, ReadReply::seq, quorum);
+        List<ReadReply> supporters = select(other -> isSameResult(other, candidate) || other.seq() < seq);
+        if (supporters.size() < requiredReplies) {
+            return null;
+        }
+        if (!needsExactSeq) {
+            return new Position(seq, attested(supporters, ReadReply::timeMillis, quorum));
+        }
+        List<Position> claims = matching.stream()
+                .map(reply -> new Position(reply.seq(), reply.timeMillis()))
+                .toList();
+        return claims.stream()
+                .filter(claim -> Collections.frequency(claims, claim) >= quorum.weak())
+                .max(Comparator.comparingLong(Position::seq))
+                .orElse(null);
     }
 
     private List<ReadReply> select(Predicate<ReadReply> condition) {
@@ -143,8 +225,8 @@ final class ReadInFlight {
     }
 
     /**
-     * Returns whether too few replies can still match, given the missing ones from {@code reachable} replicas. It does
-     * not wait for other support, because the missing replica may be silent.
+     * Returns whether an incomplete read should be given up, because too few replies can still match, given the missing
+     * ones from {@code reachable} replicas. It does not wait for other support, because the missing replica may be silent.
      */
     boolean cannotComplete(boolean[] reachable) {
         int missing = 0;
@@ -154,6 +236,9 @@ final class ReadInFlight {
                 missing++;
                 fullMissing |= sendsFullResult(i);
             }
+        }
+        if (missing == 0 || fetchFailed) {
+            return true;
         }
         @Nullable ReadReply best = null;
         int bestCount = 0;

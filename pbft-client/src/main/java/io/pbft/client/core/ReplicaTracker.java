@@ -16,6 +16,9 @@ public final class ReplicaTracker {
     /** The member whose reply alone completes a write, or -1. */
     int trusted = -1;
 
+    /** Unordered reads have their own record, because the nearest replica suits writes but often sees a read too early. */
+    final ResultDelays orderedResultDelays = new ResultDelays();
+
     /** Bit i is set if replica i rejected this client's key and has not accepted a connection since. */
     private int keyRejectionBits;
 
@@ -107,17 +110,27 @@ public final class ReplicaTracker {
         scaledMeanResultBytes += resultBytes - scaledMeanResultBytes / 8;
     }
 
-    /** Returns the next replica to send full results, or -1 for all. Small results come from all, to avoid a fetch. */
+    /** Returns the replica that sends the full results of the next ordered request, or -1 for all. */
     int nextFullResultReplica() {
+        return nextFullResultReplica(orderedResultDelays);
+    }
+
+    /**
+     * Returns the next replica to send full results, or -1 for all. Small results come from all, to avoid a fetch. The
+     * rotation skips replicas with more than twice the lowest penalty, so it continues if all replicas are equally slow.
+     */
+    int nextFullResultReplica(ResultDelays delays) {
         if (scaledMeanResultBytes < 8L * smallResultBytes) {
             return -1;
         }
-        if (trusted >= 0 && connected[trusted]) {
+        int lowestPenalty =
+                connectedIds().stream().mapToInt(delays::penaltyTicks).min().orElse(0);
+        if (trusted >= 0 && connected[trusted] && delays.penaltyTicks(trusted) == lowestPenalty) {
             return trusted;
         }
         for (int i = 0; i < connected.length; i++) {
             lastReplier = (lastReplier + 1) % connected.length;
-            if (connected[lastReplier]) {
+            if (connected[lastReplier] && delays.penaltyTicks(lastReplier) <= 2 * lowestPenalty) {
                 break;
             }
         }

@@ -33,6 +33,7 @@ final class ResultFetches {
         awaitingResult.put(operation.number, operation);
         int named = operation.parentRequest.request.replier();
         boolean worthWaiting = named >= 0 && replicas.connected[named] && !operation.hasReplyFrom(named);
+        operation.agreedAtTick = tick;
         operation.fetchAtTick = worthWaiting ? tick + config.get().fetchDelayTicks() : tick;
     }
 
@@ -41,7 +42,10 @@ final class ResultFetches {
     }
 
     void tick(long tick, Effects out) {
+        replicas.orderedResultDelays.tick();
         for (PendingOperation operation : awaitingResult.values()) {
+            replicas.orderedResultDelays.recordWait(
+                    operation.parentRequest.request.replier(), tick - operation.agreedAtTick);
             fetchWhenDue(operation, tick, out);
         }
     }
@@ -63,6 +67,8 @@ final class ResultFetches {
         if (operation.fetchAtTick > tick) {
             return;
         }
+        // A fetch costs a round trip, even if it ends within this tick.
+        replicas.orderedResultDelays.recordWait(operation.parentRequest.request.replier(), 1);
         List<Integer> order = replicasInFetchOrder(operation);
         int round = order.isEmpty() ? 0 : operation.fetchCount / order.size();
         long delayTicks = (long) config.get().fetchDelayTicks() << Math.min(round, 20);

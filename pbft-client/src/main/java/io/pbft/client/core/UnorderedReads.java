@@ -1,8 +1,10 @@
 package io.pbft.client.core;
 
 import io.pbft.crypto.Bytes;
+import io.pbft.protocol.Administrators;
 import io.pbft.protocol.message.client.ReadReply;
 import io.pbft.protocol.message.client.ReadRequest;
+import java.util.Comparator;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -12,6 +14,10 @@ import java.util.function.Supplier;
 /**
  * Manages the queued and in-flight unordered reads. A read that cannot get enough matching replies in time is handed
  * back for ordering. Not thread-safe.
+ *
+ * <p>Any f replicas may stay silent, so a read waits for them only briefly (rule: late results). If the result is agreed
+ * but the designated replica has not sent its bytes, the client fetches them from a replica that sent the digest. If a
+ * quorum has replied without an agreement, the read is ordered.
  */
 final class UnorderedReads {
     /** Receives the reads that fall back to ordering. */
@@ -19,13 +25,14 @@ final class UnorderedReads {
         void order(long ticket, Bytes operation);
     }
 
-    private record QueuedRead(Bytes operation, boolean linearizable) {}
+    private record QueuedRead(Bytes operation, boolean linearizable, boolean needsExactSeq) {}
 
     private final Supplier<ClientCoreConfig> config;
     private final ReplicaTracker replicas;
     private final ResultBufferBudget resultBuffers;
     private final OrderingFallback orderingFallback;
     private final ImmediateReads immediateReads;
+    private final ResultDelays resultDelays = new ResultDelays();
 
     private final TreeMap<Long, QueuedRead> queue = new TreeMap<>();
 
@@ -62,8 +69,13 @@ final class UnorderedReads {
         return fallbackCount;
     }
 
-    void submit(long ticket, Bytes operation, boolean upToDate) {
-        queue.put(ticket, new QueuedRead(operation, upToDate));
+    void submit(long ticket, Bytes operation, boolean upToDate, boolean needsExactSeq) {
+        queue.put(ticket, new QueuedRead(operation, upToDate, needsExactSeq && !isAdministrator()));
+    }
+
+    /** Administrators only read the active era, and must succeed while the cluster cannot order requests. */
+    private boolean isAdministrator() {
+        return config.get().client() >= Administrators.FIRST_ID;
     }
 
     /** Abandons a read, and returns whether the ticket belonged to one. */
@@ -88,9 +100,12 @@ final class UnorderedReads {
                 orderingFallback.order(entry.getKey(), read.operation());
                 continue;
             }
-            int fullResultReplica = replicas.nextFullResultReplica();
+            int fullResultReplica = replicas.nextFullResultReplica(resultDelays);
             if (read.linearizable() && immediateReads.isUseful(tick)) {
-                sendToAll(immediateReads.start(++lastNonce, entry.getKey(), read.operation(), fullResultReplica), out);
+                sendToAll(
+                        immediateReads.start(
+                                ++lastNonce, entry.getKey(), read.operation(), read.needsExactSeq(), fullResultReplica),
+                        out);
             }
             lastNonce++;
             ReadInFlight flight = new ReadInFlight(
@@ -98,6 +113,7 @@ final class UnorderedReads {
                     entry.getKey(),
                     read.operation(),
                     read.linearizable() ? ReadInFlight.Kind.FAST : ReadInFlight.Kind.STALE,
+                    read.needsExactSeq(),
                     fullResultReplica,
                     tick,
                     replicas.members(),
@@ -137,18 +153,58 @@ final class UnorderedReads {
             out.add(new Effect.CompleteRead(read.ticket, agreed.get()));
         } else if (!immediate && read.cannotComplete(replicas.connected)) {
             fallBackToOrdering(read);
+        } else if (!immediate && read.waitingSinceTick < 0 && dependsOnStragglers(read)) {
+            read.waitingSinceTick = tick;
         }
         return ignored;
     }
 
-    /** Reads are sent in nonce order and have the same timeout, so the scan stops at the first unexpired one. */
-    void tick(long tick) {
+    private boolean dependsOnStragglers(ReadInFlight read) {
+        return read.replyCount() >= replicas.quorum().quorum()
+                || read.supportedReply(replicas.quorum()).isPresent();
+    }
+
+    void tick(long tick, Effects out) {
+        resultDelays.tick();
         // A distant read travels for one round trip, and may wait almost as long for a batch that is being committed.
         long timeoutTicks = config.get().readTimeoutTicks()
                 + 2L * replicas.distanceMillis() / config.get().tickMillis();
-        while (!inFlight.isEmpty() && inFlight.firstEntry().getValue().sentAtTick + timeoutTicks <= tick) {
-            fallBackToOrdering(inFlight.firstEntry().getValue());
+        for (ReadInFlight read : List.copyOf(inFlight.values())) {
+            if (read.sentAtTick + timeoutTicks <= tick) {
+                fallBackToOrdering(read);
+            } else if (read.waitingSinceTick >= 0) {
+                limitWait(read, tick, out);
+            }
         }
+    }
+
+    private void limitWait(ReadInFlight read, long tick, Effects out) {
+        long waitedTicks = tick - read.waitingSinceTick;
+        Optional<ReadReply> supported = read.supportedReply(replicas.quorum());
+        if (supported.isPresent()) {
+            resultDelays.recordWait(read.fullResultReplica, waitedTicks);
+            fetchWhenDue(read, supported.get(), tick, out);
+        } else if (!isAdministrator()
+                && waitedTicks >= Math.max(config.get().fetchDelayTicks(), read.waitingSinceTick - read.sentAtTick)) {
+            fallBackToOrdering(read);
+        }
+    }
+
+    /** Asks up to f more replicas for the bytes. If all replicas are slow, it waits longer, because copies add load. */
+    private void fetchWhenDue(ReadInFlight read, ReadReply supported, long tick, Effects out) {
+        if (read.fetchCount() >= replicas.quorum().faulty()) {
+            return;
+        }
+        long waitedTicks = tick - (read.fetchCount() == 0 ? read.waitingSinceTick : read.fetchedAtTick);
+        replicas.connectedIds().stream()
+                .filter(replica -> read.canFetchFrom(replica, supported))
+                .min(Comparator.comparingInt(resultDelays::penaltyTicks))
+                .filter(replica ->
+                        waitedTicks >= config.get().fetchDelayTicks() + resultDelays.recentWaitTicks(replica))
+                .ifPresent(replica -> {
+                    read.markFetched(replica, tick);
+                    send(read, replica, out);
+                });
     }
 
     void onHandshake(int replica, boolean monotonicReads) {
@@ -179,6 +235,11 @@ final class UnorderedReads {
     }
 
     private void fallBackToOrdering(ReadInFlight read) {
+        // The designated replica may have caused this with a false or outdated result. It costs at least one round
+        // trip.
+        resultDelays.recordWait(
+                read.fullResultReplica,
+                1 + replicas.distanceMillis() / config.get().tickMillis());
         removeInFlight(read.nonce);
         fallbackCount++;
         orderingFallback.order(read.ticket, read.operation);

@@ -182,7 +182,7 @@ public final class KvClient {
     }
 
     private <R extends KvResult> R query(KvOperation operation, Class<R> kind) {
-        return decode(client.query(operation.encode(), ReadMode.FAST), kind);
+        return decode(client.query(operation.encode(), ReadMode.FAST_RESULT_ONLY), kind);
     }
 
     private static <R extends KvResult, T> Answer<T> toAnswer(Reply reply, Class<R> kind, Function<R, T> value) {

@@ -51,7 +51,8 @@ public final class ServiceClient<Q, R> {
 
     /** Runs a query as a fast read, which is linearizable, and waits for the result. */
     public R query(Q query) {
-        return toAnswer(client.query(service.encode(query), ReadMode.FAST)).value();
+        return toAnswer(client.query(service.encode(query), ReadMode.FAST_RESULT_ONLY))
+                .value();
     }
 
     /** Submits a query asynchronously. */
@@ -72,7 +73,7 @@ public final class ServiceClient<Q, R> {
      * the {@code Bundles} layer, and the call fails if any query fails.
      */
     public List<R> queryAll(List<Q> queries) {
-        return decodeResults(client.query(encodeBundle(queries), ReadMode.FAST));
+        return decodeResults(client.query(encodeBundle(queries), ReadMode.FAST_RESULT_ONLY));
     }
 
     /**

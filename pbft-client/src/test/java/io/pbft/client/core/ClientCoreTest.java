@@ -847,7 +847,7 @@ class ClientCoreTest {
                         .<Effect>mapToObj(i -> new Effect.SendUnsigned(i, new ReadRequest(NONCE + 1, true, true, OP)))
                         .toList());
 
-        assertThat(receive(0, read(1, 5, "value"))).isEmpty();
+        assertThat(receive(0, read(1, 7, "value"))).isEmpty();
         assertThat(receive(2, read(1, 7, "value"))).isEmpty();
         List<Effect> out = receive(3, read(1, 9_999, "value"));
 
@@ -856,16 +856,53 @@ class ClientCoreTest {
                         1, new AgreedRead(Outcome.EXECUTED, Bytes.utf8("value"), 7, TestCluster.TIME + 7)));
     }
 
+    /** The counter has the value 2 only from sequence number 7, which replica 3 conceals. */
+    @Test
+    void faultyReplicaCannotLowerTheSequenceNumberOfARead() {
+        step(new Input.Read(1, OP, true));
+        receive(0, read(1, 7, "2"));
+        receive(3, read(1, 6, "2"));
+        assertThat(receive(1, read(1, 5, "0"))).isEmpty();
+        assertThat(receive(2, read(1, 7, "2")))
+                .containsExactly(new Effect.CompleteRead(
+                        1, new AgreedRead(Outcome.EXECUTED, Bytes.utf8("2"), 7, TestCluster.TIME + 7)));
+
+        step(new Input.Read(2, OP, false));
+        receive(0, read(2, 7, "2"));
+        assertThat(receive(3, read(2, 0, "2"))).isEmpty();
+    }
+
+    /** The value may have changed at 6 and changed back at 7, so correct replies on both sides prove nothing about 6. */
+    @Test
+    void readIsOrderedIfNoSequenceNumberHasFPlusOneReplies() {
+        step(new Input.Read(1, OP, true));
+        receive(0, read(1, 5, "value"));
+        receive(1, read(1, 7, "value"));
+        assertThat(receive(3, read(1, 6, "value"))).isEmpty();
+        assertThat(onlyRequest(receive(2, read(1, 8, "value"))).operations()).containsExactly(OP);
+    }
+
+    @Test
+    void readWaitsOnlyBrieflyForAReplicaBeyondTheQuorum() {
+        step(new Input.Read(1, OP, true));
+        receive(0, read(1, 5, "old"));
+        receive(1, read(1, 5, "old"));
+        receive(2, read(1, 6, "new"));
+
+        assertThat(ticks(config.fetchDelayTicks() - 1)).isEmpty();
+        assertThat(onlyRequest(ticks(1)).operations()).containsExactly(OP);
+    }
+
     @Test
     void onlyEarlierRepliesSupportADifferentResult() {
-        step(new Input.Read(1, OP, true));
+        step(new Input.Read(1, OP, true, false));
         receive(0, read(1, 6, "old"));
         receive(1, read(1, 7, "new"));
         assertThat(receive(2, read(1, 8, "new")))
                 .containsExactly(new Effect.CompleteRead(
                         1, new AgreedRead(Outcome.EXECUTED, Bytes.utf8("new"), 7, TestCluster.TIME + 7)));
 
-        step(new Input.Read(2, OP, true));
+        step(new Input.Read(2, OP, true, false));
         receive(0, read(2, 9, "newer"));
         receive(1, read(2, 8, "new"));
         assertThat(receive(2, read(2, 9_999, "new"))).isEmpty();
@@ -892,11 +929,13 @@ class ClientCoreTest {
                 ClientCoreConfig.of(Administrators.FIRST_ID, cluster.quorum(), ProtocolParameters.DEFAULT);
         core = new ClientCore(slow, EPOCH);
         step(new Input.Read(1, OP, false));
+        receive(0, read(1, 7, "era 3"));
+        receive(1, read(1, 1, "era 2"));
+        receive(3, read(1, 7, "lie"));
         for (int tick = 0; tick < 2 * config.readTimeoutTicks(); tick++) {
             assertThat(step(new Input.Tick())).isEmpty();
         }
-        receive(0, read(1, 7, "era 3"));
-        assertThat(receive(2, read(1, 7, "era 3"))).hasAtLeastOneElementOfType(Effect.CompleteRead.class);
+        assertThat(receive(2, read(1, 8, "era 3"))).hasAtLeastOneElementOfType(Effect.CompleteRead.class);
     }
 
     @Test
@@ -960,7 +999,7 @@ class ClientCoreTest {
 
     @Test
     void staleReadNeedsFPlusOneRepliesAndBoundsItsSequenceNumber() {
-        List<Effect> asked = step(new Input.Read(1, OP, false));
+        List<Effect> asked = step(new Input.Read(1, OP, false, false));
         assertThat(asked).contains(new Effect.SendUnsigned(3, new ReadRequest(NONCE + 1, false, true, OP)));
         receive(0, read(1, 900, "lie"));
         receive(1, read(1, 7, "value"));
@@ -988,6 +1027,34 @@ class ClientCoreTest {
 
         assertThat(onlyRequest(receive(2, read(1, 7, "lie"))).operations()).containsExactly(OP);
         assertThat(core.report().heldBytes()).isZero();
+    }
+
+    @Test
+    void fetchedResultCountsOnlyIfItHasTheAgreedDigest() {
+        requestWithReplier(1);
+        for (int nonce = 1; nonce <= 2; nonce++) {
+            int silent = nonce + 1;
+            step(new Input.Read(50 + nonce, OP, true));
+            ReadReply digestOnly = new ReadReply(
+                    NONCE + nonce,
+                    7,
+                    TestCluster.TIME,
+                    Outcome.EXECUTED,
+                    Digest.of(Bytes.utf8("value")),
+                    Optional.empty());
+            IntStream.range(0, 4).filter(id -> id != silent).forEach(id -> receive(id, digestOnly));
+            assertThat(ticks(config.fetchDelayTicks()))
+                    .containsExactly(new Effect.SendUnsigned(0, new ReadRequest(NONCE + nonce, true, true, OP)));
+            if (nonce == 1) {
+                assertThat(receive(0, read(1, 9, "value")))
+                        .containsExactly(new Effect.CompleteRead(
+                                51, new AgreedRead(Outcome.EXECUTED, Bytes.utf8("value"), 7, TestCluster.TIME)));
+            } else {
+                assertThat(onlyRequest(receive(0, read(2, 9, "changed"))).operations())
+                        .containsExactly(OP);
+            }
+            assertThat(core.report().heldBytes()).isZero();
+        }
     }
 
     @Test

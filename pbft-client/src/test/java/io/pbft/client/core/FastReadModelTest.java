@@ -25,7 +25,8 @@ import org.junit.jupiter.params.provider.ValueSource;
 /**
  * Runs fast reads against models of replicas that lag, restart, roll back or misbehave. The result of a read is a revision
  * that advances with every second sequence number. It must lie between the highest revisions that a correct replica had
- * executed at the start and at the end of the read, which also orders it after all earlier reads.
+ * executed at the start and at the end of the read, which also orders it after all earlier reads. Two of three reads
+ * need an exact sequence number, which must then name a state with that revision.
  */
 class FastReadModelTest {
     private static final int SEEDS = 200;
@@ -157,7 +158,7 @@ class FastReadModelTest {
                 state = random.nextInt(8) == 0
                         ? highestExecuted + 4
                         : replicas.get(replicas.size() - 1 - random.nextInt(correct)).executed;
-                claimed = Math.max(0, state + List.of(0, 0, -9, 9).get(random.nextInt(4)));
+                claimed = Math.max(0, state + List.of(0, 0, -9, 9, -1, -2).get(random.nextInt(6)));
             }
             Bytes result = Bytes.utf8(Long.toString(state / 2));
             return new ReadReply(request.nonce(), claimed, 0, Outcome.EXECUTED, Digest.of(result), Optional.of(result));
@@ -165,7 +166,7 @@ class FastReadModelTest {
 
         private void startRead() {
             executedAtStart.put(++lastTicket, highestExecuted);
-            reads.submit(lastTicket, Bytes.EMPTY, true);
+            reads.submit(lastTicket, Bytes.EMPTY, true, lastTicket % 3 != 0);
             reads.sendQueued(0, effects);
             for (Effect effect : effects.drain()) {
                 Effect.SendUnsigned send = (Effect.SendUnsigned) effect;
@@ -184,6 +185,11 @@ class FastReadModelTest {
                 assertThat(Long.parseLong(read.reply().result().toUtf8()))
                         .as("seed %d, read %d", seed, read.ticket())
                         .isBetween(executedAtStart.remove(read.ticket()) / 2, highestExecuted / 2);
+                if (read.ticket() % 3 != 0) {
+                    assertThat(read.reply().result().toUtf8())
+                            .as("seed %d, state of read %d", seed, read.ticket())
+                            .isEqualTo(Long.toString(read.reply().seq() / 2));
+                }
                 completedReads++;
                 completedByImmediateQuery += immediateNonces.contains(reply.nonce()) ? 1 : 0;
             }

@@ -68,7 +68,7 @@ final class PbftDriver implements Driver {
         return clients.get(worker % activeClientCount)
                 .read(
                         new KvOperation.Get(key).encode(),
-                        mode == ReadConsistency.FAST ? ReadMode.FAST : ReadMode.ORDERED);
+                        mode == ReadConsistency.FAST ? ReadMode.FAST_RESULT_ONLY : ReadMode.ORDERED);
     }
 
     @Override
