@@ -60,7 +60,10 @@ final class AttacksOnClients {
         }
     }
 
-    /** Reports a past or future view to clients, sometimes a view in which this replica is primary. */
+    /**
+     * Reports a past or future view to clients, sometimes a view in which this replica is primary. Its replies to reads
+     * have the correct result, but name a nearby sequence number.
+     */
     static final class FalseView extends Behaviour {
         private static final long FAR_VIEW_OFFSET = 1_000_000;
 
@@ -71,6 +74,13 @@ final class AttacksOnClients {
                 long view = falseView(honest.view(), context.randomBits(messageHash(message), to.index()), context);
                 ReplyRoot forgedRoot = new ReplyRoot(view, honest.root(), honest.leaves(), context.self());
                 context.sendForged(to, new Reply(context.sign(forgedRoot), reply.items()));
+            } else if (message instanceof ReadReply read && context.shouldMisbehave(0.9, to, messageHash(message))) {
+                long offset = Long.remainderUnsigned(context.randomBits(messageHash(message), to.index()), 7) - 4;
+                long seq = Math.max(0, read.seq() + offset);
+                context.sendForged(
+                        to,
+                        new ReadReply(
+                                read.nonce(), seq, read.timeMillis(), read.outcome(), read.digest(), read.result()));
             } else {
                 context.forward(to, message);
             }

@@ -4,6 +4,7 @@ import io.pbft.crypto.Digest;
 import io.pbft.protocol.message.client.ReadReply;
 import java.util.HashMap;
 import java.util.Map;
+import java.util.TreeSet;
 
 /**
  * Checks that a correct replica computed each fast read's result from a state that includes every batch that a correct
@@ -15,7 +16,7 @@ final class FastReadCheck {
 
     private final ViolationCollector findings;
     private final Map<Long, Long> executedSeqByCall = new HashMap<>();
-    private final Map<ResultId, Long> highestSeqByResult = new HashMap<>();
+    private final Map<ResultId, TreeSet<Long>> seqsByResult = new HashMap<>();
     private long highestExecutedSeq;
 
     FastReadCheck(ViolationCollector findings) {
@@ -31,12 +32,26 @@ final class FastReadCheck {
     }
 
     void onCorrectReply(ReadReply reply) {
-        highestSeqByResult.merge(new ResultId(reply.nonce(), reply.digest()), reply.seq(), Math::max);
+        seqsByResult
+                .computeIfAbsent(new ResultId(reply.nonce(), reply.digest()), id -> new TreeSet<>())
+                .add(reply.seq());
+    }
+
+    /** Checks a read that needs an exact sequence number, from which a watch could continue (rule: exact read position). */
+    void onExactSeqReturned(int client, long callNumber, long nonce, Digest result, long seq) {
+        TreeSet<Long> seqs = seqsByResult.getOrDefault(new ResultId(nonce, result), new TreeSet<>());
+        if (!seqs.contains(seq)) {
+            findings.report(
+                    Check.LINEARIZABILITY,
+                    "client " + client + " reports sequence number " + seq + " for read " + callNumber
+                            + ", but correct replicas computed its result only at " + seqs);
+        }
     }
 
     void onCompleted(int client, long callNumber, long nonce, Digest result) {
         long required = executedSeqByCall.getOrDefault(callNumber, 0L);
-        Long seq = highestSeqByResult.get(new ResultId(nonce, result));
+        TreeSet<Long> seqs = seqsByResult.get(new ResultId(nonce, result));
+        Long seq = seqs == null ? null : seqs.last();
         if (seq == null || seq < required) {
             findings.report(
                     Check.LINEARIZABILITY,
