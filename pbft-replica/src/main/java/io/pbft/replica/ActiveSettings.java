@@ -9,6 +9,7 @@ import io.pbft.protocol.BuiltInService;
 import io.pbft.protocol.ClusterSettings;
 import io.pbft.protocol.membership.AdminResult;
 import io.pbft.protocol.membership.ClusterIds;
+import io.pbft.protocol.membership.LayerChecks;
 import io.pbft.protocol.membership.QuotaChange;
 import io.pbft.protocol.membership.SettingsChange;
 import io.pbft.protocol.service.Service;
@@ -16,6 +17,7 @@ import io.pbft.replica.core.replicated.StoredSettings;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.Set;
 import java.util.TreeMap;
 import org.jspecify.annotations.Nullable;
 
@@ -39,16 +41,18 @@ final class ActiveSettings {
 
     private final StateStore store;
     private final StoredSettings initialSettings;
+    private final boolean layerChecksNeedActivation;
     private final QuotaTable quotas = new QuotaTable();
     private volatile StoredSettings storedSettings;
 
-    /** Whether checkpoints contain the settings, which they do from the first change of a setting or quota. */
+    /** Whether checkpoints contain the settings, which they do from their first change, quota or activation. */
     private boolean isStored;
 
     ActiveSettings(StateStore store, Digest clusterId) {
         this.store = store;
         this.initialSettings =
-                new StoredSettings(ClusterSettings.initial(ClusterIds.disabledServices(clusterId)), Bytes.EMPTY);
+                new StoredSettings(ClusterSettings.initial(ClusterIds.disabledServices(clusterId)), Bytes.EMPTY, false);
+        this.layerChecksNeedActivation = LayerChecks.needActivation(clusterId);
         this.storedSettings = store.systemEntry(StoredSettings.KEY)
                 .map(StoredSettings::decode)
                 .orElse(initialSettings);
@@ -97,7 +101,8 @@ final class ActiveSettings {
         StoredSettings next = new StoredSettings(
                 new ClusterSettings(
                         old.revision() + 1, change.limitBytes(), old.stateBytes(), old.measuring(), change.disabled()),
-                storedSettings.nextUnmeasuredKey());
+                storedSettings.nextUnmeasuredKey(),
+                storedSettings.layerChecksActivated());
         storedSettings = old.limitBytes() > 0 && change.limitBytes() > 0 ? next : next.withoutSize();
         isStored = true;
         return new AdminResult.ChangeResult(AdminResult.Verdict.DONE, get().revision());
@@ -154,13 +159,35 @@ final class ActiveSettings {
         storedSettings = meter.commit();
     }
 
+    /** Returns the services to reject behind layers. It is empty until the {@link LayerChecks} are active. */
+    Set<BuiltInService> disabledBehindLayers() {
+        return checksLayers() ? get().disabled() : Set.of();
+    }
+
+    private boolean checksLayers() {
+        return !layerChecksNeedActivation || storedSettings.layerChecksActivated();
+    }
+
+    /** Activates the {@link LayerChecks}, with the contract of {@link VersionedService.Activation#activate}. */
+    int activateLayerChecks(int from, int to) {
+        int active = checksLayers() ? LayerChecks.CHECKED_VERSION : LayerChecks.UNCHECKED_VERSION;
+        if (to == 0) {
+            return active;
+        }
+        if (from != active || to <= from || to != LayerChecks.CHECKED_VERSION) {
+            throw new IllegalStateException("cannot change " + LayerChecks.SERVICE + " from version " + from + " to "
+                    + to + ". Version " + active + " is active, and only the change from 1 to 2 exists");
+        }
+        storedSettings = new StoredSettings(get(), storedSettings.nextUnmeasuredKey(), true);
+        isStored = true;
+        return to;
+    }
+
     /** Fails an operation or query for a disabled service, before any of that service's code runs. */
     void requireEnabled(Bytes payload) {
         for (BuiltInService service : get().disabled()) {
             if (payload.startsWith(Service.prefix(service.serviceName()))) {
-                // This message becomes a replicated result, so it must not change.
-                throw new IllegalStateException("the service " + service.serviceName() + " is disabled in this cluster."
-                        + " An administrator can enable it with: pbft service enable " + service.serviceName());
+                throw service.disabledException();
             }
         }
     }

@@ -2,6 +2,7 @@ package io.pbft.replica;
 
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Digest;
+import io.pbft.protocol.BuiltInService;
 import io.pbft.protocol.Limits;
 import io.pbft.protocol.Rights;
 import java.util.Set;
@@ -27,6 +28,8 @@ import java.util.Set;
  *     result is rolled back after it has run, so check this value before expensive work
  * @param revokedClients the clients that a cluster with a charter has revoked, and otherwise empty. A layer that stores
  *     operations for later, like timers, must not run theirs. The set must be immutable
+ * @param disabledServices the built-in services that {@link io.pbft.replica.service.Services} must reject. A layer
+ *     passes them on if it derives its operations with the {@code with} methods. The set must be immutable
  */
 public record Operation(
         Bytes payload,
@@ -36,7 +39,21 @@ public record Operation(
         Digest seed,
         Rights rights,
         int resultBytesMax,
-        Set<Integer> revokedClients) {
+        Set<Integer> revokedClients,
+        Set<BuiltInService> disabledServices) {
+    /** Creates an operation in a cluster without disabled services. */
+    public Operation(
+            Bytes payload,
+            int client,
+            long seq,
+            long timeMillis,
+            Digest seed,
+            Rights rights,
+            int resultBytesMax,
+            Set<Integer> revokedClients) {
+        this(payload, client, seq, timeMillis, seed, rights, resultBytesMax, revokedClients, Set.of());
+    }
+
     /** Creates an operation in a cluster without revoked clients. */
     public Operation(
             Bytes payload, int client, long seq, long timeMillis, Digest seed, Rights rights, int resultBytesMax) {
@@ -75,30 +92,36 @@ public record Operation(
     }
 
     public Operation withPayload(Bytes other) {
-        return new Operation(other, client, seq, timeMillis, seed, rights, resultBytesMax, revokedClients);
+        return new Operation(
+                other, client, seq, timeMillis, seed, rights, resultBytesMax, revokedClients, disabledServices);
     }
 
     public Operation withClient(int other) {
-        return new Operation(payload, other, seq, timeMillis, seed, rights, resultBytesMax, revokedClients);
+        return new Operation(
+                payload, other, seq, timeMillis, seed, rights, resultBytesMax, revokedClients, disabledServices);
     }
 
     public Operation withSeq(long other) {
-        return new Operation(payload, client, other, timeMillis, seed, rights, resultBytesMax, revokedClients);
+        return new Operation(
+                payload, client, other, timeMillis, seed, rights, resultBytesMax, revokedClients, disabledServices);
     }
 
     public Operation withTimeMillis(long other) {
-        return new Operation(payload, client, seq, other, seed, rights, resultBytesMax, revokedClients);
+        return new Operation(
+                payload, client, seq, other, seed, rights, resultBytesMax, revokedClients, disabledServices);
     }
 
     public Operation withSeed(Digest other) {
-        return new Operation(payload, client, seq, timeMillis, other, rights, resultBytesMax, revokedClients);
+        return new Operation(
+                payload, client, seq, timeMillis, other, rights, resultBytesMax, revokedClients, disabledServices);
     }
 
     public Operation withRights(Rights other) {
-        return new Operation(payload, client, seq, timeMillis, seed, other, resultBytesMax, revokedClients);
+        return new Operation(
+                payload, client, seq, timeMillis, seed, other, resultBytesMax, revokedClients, disabledServices);
     }
 
     public Operation withResultBytesMax(int other) {
-        return new Operation(payload, client, seq, timeMillis, seed, rights, other, revokedClients);
+        return new Operation(payload, client, seq, timeMillis, seed, rights, other, revokedClients, disabledServices);
     }
 }

@@ -6,9 +6,11 @@ import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Digest;
 import io.pbft.protocol.Administrators;
 import io.pbft.protocol.ConfigException;
+import io.pbft.protocol.Limits;
 import io.pbft.protocol.Outcome;
 import io.pbft.protocol.membership.AdminOperation;
 import io.pbft.protocol.membership.AdminResult;
+import io.pbft.protocol.membership.LayerChecks;
 import io.pbft.protocol.membership.ServiceChange;
 import io.pbft.protocol.membership.TimerCancellation;
 import io.pbft.replica.core.Effect;
@@ -17,6 +19,7 @@ import io.pbft.replica.core.ResultBudget;
 import io.pbft.replica.timer.TimerAdministration;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Set;
 import java.util.function.Consumer;
 import java.util.function.Supplier;
 
@@ -77,7 +80,8 @@ final class OperationRunner {
                     batch.seed(),
                     call.permissions(),
                     budgetMeter.availableBytes(call.client()),
-                    batch.revokedClients());
+                    batch.revokedClients(),
+                    settings.disabledBehindLayers());
             results.add(apply(operation, budgetMeter, events));
         }
         return results;
@@ -136,9 +140,8 @@ final class OperationRunner {
                 // Clients of 0.2.0 may send this during a rolling upgrade; see ServiceChange.query.
                 throw VersionedService.unversionedException();
             }
-            int activeVersion = VersionedService.find(stateMachine, change.service())
-                    .activation()
-                    .activate(change.fromVersion(), change.toVersion(), view);
+            int activeVersion =
+                    findActivation(change.service()).activate(change.fromVersion(), change.toVersion(), view);
             return new AdminResult.ChangeResult(AdminResult.Verdict.DONE, activeVersion).encode();
         });
         if (!budgetMeter.tryCharge(call.client(), result.content().size())) {
@@ -146,6 +149,15 @@ final class OperationRunner {
             result = new Input.Result(result.outcome(), truncateMessage(result.content()));
         }
         return closeView(view, result);
+    }
+
+    private VersionedService.Activation findActivation(String service) {
+        boolean isLayerChecks = service.equals(LayerChecks.SERVICE)
+                && stateMachine.versionedServices().stream()
+                        .noneMatch(own -> own.name().equals(service));
+        return isLayerChecks
+                ? (from, to, state) -> settings.activateLayerChecks(from, to)
+                : VersionedService.find(stateMachine, service).activation();
     }
 
     /** Cuts a message at a character boundary, to a length that always fits into the result budget. */
@@ -189,7 +201,15 @@ final class OperationRunner {
     Input.Result query(Effect.RunQuery query) {
         seq = query.seq();
         Operation operation = new Operation(
-                query.operation(), query.client(), query.seq(), query.timeMillis(), Digest.ZERO, query.permissions());
+                query.operation(),
+                query.client(),
+                query.seq(),
+                query.timeMillis(),
+                Digest.ZERO,
+                query.permissions(),
+                Limits.RESULT_BYTES_MAX,
+                Set.of(),
+                settings.disabledBehindLayers());
         OperationView view = new OperationView(store, false, new OperationView.EventBudget());
         Input.Result result = runCatching(OperationFailure.Kind.QUERY, query.client(), () -> {
             settings.requireEnabled(operation.payloadView());

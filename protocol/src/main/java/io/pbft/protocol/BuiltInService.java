@@ -23,6 +23,13 @@ public enum BuiltInService {
         return name().toLowerCase(Locale.ROOT);
     }
 
+    /** Internal. Returns the failure of a request for this service while it is disabled. */
+    public IllegalStateException disabledException() {
+        // This message becomes a replicated result, so it must not change.
+        return new IllegalStateException("the service " + serviceName() + " is disabled in this cluster."
+                + " An administrator can enable it with: pbft service enable " + serviceName());
+    }
+
     /** Internal. Encodes a set of services as one byte. */
     public static int toMask(Set<BuiltInService> services) {
         return services.stream().mapToInt(service -> service.bit).sum();

@@ -3,6 +3,7 @@ package io.pbft.replica.service;
 import io.pbft.checkpoint.State;
 import io.pbft.checkpoint.StateView;
 import io.pbft.crypto.Bytes;
+import io.pbft.protocol.BuiltInService;
 import io.pbft.protocol.service.Service;
 import io.pbft.replica.Operation;
 import io.pbft.replica.StateMachine;
@@ -86,16 +87,27 @@ public final class Services implements StateMachine {
 
     @Override
     public Bytes apply(Operation operation, State state) {
-        Bytes prefix = servicePrefix(operation.payloadView());
+        Bytes prefix = enabledServicePrefix(operation);
         return machineForPrefix(prefix)
                 .apply(stripPrefix(prefix, operation), ServiceState.ofService(state, prefix, unnamedIsVersioned));
     }
 
     @Override
     public Bytes query(Operation operation, StateView state) {
-        Bytes prefix = servicePrefix(operation.payloadView());
+        Bytes prefix = enabledServicePrefix(operation);
         return machineForPrefix(prefix)
                 .query(stripPrefix(prefix, operation), ServiceState.ofService(state, prefix, unnamedIsVersioned));
+    }
+
+    /** Every path to a named service ends here, so this check covers any layers around it. */
+    private static Bytes enabledServicePrefix(Operation operation) {
+        Bytes prefix = servicePrefix(operation.payloadView());
+        for (BuiltInService service : operation.disabledServices()) {
+            if (prefix.equals(Service.prefix(service.serviceName()))) {
+                throw service.disabledException();
+            }
+        }
+        return prefix;
     }
 
     /** Returns the service prefix of a payload, which is empty for the unnamed service. */

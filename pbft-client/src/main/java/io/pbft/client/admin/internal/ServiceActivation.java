@@ -4,6 +4,7 @@ import io.pbft.client.admin.AdminException;
 import io.pbft.client.admin.AdminException.Reason;
 import io.pbft.protocol.ClusterConfig;
 import io.pbft.protocol.ClusterConfig.ReplicaInfo;
+import io.pbft.protocol.membership.LayerChecks;
 import io.pbft.protocol.membership.ReplicaSummary;
 import io.pbft.protocol.membership.ServiceChange;
 import java.util.ArrayList;
@@ -86,10 +87,10 @@ public final class ServiceActivation {
     }
 
     private static String describe(Map<String, List<Integer>> services) {
-        return services.isEmpty()
-                ? "no versioned service"
-                : services.entrySet().stream()
-                        .map(entry -> entry.getKey() + " " + entry.getValue())
-                        .collect(Collectors.joining(", "));
+        String text = services.entrySet().stream()
+                .filter(entry -> !entry.getKey().equals(LayerChecks.SERVICE))
+                .map(entry -> entry.getKey() + " " + entry.getValue())
+                .collect(Collectors.joining(", "));
+        return text.isEmpty() ? "no versioned service" : text;
     }
 }

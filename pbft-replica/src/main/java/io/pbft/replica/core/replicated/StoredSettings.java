@@ -10,8 +10,10 @@ import io.pbft.protocol.wire.WireWriter;
  * The system entry with the cluster's settings. It exists only after administrators have changed them.
  *
  * @param nextUnmeasuredKey while the state is being measured, the first key that the size does not include yet
+ * @param layerChecksActivated whether administrators have activated the check for disabled services behind layers. It is
+ *     encoded only if true, so the entry is unchanged until then, and release 0.4.0 halts on it afterwards
  */
-public record StoredSettings(ClusterSettings settings, Bytes nextUnmeasuredKey) {
+public record StoredSettings(ClusterSettings settings, Bytes nextUnmeasuredKey, boolean layerChecksActivated) {
     /**
      * The key of the entry. Releases before 0.4.0 skip unknown entries, so they would fetch this state and then ignore
      * the settings. They cannot parse this key, which is a truncated key of the client table, so they halt instead.
@@ -20,7 +22,10 @@ public record StoredSettings(ClusterSettings settings, Bytes nextUnmeasuredKey) 
 
     public static StoredSettings decode(Bytes value) {
         WireReader in = new WireReader(value);
-        StoredSettings stored = new StoredSettings(ClusterSettings.read(in), in.bytes("cursor", Limits.KEY_BYTES_MAX));
+        StoredSettings stored = new StoredSettings(
+                ClusterSettings.read(in),
+                in.bytes("cursor", Limits.KEY_BYTES_MAX),
+                in.remaining() > 0 && in.bool("layerChecks"));
         in.requireEnd();
         return stored;
     }
@@ -34,7 +39,8 @@ public record StoredSettings(ClusterSettings settings, Bytes nextUnmeasuredKey) 
         return new StoredSettings(
                 new ClusterSettings(
                         settings.revision(), settings.limitBytes(), stateBytes, measuring, settings.disabled()),
-                nextKey);
+                nextKey,
+                layerChecksActivated);
     }
 
     /** Returns whether the size includes this key. */
@@ -46,6 +52,9 @@ public record StoredSettings(ClusterSettings settings, Bytes nextUnmeasuredKey) 
         WireWriter out = new WireWriter();
         settings.put(out);
         out.bytes(nextUnmeasuredKey);
+        if (layerChecksActivated) {
+            out.bool(true);
+        }
         return out.toBytes();
     }
 }

@@ -4,6 +4,7 @@ import com.fasterxml.jackson.annotation.JsonIgnoreProperties;
 import io.pbft.protocol.ClusterConfig;
 import io.pbft.protocol.governance.Charter;
 import io.pbft.protocol.membership.KeyRenewal;
+import io.pbft.protocol.membership.LayerChecks;
 import io.pbft.protocol.membership.RecoveryAgentIds;
 import io.pbft.protocol.membership.ReplicaSummary;
 import io.pbft.replica.core.CoreEvent;
@@ -27,7 +28,7 @@ import java.util.stream.Collectors;
  * @param service the name of the service, or an empty string if it has none
  * @param releases the versions of that service in the build
  * @param services the versions of every versioned service in the build, by name; {@code service} is empty if there are
- *     several
+ *     several. In an older cluster, it also lists the {@link LayerChecks}
  * @param features the optional administrative operations that the build can execute
  */
 @JsonIgnoreProperties(ignoreUnknown = true)
@@ -58,6 +59,7 @@ public record Versions(
     /** Returns a text such as {@code bank [1, 2], shop [1]}, which is empty if there is no versioned service. */
     public String describeServices() {
         return services.entrySet().stream()
+                .filter(entry -> !entry.getKey().equals(LayerChecks.SERVICE))
                 .map(entry -> entry.getKey() + " " + entry.getValue())
                 .collect(Collectors.joining(", "));
     }
@@ -71,13 +73,17 @@ public record Versions(
         boolean prepared = cluster.administrators().exist();
         boolean hasStarted = status.lastExecuted() >= after
                 || status.events().getOrDefault(CoreEvent.ADMINISTRATORS_BEGAN.name(), 0L) > 0;
+        Map<String, List<Integer>> services = new TreeMap<>(service.services());
+        if (LayerChecks.needActivation(cluster.clusterId())) {
+            services.putIfAbsent(LayerChecks.SERVICE, LayerChecks.VERSIONS);
+        }
         return new Versions(
                 NEWEST_PROTOCOL,
                 prepared ? NEWEST_PROTOCOL : 1,
                 prepared && hasStarted ? NEWEST_PROTOCOL : 1,
                 service.name(),
                 service.versions(),
-                service.services(),
+                services,
                 List.of(
                         ReplicaSummary.TIMER_ADMIN_FEATURE,
                         RecoveryAgentIds.FEATURE,
