@@ -19,7 +19,6 @@ import java.util.TreeMap;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
-import org.junit.jupiter.params.provider.ValueSource;
 
 /**
  * Tests a catch-up in which Byzantine replica 1 supplies lagging replica 3 just fast enough that execution never stalls
@@ -154,20 +153,19 @@ class DrippingPeerTest {
         return scenario.ticksToReach(192, drip, oneWayTicks);
     }
 
-    /** A replica that keeps up must not load its peers with requests, whatever a Byzantine peer claims. */
-    @ParameterizedTest
-    @ValueSource(ints = {1, 5})
-    void replicaThatKeepsUpRequestsNoDecisionsFromCorrectPeers(int oneWayTicks) {
+    /** The replica trails the latest STATUS of its peers by a few batches, and a Byzantine peer claims to be far ahead. */
+    @Test
+    void replicaThatKeepsUpRequestsNoDecisionsFromCorrectPeers() {
         Scenario scenario = new Scenario(0, 64, letter -> true);
         CoreHarness world = scenario.world;
-        world.delay = letter -> letter.to() == LAGGING && !(letter.message() instanceof Status) ? 2 * oneWayTicks : 0;
+        world.delay = letter -> letter.to() == LAGGING && !(letter.message() instanceof Status) ? 25 : 0;
         world.link = letter -> letter.from().index() != FAULTY || !(letter.message() instanceof Status);
         world.receive(LAGGING, FAULTY, new Status(0, false, 1_000_000, 0, true));
         for (int number = 1; number <= 200; number++) {
             world.submit(0, number, "op", 0);
             world.tick(1);
         }
-        assertThat(scenario.executed()).isGreaterThan(180);
+        assertThat(scenario.executed()).isGreaterThan(170);
         assertThat(world.sent)
                 .noneMatch(letter -> letter.to() != FAULTY
                         && letter.message() instanceof Status status
