@@ -34,6 +34,9 @@ jobs:
           distribution: temurin
           java-version: ${{ matrix.java }}
           cache: maven
+      # Chromium's sandbox needs user namespaces, which Ubuntu denies to the runner's Chromium because it has no AppArmor profile.
+      - name: Permit the sandbox of the browser tests
+        run: sudo sysctl -w kernel.apparmor_restrict_unprivileged_userns=0
       - run: .ci/run
       - uses: actions/upload-artifact@v4
         if: failure()

@@ -30,11 +30,13 @@ import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.Supplier;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Renders the status page in Chromium. Skipped if Chromium is not on the PATH. */
+@Tag("slow")
 class PageTest {
     @TempDir
     private Path folder;
@@ -97,6 +99,9 @@ class PageTest {
             } finally {
                 process.destroyForcibly();
             }
+            assertThat(process.exitValue())
+                    .as(Files.readString(folder.resolve("browser.log"), StandardCharsets.ISO_8859_1))
+                    .isZero();
             return Files.readString(page, StandardCharsets.UTF_8);
         }
     }

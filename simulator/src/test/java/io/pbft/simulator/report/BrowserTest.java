@@ -9,18 +9,21 @@ import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.TimeUnit;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /**
  * Verifies in a real browser that the report loads, draws and filters. Skipped with a notice if Chromium is missing.
  */
+@Tag("slow")
 class BrowserTest {
     private static final long BROWSER_SECONDS_MAX = 60;
 
@@ -91,22 +94,26 @@ class BrowserTest {
                 page.replaceFirst("<body>", WATCH)
                         .replaceFirst("</body>", Matcher.quoteReplacement(PROBE.replace("FAR", far))));
         Path out = directory.resolve("dom.html");
-        Process process = new ProcessBuilder(List.of(
-                        chromium.get().toString(),
-                        "--headless",
-                        "--no-sandbox",
-                        "--disable-gpu",
-                        "--disable-quic",
-                        "--no-first-run",
-                        "--disable-background-networking",
-                        "--disable-component-update",
-                        "--disable-sync",
-                        "--window-size=1400,1000",
-                        "--user-data-dir=" + Files.createDirectory(directory.resolve("profile" + fragment)),
-                        "--dump-dom",
-                        file.toUri() + fragment))
+        List<String> command = new ArrayList<>(List.of(
+                chromium.get().toString(),
+                "--headless",
+                "--disable-gpu",
+                "--disable-quic",
+                "--no-first-run",
+                "--disable-background-networking",
+                "--disable-component-update",
+                "--disable-sync",
+                "--window-size=1400,1000",
+                "--user-data-dir=" + Files.createDirectory(directory.resolve("profile" + fragment)),
+                "--dump-dom",
+                file.toUri() + fragment));
+        if (System.getProperty("user.name").equals("root")) {
+            command.add(1, "--no-sandbox");
+        }
+        Path log = directory.resolve("browser.log");
+        Process process = new ProcessBuilder(command)
                 .redirectOutput(out.toFile())
-                .redirectError(ProcessBuilder.Redirect.DISCARD)
+                .redirectError(log.toFile())
                 .start();
         try {
             assertThat(process.waitFor(BROWSER_SECONDS_MAX, TimeUnit.SECONDS))
@@ -118,6 +125,9 @@ class BrowserTest {
             // Child processes write to the profile until they exit, and the directory is deleted after the test.
             process.waitFor(BROWSER_SECONDS_MAX, TimeUnit.SECONDS);
         }
+        assertThat(process.exitValue())
+                .as(Files.readString(log, StandardCharsets.ISO_8859_1))
+                .isZero();
         return Files.readString(out, StandardCharsets.UTF_8);
     }
 
