@@ -40,10 +40,9 @@ final class Documents {
                                     .withCharter(genesis.charter()))
                     || !genesis.charter().exists()
                     || !genesis.clients().isEmpty()
-                    || !genesis.clusterId()
-                            .equals(ClusterIds.ofGenesis(genesis.charter().id()))) {
+                    || !ClusterIds.hasKnownGenesis(genesis.clusterId())) {
                 // The fingerprint omits these values, so a review could not reveal a change to them.
-                throw new IllegalArgumentException("expected a genesis that this release has built");
+                throw new IllegalArgumentException("expected a genesis that this release or an earlier one has built");
             }
             return genesis;
         });

@@ -130,6 +130,17 @@ class OfflineCommandsTest {
         }
     }
 
+    /** The fingerprint omits the generation, and a future one would enable features before the replicas are upgraded. */
+    @ParameterizedTest
+    @ValueSource(strings = {"01", "7f"})
+    void genesisOfAGenerationWithoutChartersOrOfAFutureOneIsRejected(String generation) throws Exception {
+        String id = cluster.clusterId().toHex();
+        String json = cluster.toJson().replace(id, id.substring(0, id.length() - 2) + generation);
+        TextBlock block = new TextBlock(TextBlock.Kind.GENESIS, Bytes.utf8(json));
+        assertThat(orgs.fail("acme", "genesis approve", orgs.mail(block.format())))
+                .contains("this release or an earlier one");
+    }
+
     @Test
     void externalSignerSignsADescriptor() throws Exception {
         Signer signer = new Ed25519().signer(Ed25519.newPrivateKey(new SecureRandom()));

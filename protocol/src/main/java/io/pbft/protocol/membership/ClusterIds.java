@@ -21,8 +21,10 @@ import java.util.Set;
  * of its genesis.
  */
 public final class ClusterIds {
-    /** The generation of release 0.4.0. Generation 1 is release 0.3.0, which added the etcd and guest services. */
-    static final int GENERATION = 2;
+    /** The generation of release 0.5.0. Generation 1 is release 0.3.0, and generation 2 is release 0.4.0. */
+    static final int GENERATION = 3;
+
+    private static final int FIRST_CHARTER_GENERATION = 2;
 
     private static final Bytes GENERATION_MARKER = Bytes.utf8("pbftgen");
     private static final Bytes GENESIS_MARKER = Bytes.utf8("pbftorg");
@@ -63,6 +65,12 @@ public final class ClusterIds {
     /** Returns whether the cluster was founded with a charter. */
     public static boolean hasGenesis(Digest clusterId) {
         return clusterId.toBytes().view(RANDOM_BYTES, Digest.SIZE).startsWith(GENESIS_MARKER);
+    }
+
+    /** Returns whether the cluster was founded with a charter by this release or an earlier one. */
+    public static boolean hasKnownGenesis(Digest clusterId) {
+        int generation = generation(clusterId);
+        return hasGenesis(clusterId) && generation >= FIRST_CHARTER_GENERATION && generation <= GENERATION;
     }
 
     /** Returns whether the cluster was founded with the genesis that has this digest, by a release of any generation. */
