@@ -24,9 +24,12 @@ import java.util.concurrent.locks.LockSupport;
 
 /**
  * Runs the steps of an {@code output-RELEASE.txt} file against four replicas in this process. In such a file, a line that starts
- * with {@code $} is a step, and the lines below it are the {@link OutputFacts} that the release produced. A step is a
- * {@code pbft} command line, {@code GET /route}, {@code start replicas} or {@code stop replicas}. {@code {T}} stands for a
- * temporary directory and {@code {PORT}} for a free port.
+ * with {@code $} is a step, and the lines below it are the {@link OutputFacts} that the release produced.
+ *
+ * <p>A step is a {@code pbft} command line, {@code GET URL}, {@code POST URL FILE}, {@code copy FILE FILE}, or {@code start} or
+ * {@code stop} followed by {@code replicas} or {@code observer}. If a command line ends with {@code > FILE}, only its exit code
+ * is a fact. A URL without a host refers to replica 0. {@code {T}} stands for a temporary directory, {@code {PORT}} for a free
+ * port, {@code {PORT0}} for the port of replica 0, and {@code {OBSERVER}} for the observer's URL.
  */
 final class OutputScenario implements AutoCloseable {
     private static final int REPLICAS = 4;
@@ -36,6 +39,7 @@ final class OutputScenario implements AutoCloseable {
     private final Path temp;
     private final List<Integer> ports = FreePorts.reserveOn("127.0.0.1", REPLICAS + 1);
     private final List<ReplicaServer> servers = new ArrayList<>();
+    private final ObserverProcess observer = new ObserverProcess();
 
     record Step(String command, List<String> facts) {}
 
@@ -65,29 +69,60 @@ final class OutputScenario implements AutoCloseable {
     }
 
     Set<String> run(String step) throws IOException {
-        if (step.equals("start replicas")) {
-            start();
-            return Set.of();
+        Path ledger = temp.resolve("c/replica-0/ledger");
+        switch (step) {
+            case "start replicas" -> start();
+            case "stop replicas" -> close();
+            case "start observer" ->
+                observer.start(temp.resolve("observer"), ledger.resolve("genesis.json"), "--from", ledger);
+            case "stop observer" -> observer.close();
+            default -> {
+                awaitIdle();
+                return run(Arrays.stream(step.split(" ")).map(this::expand).toList());
+            }
         }
-        if (step.equals("stop replicas")) {
-            close();
-            return Set.of();
-        }
-        awaitIdle();
-        return step.startsWith("GET ") ? get(step.substring("GET ".length())) : command(step);
+        return Set.of();
     }
 
-    private Set<String> command(String line) throws IOException {
-        CommandRun run = CommandRun.of(Arrays.stream(line.split(" "))
-                .map(word -> word.replace("{T}", temp.toString()).replace("{PORT}", "" + ports.get(REPLICAS)))
-                .toArray());
-        Set<String> facts = OutputFacts.ofJson(run.out());
-        facts.add("exit " + run.exit());
+    private String expand(String word) {
+        String expanded = word.replace("{T}", temp.toString())
+                .replace("{PORT}", "" + ports.get(REPLICAS))
+                .replace("{OBSERVER}", observer.url());
+        for (int id = 0; id < REPLICAS; id++) {
+            expanded = expanded.replace("{PORT" + id + "}", "" + ports.get(id));
+        }
+        return expanded;
+    }
+
+    private Set<String> run(List<String> words) throws IOException {
+        return switch (words.get(0)) {
+            case "GET", "POST" -> request(words);
+            case "copy" -> {
+                Files.copy(Path.of(words.get(1)), Path.of(words.get(2)));
+                yield Set.of();
+            }
+            default -> command(words);
+        };
+    }
+
+    private static Set<String> command(List<String> words) throws IOException {
+        int redirection = words.indexOf(">");
+        CommandRun run = CommandRun.of((redirection < 0 ? words : words.subList(0, redirection)).toArray());
+        Set<String> facts = new TreeSet<>(Set.of("exit " + run.exit()));
+        if (redirection < 0) {
+            facts.addAll(OutputFacts.ofJson(run.out()));
+        } else {
+            Files.writeString(Path.of(words.get(redirection + 1)), run.out());
+        }
         return facts;
     }
 
-    private Set<String> get(String route) throws IOException {
-        HttpURLConnection connection = open(servers.get(0), route);
+    private Set<String> request(List<String> words) throws IOException {
+        HttpURLConnection connection = open(servers.get(0), words.get(1));
+        if (words.get(0).equals("POST")) {
+            connection.setDoOutput(true);
+            Files.copy(Path.of(words.get(2)), connection.getOutputStream());
+        }
         try (InputStream in = connection.getInputStream()) {
             String body = new String(in.readAllBytes(), StandardCharsets.UTF_8);
             String type = connection.getContentType();
@@ -100,7 +135,8 @@ final class OutputScenario implements AutoCloseable {
     }
 
     private static HttpURLConnection open(ReplicaServer server, String route) throws IOException {
-        return (HttpURLConnection) URI.create("http://127.0.0.1:" + server.adminPort() + route)
+        return (HttpURLConnection) URI.create("http://127.0.0.1:" + server.adminPort())
+                .resolve(route)
                 .toURL()
                 .openConnection();
     }
@@ -141,6 +177,7 @@ final class OutputScenario implements AutoCloseable {
 
     @Override
     public void close() {
+        observer.close();
         servers.forEach(ReplicaServer::close);
         servers.clear();
     }

@@ -185,7 +185,7 @@ class ReleasedDataTest {
     }
 
     /** Returns the entries with text keys. An export of a backup also has the binary keys of the ZooKeeper tree. */
-    private static Map<String, String> entries(String export) {
+    static Map<String, String> entries(String export) {
         Map<String, String> entries = new TreeMap<>();
         export.lines()
                 .map(Json::parse)

@@ -21,11 +21,11 @@ import java.util.concurrent.ThreadLocalRandom;
 public final class FreePorts {
     /**
      * The range lies below the ephemeral ports, because an outgoing connection could occupy the port of a stopped
-     * replica.
+     * replica. It also excludes the ports of the recorded clusters that tests restart, whose addresses are signed.
      */
     private static final int PORT_MIN = 10_000;
 
-    private static final int PORT_MAX = 32_000;
+    private static final int PORT_MAX = 28_000;
     private static final int ATTEMPTS_MAX = 1_000;
 
     /** Bounds the file descriptors in use. Beyond it, the oldest reservation is released. */

@@ -36,7 +36,7 @@ import java.util.spi.ToolProvider;
  */
 final class RollingUpgrade {
     private static final Map<String, String> COMMITS =
-            new TreeMap<>(Map.of("0.1.0", "6cda222", "0.2.0", "cf2f71c7", "0.3.0", "76724ddf"));
+            new TreeMap<>(Map.of("0.1.0", "6cda222", "0.2.0", "cf2f71c7", "0.3.0", "76724ddf", "0.4.0", "0b866269"));
 
     /** This release has no status protocol and no administrators. */
     private static final String FIRST_RELEASE = "0.1.0";
