@@ -1,5 +1,6 @@
 package io.pbft.replica;
 
+import io.pbft.checkpoint.StateView;
 import io.pbft.crypto.PublicKey;
 import io.pbft.protocol.Link;
 import io.pbft.protocol.NodeId;
@@ -49,6 +50,12 @@ public interface DriverListener {
 
     /** Reports that a checkpoint is stable and that its state is durable on this replica. */
     default void onCheckpointStable(CheckpointCertificate checkpoint) {}
+
+    /**
+     * Reports the system entries of a fetched state before the core uses it. The listener must repair its stored transition
+     * proofs with them; see {@link io.pbft.replica.core.replicated.ProofRepair}.
+     */
+    default void onStateInstalled(List<StateView.Entry> systemEntries) {}
 
     /**
      * Reports the current client keys. Called only if the replicated state defines the set of clients.

@@ -261,6 +261,7 @@ public final class ReplicaDriver {
 
     private void onStateInstalled(Input.StateInstalled state) {
         settings.reload(state.systemEntries());
+        dependencies.listener().onStateInstalled(state.systemEntries());
         handle(state);
     }
 

@@ -1,14 +1,19 @@
 package io.pbft.replica.server;
 
+import io.pbft.checkpoint.StateView;
 import io.pbft.checkpoint.StorageFailure;
 import io.pbft.crypto.Ed25519;
 import io.pbft.protocol.ClusterConfig;
 import io.pbft.protocol.Link;
 import io.pbft.protocol.codec.Codec;
+import io.pbft.replica.core.replicated.ProofRepair;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Optional;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /**
  * Internal: stores a replica's era transition proofs and the configuration of its newest era. Once that configuration
@@ -20,6 +25,8 @@ import java.util.List;
  * </pre>
  */
 public final class EraStore {
+    private static final Logger LOG = LoggerFactory.getLogger(ReplicaServer.class);
+
     /** The number of proofs that a replica holds in memory. A peer that missed more eras fetches them from the disk. */
     static final int RECENT_PROOFS = 128;
 
@@ -76,6 +83,34 @@ public final class EraStore {
     /** Durably moves this replica to a later era, whose proofs are already stored. */
     void storeEra(ClusterConfig next) {
         DurableFile.write(directory.eraCluster(), next.toJson().getBytes(StandardCharsets.UTF_8));
+    }
+
+    /**
+     * Replaces the proofs from {@code fromEra} on whose approvals differ from those in a checkpoint; see {@link ProofRepair}.
+     * A failure is only logged, because the replica does not need the approvals itself and the next start tries again.
+     */
+    public void repairProofs(List<StateView.Entry> systemEntries, long fromEra) {
+        for (Link proof : ProofRepair.replacements(systemEntries, fromEra, this::readIfIntact)) {
+            long era = proof.plan().plan().era();
+            try {
+                proofs.replace(proof);
+                LOG.warn(
+                        "Repaired the transition proof of era {} in {}, whose approvals a faulty replica had altered",
+                        era,
+                        directory.path());
+            } catch (StorageFailure e) {
+                LOG.warn("Cannot repair the transition proof of era {}: {}", era, e.getMessage());
+            }
+        }
+    }
+
+    private Optional<Link> readIfIntact(long era) {
+        try {
+            return proofs.read(era);
+        } catch (StorageFailure e) {
+            LOG.warn("Cannot check the transition proof of era {}: {}", era, e.getMessage());
+            return Optional.empty();
+        }
     }
 
     /**

@@ -139,6 +139,13 @@ public record ProofFiles(Path directory) {
         bySegment.forEach(this::rewriteSegment);
     }
 
+    /** Durably replaces a stored proof. */
+    void replace(Link proof) {
+        synchronized (UPDATE_LOCK) {
+            DurableFile.write(singleProofFile(proof.plan().plan().era()), Codec.encode(proof));
+        }
+    }
+
     /**
      * Merges the single files of every segment that ends before {@code newest}. Stops early if the thread is interrupted.
      *
@@ -150,9 +157,12 @@ public record ProofFiles(Path directory) {
                 if (Thread.currentThread().isInterrupted()) {
                     return;
                 }
-                rewriteSegment(start, Map.of());
-                for (long era = start; era < start + SEGMENT_ERAS; era++) {
-                    Files.deleteIfExists(singleProofFile(era));
+                // The lock prevents the deletion of a replacement that the segment does not contain.
+                synchronized (UPDATE_LOCK) {
+                    rewriteSegment(start, Map.of());
+                    for (long era = start; era < start + SEGMENT_ERAS; era++) {
+                        Files.deleteIfExists(singleProofFile(era));
+                    }
                 }
             }
         } catch (IOException e) {

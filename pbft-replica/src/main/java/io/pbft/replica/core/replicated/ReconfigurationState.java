@@ -486,17 +486,28 @@ public final class ReconfigurationState {
             } else if (entry.key().get(0) == WAITING_PLAN_KEY) {
                 waitingPlan = decodeWaitingPlan(entry.value());
             } else if (entry.key().get(0) == PLAN_PREFIX) {
-                ByteBuffer value = entry.value().asReadOnlyBuffer();
-                AdoptedPlan adopted = new AdoptedPlan(
-                        value.getLong(),
-                        value.getLong(),
-                        Plan.Approved.decode(entry.value()
-                                .slice(2 * Long.BYTES, entry.value().size())));
+                AdoptedPlan adopted = decodeAdoptedPlan(entry.value());
                 plansByEra.put(adopted.approvedPlan().plan().era(), adopted);
             }
         }
         waitingPlanStored = waitingPlan != null;
         updateSameMembersEra();
+    }
+
+    /** Returns the adopted plans in a checkpoint from {@code fromEra} on, which must be at least 1. */
+    static List<Plan.Approved> storedPlans(List<StateView.Entry> entries, long fromEra) {
+        return entries.stream()
+                .filter(entry ->
+                        entry.key().get(0) == PLAN_PREFIX && entry.key().getLong(1) >= fromEra)
+                .map(entry -> decodeAdoptedPlan(entry.value()).approvedPlan())
+                .toList();
+    }
+
+    private static AdoptedPlan decodeAdoptedPlan(Bytes value) {
+        return new AdoptedPlan(
+                value.getLong(0),
+                value.getLong(Long.BYTES),
+                Plan.Approved.decode(value.slice(2 * Long.BYTES, value.size())));
     }
 
     private static List<PublicKey> decodeKeys(Bytes encoded) {

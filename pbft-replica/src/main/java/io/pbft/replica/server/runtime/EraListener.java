@@ -1,5 +1,6 @@
 package io.pbft.replica.server.runtime;
 
+import io.pbft.checkpoint.StateView;
 import io.pbft.checkpoint.StorageFailure;
 import io.pbft.checkpoint.journal.Journal;
 import io.pbft.crypto.PublicKey;
@@ -16,6 +17,7 @@ import io.pbft.replica.Stage;
 import io.pbft.replica.core.CoreEvent;
 import io.pbft.replica.core.Effect;
 import io.pbft.replica.core.ReplicaReport;
+import io.pbft.replica.server.EraStore;
 import io.pbft.replica.server.disk.EvidenceStore;
 import io.pbft.replica.server.net.ConnectionFlow;
 import io.pbft.replica.server.net.TransportOutbox;
@@ -116,6 +118,11 @@ final class EraListener implements DriverListener {
     public void onCheckpointStable(CheckpointCertificate checkpoint) {
         jarCheck.checkActiveVersions();
         eraStorage.setStableCheckpoint(checkpoint);
+    }
+
+    @Override
+    public void onStateInstalled(List<StateView.Entry> systemEntries) {
+        new EraStore(context.directory).repairProofs(systemEntries, 1);
     }
 
     @Override

@@ -93,7 +93,7 @@ public final class EraServer implements AutoCloseable {
             Config config = configuration.coreConfig(eras);
             Optional<EraLedger> ledger = openLedger(config, scheme);
             this.eraStorage = new EraStorage(id, folder, before, context.inbox, context::halt);
-            Recovered recovered = recover(config, verifier, storage, options);
+            Recovered recovered = recover(config, verifier, storage, before != null);
             Storage.OpenStores disk = eraStorage.openStores();
             PeerJars peerJars =
                     configuration.checkAndRecordJars(disk.store().state(), recovered, () -> hasNoCheckpoint(recovered));
@@ -149,11 +149,15 @@ public final class EraServer implements AutoCloseable {
         return Optional.of(opened);
     }
 
-    private Recovered recover(Config config, Verifier verifier, Storage storage, ServerOptions options) {
+    private Recovered recover(Config config, Verifier verifier, Storage storage, boolean followsEra) {
         if (!context.isLearner()) {
             eraStorage.recordMembership();
         }
-        return context.resources.add(eraStorage).recover(config, verifier, storage, options);
+        Recovered recovered = context.resources.add(eraStorage).recover(config, verifier, storage, context.options);
+        // After an era change, this process has already checked the earlier proofs.
+        long fromEra = followsEra ? config.era().number() : 1;
+        new EraStore(context.directory).repairProofs(recovered.system(), fromEra);
+        return recovered;
     }
 
     private void adoptStableCheckpoint(Recovered recovered) {
