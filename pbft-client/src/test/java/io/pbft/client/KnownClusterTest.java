@@ -235,13 +235,24 @@ class KnownClusterTest {
         assertThat(known.isEraConfirmed()).isTrue();
     }
 
+    /** Replicas 0 and 3 represent retired keys, and replica 2 is a correct replica in era 1. */
     @Test
-    void eraThatCannotBeProvenDoesNotBlockTheClient() {
-        for (int replica = 0; replica < 3; replica++) {
-            known.onEraAnnounced(replica, 1, first);
+    void responseThatCannotBeFollowedDoesNotConfirmTheOldEra() {
+        Link genuine = link(administrator(1));
+        Link stripped = new Link(new Plan.Approved(genuine.plan().plan(), List.of()), genuine.border());
+        Bytes truncated = answer(genuine).slice(0, 20);
+        known.onEraAnnounced(0, 0, first);
+        known.onEraAnnounced(3, 0, first);
+        known.onEraAnnounced(2, 1, first);
+
+        for (Bytes response : List.of(answer(stripped), answer(link(administrator(9))), truncated)) {
+            assertThat(known.onProofResponse(2, response)).isEqualTo(ClusterConfigTracker.ProofOutcome.NOTHING);
             assertThat(known.isEraConfirmed()).isFalse();
-            known.onProofResponse(replica, answer(link(administrator(9))));
         }
-        assertThat(known.isEraConfirmed()).isTrue();
+
+        assertThat(known.onProofResponse(1, answer(genuine)).newConfig()).isPresent();
+        assertThat(known.isEraConfirmed())
+                .as("replica 2 confirms era 1 once a different replica has proven it")
+                .isTrue();
     }
 }

@@ -204,13 +204,13 @@ public final class ClusterConfigTracker {
         } catch (MalformedMessage | ConfigException e) {
             LOG.debug("replica {} sent an invalid era transition proof: {}", replica, e.getMessage());
         }
-        // A later era that cannot be proven must not block the client for ever.
-        announcedEras.replace(replica, current.era().number());
+        // The replica's announcement stands, because a correct replica can be unable to prove its era.
         unprovenClaimCount++;
         if (Long.bitCount(unprovenClaimCount) == 1) {
             LOG.warn(
-                    "replica {} reported a reconfiguration without a valid proof ({} such replies so far). The"
-                            + " replica is faulty, or this client's cluster.json belongs to a different cluster",
+                    "Cannot verify the reconfiguration that replica {} reported ({} such replies so far). The replica"
+                            + " may still be fetching the state, or be faulty. If requests fail, replace this"
+                            + " client's cluster.json with a current one",
                     replica,
                     unprovenClaimCount);
         }
