@@ -3,14 +3,18 @@ package io.pbft.replica.ledger;
 import io.pbft.checkpoint.StorageFailure;
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.SignatureScheme;
+import io.pbft.protocol.Administrators;
 import io.pbft.protocol.ClusterConfig;
 import io.pbft.protocol.Era;
 import io.pbft.protocol.ledger.LedgerFrontier;
 import io.pbft.protocol.ledger.LedgerHead;
 import io.pbft.protocol.message.CheckpointCertificate;
+import io.pbft.protocol.proof.EraProofChain;
+import io.pbft.protocol.proof.EraProofChain.ProofResponse;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.HashMap;
+import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
@@ -201,9 +205,62 @@ public final class LedgerCopier {
                     config = next;
                 })
                 .thenApply(reached -> true)
-                .exceptionallyCompose(failure -> known.equals(config) || isLocalFailure(failure)
-                        ? CompletableFuture.failedFuture(failure)
-                        : CompletableFuture.completedFuture(true));
+                .exceptionallyCompose(failure -> {
+                    if (isLocalFailure(failure)) {
+                        return CompletableFuture.failedFuture(failure);
+                    }
+                    return known.equals(config)
+                            ? restoreOmittedSuccessions(source, known)
+                                    .exceptionallyCompose(other ->
+                                            CompletableFuture.failedFuture(isLocalFailure(other) ? other : failure))
+                            : CompletableFuture.completedFuture(true);
+                });
+    }
+
+    /**
+     * An earlier source may have omitted an administrator's key change that only the next proof needs. This method
+     * verifies the stored proofs again with the changes that accompany the next proof, and stores those changes if they
+     * lead to it.
+     */
+    private CompletableFuture<Boolean> restoreOmittedSuccessions(LedgerReader source, ClusterConfig known) {
+        long era = known.era().number();
+        return source.era(era + 1)
+                .thenCompose(offered -> genesis(local).thenCompose(first -> {
+                    // Check the offered proof first, so that a faulty source cannot make every step verify all eras.
+                    if (EraProofChain.verifyChain(known, offered, scheme)
+                                    .provenConfig()
+                                    .era()
+                                    .number()
+                            > era) {
+                        return NO_PROGRESS;
+                    }
+                    LedgerReader.verifyEra(known.with(first.administrators()), offered, scheme);
+                    // Only the first proof of each set of administrators uses key changes.
+                    Map<Administrators, ProofResponse> firstProofs = new LinkedHashMap<>();
+                    return local.withSuccessions(offered.adminKeyChanges())
+                            .newestEra(
+                                    first,
+                                    scheme,
+                                    era,
+                                    (next, proof) -> firstProofs.putIfAbsent(next.administrators(), proof))
+                            .thenApply(corrected -> {
+                                ClusterConfig next = LedgerReader.verifyEra(corrected, offered, scheme);
+                                firstProofs
+                                        .values()
+                                        .forEach(proof -> directory.putEra(
+                                                proof.proofs()
+                                                        .get(0)
+                                                        .plan()
+                                                        .plan()
+                                                        .era(),
+                                                proof));
+                                directory.putEra(era + 1, offered);
+                                directory.putFile(LedgerLayout.NEWEST_ERA, Bytes.utf8(next.toJson()));
+                                config = next;
+                                headsEra = null;
+                                return true;
+                            });
+                }));
     }
 
     private CompletableFuture<Boolean> copyHead(LedgerReader source, ClusterConfig known) {

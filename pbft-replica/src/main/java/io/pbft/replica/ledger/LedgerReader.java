@@ -7,6 +7,7 @@ import io.pbft.protocol.ClusterConfig;
 import io.pbft.protocol.MalformedMessage;
 import io.pbft.protocol.ledger.LedgerFrontier;
 import io.pbft.protocol.ledger.LedgerHead;
+import io.pbft.protocol.membership.Succession;
 import io.pbft.protocol.message.CheckpointCertificate;
 import io.pbft.protocol.proof.EraProofChain;
 import io.pbft.protocol.proof.EraProofChain.ProofResponse;
@@ -17,6 +18,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
 import java.util.function.BiConsumer;
 import java.util.function.Consumer;
+import java.util.function.UnaryOperator;
 
 /**
  * Reads and checks the files of an untrusted copy. Independent reads are issued together, so most methods take one
@@ -35,6 +37,7 @@ public final class LedgerReader {
     private static final int FIRST_READ_BYTES = 64 << 10;
 
     private final LedgerSource source;
+    private final UnaryOperator<ProofResponse> editProof;
 
     /** A head, and the configuration of the era whose replicas signed it. */
     public record VerifiedHead(ClusterConfig config, CheckpointCertificate certificate) {
@@ -47,7 +50,17 @@ public final class LedgerReader {
     record ProvenRecords(LedgerFrontier before, List<IndexRecord> records) {}
 
     public LedgerReader(LedgerSource source) {
+        this(source, UnaryOperator.identity());
+    }
+
+    private LedgerReader(LedgerSource source, UnaryOperator<ProofResponse> editProof) {
         this.source = source;
+        this.editProof = editProof;
+    }
+
+    /** Returns a reader that combines each transition proof with these key changes instead of the stored ones. */
+    LedgerReader withSuccessions(List<Succession> successions) {
+        return new LedgerReader(source, stored -> new ProofResponse(stored.proofs(), successions));
     }
 
     /** Waits for a result, and throws the cause of a failure. */
@@ -97,7 +110,7 @@ public final class LedgerReader {
         return file(name, 4 * EraProofChain.BYTES_MAX).thenApply(frame -> {
             try {
                 if (EraProofChain.isResponse(frame)) {
-                    return EraProofChain.decodeResponse(frame);
+                    return editProof.apply(EraProofChain.decodeResponse(frame));
                 }
             } catch (MalformedMessage e) {
                 throw new LedgerException(name, "the transition proof is malformed: " + e.getMessage());
@@ -108,6 +121,15 @@ public final class LedgerReader {
 
     /** Verifies the transition proofs up to {@code untilEra}. Returns {@code known} if it is not older. */
     public CompletableFuture<ClusterConfig> newestEra(ClusterConfig known, SignatureScheme scheme, long untilEra) {
+        return newestEra(known, scheme, untilEra, (next, proof) -> {});
+    }
+
+    /** Also passes each proof to {@code verified}, with the era that it leads to. */
+    CompletableFuture<ClusterConfig> newestEra(
+            ClusterConfig known,
+            SignatureScheme scheme,
+            long untilEra,
+            BiConsumer<ClusterConfig, ProofResponse> verified) {
         CompletableFuture<ClusterConfig> reached = CompletableFuture.completedFuture(known);
         // A loop consumes the groups that are ready, because recursion would overflow the stack on a local copy.
         while (reached.isDone() && !reached.isCompletedExceptionally()) {
@@ -115,9 +137,9 @@ public final class LedgerReader {
             if (config.era().number() >= untilEra) {
                 return reached;
             }
-            reached = nextEras(config, scheme, untilEra, (next, proof) -> {});
+            reached = nextEras(config, scheme, untilEra, verified);
         }
-        return reached.thenCompose(config -> newestEra(config, scheme, untilEra));
+        return reached.thenCompose(config -> newestEra(config, scheme, untilEra, verified));
     }
 
     /** Verifies the next few transition proofs, and passes each to {@code verified} with the era that it leads to. */

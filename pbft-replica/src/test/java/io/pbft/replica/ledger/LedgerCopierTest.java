@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.pbft.checkpoint.StorageFailure;
 import io.pbft.crypto.Bytes;
+import io.pbft.protocol.proof.EraProofChain.ProofResponse;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.List;
@@ -61,6 +62,29 @@ class LedgerCopierTest {
         assertThat(reader.verifiedHead(history.genesis, SignedHistory.SCHEME)
                         .join()
                         .certificate())
+                .isEqualTo(history.head());
+    }
+
+    /** The omitted change was approved with a key that the next change retires, so it cannot be applied afterwards. */
+    @Test
+    void copyRecoversFromASourceThatOmittedAnAdministratorsKeyChange() {
+        history.rotateAdministrator(1).rotateAdministrator(0).reconfigure(0).checkpoint();
+        LedgerDirectory faulty = history.write(new MemoryLedgerFiles());
+        ProofResponse genuine = history.eras.get(1);
+        faulty.putEra(
+                2, new ProofResponse(genuine.proofs(), genuine.adminKeyChanges().subList(1, 2)));
+        run(copier::follow, faulty.source());
+        assertComplete();
+        history.reconfigure(0).reconfigure(1).execute(1, "d").checkpoint();
+
+        run(copier::follow, complete(history));
+
+        assertComplete();
+        assertThat(new LedgerReader(directory.source())
+                        .verifiedHead(history.genesis, SignedHistory.SCHEME)
+                        .join()
+                        .certificate())
+                .as("an auditor can follow the copy")
                 .isEqualTo(history.head());
     }
 

@@ -14,12 +14,16 @@ import io.pbft.protocol.NodeId;
 import io.pbft.protocol.Outcome;
 import io.pbft.protocol.ProtocolParameters;
 import io.pbft.protocol.ReplyLeaf;
+import io.pbft.protocol.Rights;
 import io.pbft.protocol.Sealer;
 import io.pbft.protocol.codec.Codec;
 import io.pbft.protocol.ledger.LedgerEntry;
 import io.pbft.protocol.ledger.LedgerFrontier;
 import io.pbft.protocol.ledger.LedgerHead;
+import io.pbft.protocol.membership.Change;
 import io.pbft.protocol.membership.Plan;
+import io.pbft.protocol.membership.Registration;
+import io.pbft.protocol.membership.Succession;
 import io.pbft.protocol.message.Batch;
 import io.pbft.protocol.message.Checkpoint;
 import io.pbft.protocol.message.CheckpointCertificate;
@@ -48,7 +52,8 @@ final class SignedHistory {
     private final List<LedgerFrontier> frontiers = new ArrayList<>(List.of(LedgerFrontier.EMPTY));
     private final Map<PublicKey, Signer> signers = new HashMap<>();
     private final Signer client = signer("client");
-    private final Signer administrator = signer("administrator");
+    private final Signer[] administrators = {signer("administrator"), signer("second administrator")};
+    private final List<Succession> successions = new ArrayList<>();
     private ClusterConfig config;
     private long seq;
 
@@ -58,7 +63,7 @@ final class SignedHistory {
                 IntStream.range(0, 4).mapToObj(id -> replica(id, 0)).toList(),
                 List.of(new ClusterConfig.ClientInfo(0, client.publicKey())),
                 ProtocolParameters.DEFAULT.toBuilder().ledger(1).build(),
-                new Administrators(1, List.of(administrator.publicKey())));
+                new Administrators(1, List.of(administrators[0].publicKey(), administrators[1].publicKey())));
         config = genesis;
     }
 
@@ -118,13 +123,30 @@ final class SignedHistory {
 
     /** Ends the era, and replaces the key of replica 0. */
     SignedHistory reconfigure() {
+        return reconfigure(0);
+    }
+
+    /** Replaces the initial key of an administrator, with the approval of administrator 0. */
+    SignedHistory rotateAdministrator(int index) {
+        Signer next = signer("next key of administrator " + index);
+        Change change = new Change(
+                new Registration(Administrators.FIRST_ID + index, next.publicKey(), "", Rights.ALL, true, 1),
+                Long.MAX_VALUE);
+        successions.add(new Succession(
+                2 + successions.size(), change.approve(genesis.clusterId(), List.of(administrators[0]))));
+        administrators[index] = next;
+        return this;
+    }
+
+    /** Ends the era with a plan that this administrator approves. */
+    SignedHistory reconfigure(int administrator) {
         long era = config.era().number() + 1;
         List<ClusterConfig.ReplicaInfo> replicas = new ArrayList<>(config.replicas());
         replicas.set(0, replica(0, era));
         Plan plan = new Plan(era, replicas, config.parameters(), 0, Long.MAX_VALUE);
         sign(Optional.of(plan.digest()));
-        Link link = new Link(plan.approve(genesis.clusterId(), List.of(administrator)), head());
-        eras.add(new ProofResponse(List.of(link), List.of()));
+        Link link = new Link(plan.approve(genesis.clusterId(), List.of(administrators[administrator])), head());
+        eras.add(new ProofResponse(List.of(link), successions));
         config = config.next(link);
         return this;
     }
