@@ -6,6 +6,7 @@ import io.pbft.cli.support.Failures;
 import io.pbft.cli.support.InputFile;
 import io.pbft.client.ClientConfig;
 import io.pbft.crypto.Bytes;
+import io.pbft.protocol.ClusterConfig;
 import io.pbft.protocol.Limits;
 import io.pbft.protocol.MalformedMessage;
 import io.pbft.protocol.proof.EraHistory;
@@ -36,20 +37,32 @@ public final class ReceiptProofFile {
     }
 
     /** Fetches and saves the proofs, if any are needed. The operation has been executed, so a failure only warns. */
-    public static void fetchAndSave(Path receipt, ClientConfig client, long fromEra, long receiptEra, PrintWriter err) {
+    public static void fetchAndSave(
+            Path receipt, Path configFile, ClientConfig client, long fromEra, long receiptEra, PrintWriter err) {
         if (fromEra >= receiptEra || !Files.isRegularFile(receipt)) {
             return;
         }
         ClientKey key = new ClientKey(client.clientId(), client.privateKey());
         String warning = "pbft: warning: the receipt may verify only with the cluster.json of era " + receiptEra + ": ";
+        // A faulty replica can alter any proof that is not verified here.
+        ClusterConfig trusted = KnownEras.loadBeside(configFile, client.cluster())
+                .findConfig(fromEra, List.of())
+                .orElse(client.cluster());
         try {
             if (!EraHistoryQuery.save(
-                    pathFor(receipt), key, client.cluster(), fromEra, receiptEra, client.deadline())) {
+                    pathFor(receipt), key, client.cluster(), trusted, fromEra, receiptEra, client.deadline())) {
                 err.println(warning + "no replica supplied the changes since era " + fromEra);
                 return;
             }
             err.println("pbft: keep " + pathFor(receipt) + " with the receipt, to verify it with a cluster.json of era "
                     + fromEra);
+            if (trusted.era().number() > fromEra) {
+                err.println("pbft: warning: cannot check the changes before era "
+                        + trusted.era().number()
+                        + ", because there is no " + KnownEras.fileName(fromEra) + " next to " + configFile
+                        + ". Run 'pbft verify' with the cluster.json of era " + fromEra
+                        + " before you rely on the receipt");
+            }
         } catch (IOException e) {
             err.println(warning + "cannot write " + pathFor(receipt) + ": " + Failures.describeFileError(e));
         }

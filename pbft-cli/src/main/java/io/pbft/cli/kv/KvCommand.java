@@ -168,6 +168,7 @@ public abstract class KvCommand implements Callable<Integer> {
         }
         ReceiptProofFile.fetchAndSave(
                 file.get(),
+                options.identity().clusterDirectory().configFile(),
                 config,
                 fromEra,
                 receipt.get().era(),

@@ -35,7 +35,6 @@ import org.slf4j.LoggerFactory;
 public final class EraHistoryQuery implements FrameHandler {
     private static final Logger LOG = LoggerFactory.getLogger(EraHistoryQuery.class);
 
-    private final ClusterConfig knownConfig;
     private final long fromEra;
     private final long toEra;
     private final Duration timeout;
@@ -54,7 +53,6 @@ public final class EraHistoryQuery implements FrameHandler {
             long toEra,
             Duration timeout,
             TransportThreads threads) {
-        this.knownConfig = knownConfig;
         this.fromEra = fromEra;
         this.toEra = toEra;
         this.timeout = timeout;
@@ -71,16 +69,23 @@ public final class EraHistoryQuery implements FrameHandler {
      * Writes the proofs to {@code file}, as one {@link EraProofChain} answer if they fit and otherwise as an {@link
      * EraHistory}. Returns false and leaves no file if no replica supplies them.
      *
+     * @param trusted the configuration from which the proofs are verified. Earlier proofs are saved without verification
      * @param timeout the longest wait for one response
      */
     public static boolean save(
-            Path file, ClientKey client, ClusterConfig known, long fromEra, long toEra, Duration timeout)
+            Path file,
+            ClientKey client,
+            ClusterConfig known,
+            ClusterConfig trusted,
+            long fromEra,
+            long toEra,
+            Duration timeout)
             throws IOException {
         try (TransportThreads threads = new TransportThreads("history", 1)) {
             EraHistoryQuery query = new EraHistoryQuery(client, known, fromEra, toEra, timeout, threads);
             try (Transport transport = query.transport) {
                 transport.start();
-                if (query.save(file)) {
+                if (query.save(file, trusted)) {
                     return true;
                 }
             } catch (InterruptedException e) {
@@ -91,10 +96,10 @@ public final class EraHistoryQuery implements FrameHandler {
         return false;
     }
 
-    private boolean save(Path file) throws IOException, InterruptedException {
+    private boolean save(Path file, ClusterConfig trusted) throws IOException, InterruptedException {
         for (NodeId replica = pollWithTimeout(responders); replica != null; replica = pollWithTimeout(responders)) {
             try (DataOutputStream out = new DataOutputStream(new BufferedOutputStream(Files.newOutputStream(file)))) {
-                if (downloadProofs(replica, out)) {
+                if (downloadProofs(replica, trusted, out)) {
                     return true;
                 }
             } catch (MalformedMessage e) {
@@ -104,9 +109,9 @@ public final class EraHistoryQuery implements FrameHandler {
         return false;
     }
 
-    /** Proofs from before the known era cannot be verified here. If they are invalid, their reader rejects them. */
-    private boolean downloadProofs(NodeId replica, DataOutputStream out) throws IOException, InterruptedException {
-        ClusterConfig proven = knownConfig;
+    private boolean downloadProofs(NodeId replica, ClusterConfig trusted, DataOutputStream out)
+            throws IOException, InterruptedException {
+        ClusterConfig proven = trusted;
         long era = fromEra;
         while (era < toEra) {
             Bytes frame = pollWithTimeout(responseQueue(replica));

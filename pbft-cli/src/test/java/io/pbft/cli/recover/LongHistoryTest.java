@@ -9,6 +9,7 @@ import io.pbft.cli.cluster.ReceiptProofFile;
 import io.pbft.cli.probe.ClientKey;
 import io.pbft.cli.probe.EraHistoryQuery;
 import io.pbft.cli.support.InputFile;
+import io.pbft.client.ClientConfig;
 import io.pbft.client.discovery.EraDiscovery;
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Digest;
@@ -244,13 +245,36 @@ class LongHistoryTest {
         return BackupFile.readHeader(new DataInputStream(new ByteArrayInputStream(file)));
     }
 
+    /** The client's own configuration is too new to reveal the alteration, but the retained one is not. */
+    @Test
+    void receiptCarriesNoAlteredProofFromBeforeTheClientsEra() throws IOException {
+        List<Link> altered = new ArrayList<>(LINKS);
+        altered.set(
+                1,
+                new Link(
+                        new Plan.Approved(LINKS.get(1).plan().plan(), List.of()),
+                        LINKS.get(1).border()));
+        serve(1, altered);
+        Path receipt = Files.createFile(directory.resolve("receipt"));
+        first.next(LINKS.get(0)).write(directory.resolve(KnownEras.fileName(1)));
+        ClientConfig client = ClientConfig.of(last, 0, key("client")).withDeadline(Duration.ofSeconds(2));
+        StringWriter err = new StringWriter();
+
+        ReceiptProofFile.fetchAndSave(
+                receipt, directory.resolve("cluster.json"), client, 1, ERAS, new PrintWriter(err));
+
+        assertThat(ReceiptProofFile.pathFor(receipt)).doesNotExist();
+        assertThat(err.toString()).contains("no replica supplied the changes since era 1");
+    }
+
     @Test
     void receiptCarriesEveryProof() throws IOException {
         serve(1, LINKS);
         Path receipt = Files.createFile(directory.resolve("receipt"));
         ClientKey client = new ClientKey(0, key("client"));
 
-        assertThat(EraHistoryQuery.save(directory.resolve("receipt.eras"), client, last, 1, ERAS, TIMEOUT))
+        assertThat(EraHistoryQuery.save(
+                        directory.resolve("receipt.eras"), client, last, first.next(LINKS.get(0)), 1, ERAS, TIMEOUT))
                 .isTrue();
 
         KnownEras known = KnownEras.loadBeside(directory.resolve("cluster.json"), first.next(LINKS.get(0)));
