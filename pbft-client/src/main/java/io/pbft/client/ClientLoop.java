@@ -480,6 +480,8 @@ final class ClientLoop implements Network.Listener, Following.SubscriptionContro
             stepCore(new Input.Received(accepted.message()));
         } else if (clusterTracker.isFromLaterEra(message)) {
             laterEraReplies.add(replica, frame);
+        } else if (clusterTracker.isFromOtherEra(message)) {
+            LOG.debug("{}: ignoring a reply of replica {} from a different era: {}", config, replica, verdict);
         } else {
             logInvalidFrame(replica, verdict.toString());
         }

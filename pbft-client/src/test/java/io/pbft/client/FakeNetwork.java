@@ -22,6 +22,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.ScheduledExecutorService;
@@ -42,6 +43,7 @@ final class FakeNetwork implements Network {
     private final SingleThreadExecutor executor = new SingleThreadExecutor();
     final List<Bytes> requestFrames = new CopyOnWriteArrayList<>();
     final List<Request> requests = new CopyOnWriteArrayList<>();
+    private final CompletableFuture<Request> firstProbe = new CompletableFuture<>();
     private final TestCluster cluster;
     private final boolean[] mute;
     private final boolean[] liar;
@@ -77,6 +79,11 @@ final class FakeNetwork implements Network {
     /** Selects whether requests are executed or only recorded. */
     synchronized void executing(boolean now) {
         executing = now;
+    }
+
+    /** Waits until the client has probed its first session. */
+    Request awaitProbe() {
+        return firstProbe.join();
     }
 
     void holdTicks() {
@@ -115,6 +122,7 @@ final class FakeNetwork implements Network {
         Message message = Codec.decode(frame);
         if (message instanceof Signed<?> signed
                 && signed.as(Request.class).statement().firstNumber() == ASKS) {
+            firstProbe.complete(signed.as(Request.class).statement());
             onRequest(signed.as(Request.class).statement());
         } else if (message instanceof Signed<?> signed) {
             requestFrames.add(frame);

@@ -3,6 +3,10 @@ package io.pbft.client;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import ch.qos.logback.classic.Level;
+import ch.qos.logback.classic.Logger;
+import ch.qos.logback.classic.spi.ILoggingEvent;
+import ch.qos.logback.core.read.ListAppender;
 import io.pbft.client.runtime.ClusterConfigTracker;
 import io.pbft.client.testing.TestCluster;
 import io.pbft.crypto.Bytes;
@@ -12,8 +16,13 @@ import io.pbft.protocol.Administrators;
 import io.pbft.protocol.ClusterConfig;
 import io.pbft.protocol.Era;
 import io.pbft.protocol.Link;
+import io.pbft.protocol.NodeId;
+import io.pbft.protocol.Outcome;
+import io.pbft.protocol.ReplyLeaf;
 import io.pbft.protocol.ReplyRoot;
 import io.pbft.protocol.Rights;
+import io.pbft.protocol.Sealer;
+import io.pbft.protocol.codec.Codec;
 import io.pbft.protocol.membership.Change;
 import io.pbft.protocol.membership.Plan;
 import io.pbft.protocol.membership.RecoveryPolicy;
@@ -24,12 +33,14 @@ import io.pbft.protocol.message.CheckpointCertificate;
 import io.pbft.protocol.message.Message;
 import io.pbft.protocol.message.Signed;
 import io.pbft.protocol.message.client.Reply;
+import io.pbft.protocol.message.client.Request;
 import io.pbft.protocol.proof.EraProofChain;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 import org.junit.jupiter.api.Test;
+import org.slf4j.LoggerFactory;
 
 class KnownClusterTest {
     private static final long SECOND_ERA = 1L << 40;
@@ -196,6 +207,39 @@ class KnownClusterTest {
                     .isInstanceOf(NotSentException.class);
             network.connect(3, 0);
             assertThat(client.call(operation).result()).isEqualTo(TestCluster.reverse(operation));
+        }
+    }
+
+    /** A client's connection outlives a replica's key, and an administrator's client does not follow the era change. */
+    @Test
+    void replySignedWithTheKeyOfAnotherEraIsNotBlamedOnTheReplica() {
+        Logger logger = (Logger) LoggerFactory.getLogger(ClientLoop.class);
+        ListAppender<ILoggingEvent> lines = new ListAppender<>();
+        lines.start();
+        logger.addAppender(lines);
+        FakeNetwork network =
+                new FakeNetwork(paper).withMute(0).withMute(1).withMute(2).withMute(3);
+        Bytes key = Digest.of(Bytes.utf8("administrator 1")).toBytes();
+        Sealer renewed = new Sealer(first.clusterId(), NodeId.replica(1), administrator(30));
+        network.executing(false);
+        try (PbftClient client = PbftClient.connect(
+                ClientConfig.of(first, Administrators.FIRST_ID, key).withCloseTimeout(Duration.ofMillis(1)), network)) {
+            var unused = client.submit(Bytes.utf8("op"));
+            Request probe = network.awaitProbe();
+            for (long view : new long[] {SECOND_ERA, 0}) {
+                assertThat(lines.list).noneMatch(line -> line.getLevel() == Level.WARN);
+                ReplyLeaf leaf = TestCluster.leaf(probe, 0, 1, Outcome.OUT_OF_WINDOW, Bytes.EMPTY);
+                Reply reply = paper.reply(1, view, List.of(leaf), List.of(Optional.empty()));
+                Reply signed = new Reply(renewed.seal(reply.root().statement()).message(), reply.items());
+                network.inject(1, Bytes.wrap(Codec.encode(signed)));
+                client.report().join();
+            }
+            assertThat(lines.list)
+                    .as("the same signature in the client's own era")
+                    .anyMatch(line -> line.getLevel() == Level.WARN
+                            && line.getFormattedMessage().contains("BAD_SIGNATURE"));
+        } finally {
+            logger.detachAppender(lines);
         }
     }
 

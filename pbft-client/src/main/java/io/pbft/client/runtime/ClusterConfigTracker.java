@@ -165,6 +165,11 @@ public final class ClusterConfigTracker {
         return followsEraChanges && era(message) > current.era().number();
     }
 
+    /** Returns whether the message is a reply from an earlier or later era, in which its signer may have a different key. */
+    public boolean isFromOtherEra(Message message) {
+        return message instanceof Reply && era(message) != current.era().number();
+    }
+
     /** Returns the era of the message, or 0 if the message does not carry one. */
     private static long era(Message message) {
         return message instanceof Reply reply ? Era.of(reply.root().statement().view()) : 0;
