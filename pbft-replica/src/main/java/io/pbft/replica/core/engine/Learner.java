@@ -33,9 +33,13 @@ import org.jspecify.annotations.Nullable;
  * <pre>
  * every status interval            broadcast STATUS
  * on STABLE-PROOF                  install that checkpoint
- * within one window of the proof   submit a "ready" REQUEST
+ * within one window of the proof   submit a "ready" REQUEST, once a quorum has sent proofs
  * on LINK                          move to the next era
  * </pre>
+ *
+ * <p>A member that starts from an old copy of its directory is a learner again, in an era that has ended. It must not
+ * become ready there, because it would then vote without rejoining. A quorum includes a correct replica that signed the
+ * boundary, which sends a LINK or a checkpoint that names the boundary (rule: stale era).
  */
 public final class Learner implements Core {
     /** After this long, a transfer switches to a newer checkpoint, because the peers may have discarded the old one. */
@@ -95,11 +99,13 @@ public final class Learner implements Core {
         if ((tick + config.self()) % statusIntervalTicks != 0) {
             return;
         }
-        out.add(new Effect.Broadcast(
-                new Status(config.era().firstView(), false, stateSeq, latestStable.seq(), true, 0)));
+        boolean hasQuorum = provingMembers.size() >= config.quorum().quorum();
+        // A member sends its proof only if the learner reports an earlier checkpoint.
+        long stableSeq = hasQuorum ? latestStable.seq() : 0;
+        out.add(new Effect.Broadcast(new Status(config.era().firstView(), false, stateSeq, stableSeq, true, 0)));
         fetchStateIfBehind(out);
         // Once the era boundary is fixed, the cluster is no longer waiting for learners.
-        if (isReady() && latestStable.boundary().isEmpty()) {
+        if (hasQuorum && isReady() && latestStable.boundary().isEmpty()) {
             long epoch = agreedTimeMillis << EPOCH_RANDOM_BITS | readyReportCount++ / READY_REPORTS_PER_SESSION;
             out.add(new Effect.SubmitRequest(new Request(
                     LearnerIds.clientId(config.self()),
