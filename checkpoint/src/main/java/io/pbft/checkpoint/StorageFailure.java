@@ -17,25 +17,54 @@ public final class StorageFailure extends RuntimeException {
         STATE
     }
 
+    private enum Condition {
+        DISK_FULL,
+        IN_USE,
+        OTHER
+    }
+
     private final @Nullable Part damaged;
+    private final Condition condition;
 
     public StorageFailure(String message) {
-        this(message, (Part) null);
+        this(message, null, Condition.OTHER);
     }
 
     public StorageFailure(String message, Throwable cause) {
         super(message, cause);
         damaged = null;
+        condition = Condition.OTHER;
     }
 
-    private StorageFailure(String message, @Nullable Part damaged) {
+    private StorageFailure(String message, @Nullable Part damaged, Condition condition) {
         super(message);
         this.damaged = damaged;
+        this.condition = condition;
+    }
+
+    /** Creates a failure for a full disk, an exhausted quota or a limit on the file size. */
+    public static StorageFailure diskFull(String message, Throwable cause) {
+        StorageFailure failure = new StorageFailure(message, null, Condition.DISK_FULL);
+        failure.initCause(cause);
+        return failure;
+    }
+
+    public boolean isDiskFull() {
+        return condition == Condition.DISK_FULL;
+    }
+
+    /** Creates a failure for a directory that another process or store has locked. */
+    public static StorageFailure inUse(String message) {
+        return new StorageFailure(message, null, Condition.IN_USE);
+    }
+
+    public boolean isInUse() {
+        return condition == Condition.IN_USE;
     }
 
     /** Creates a failure for corrupt or missing data, which a retry cannot fix. */
     public static StorageFailure damaged(Part part, String message) {
-        return new StorageFailure(message, part);
+        return new StorageFailure(message, part, Condition.OTHER);
     }
 
     public boolean isDamageOf(Part part) {

@@ -1,6 +1,7 @@
 package io.pbft.checkpoint.durable;
 
 import io.pbft.checkpoint.StorageFailure;
+import io.pbft.checkpoint.io.FullDiskDetector;
 import io.pbft.checkpoint.tree.StateTree;
 import io.pbft.crypto.Bytes;
 import java.io.BufferedOutputStream;
@@ -167,10 +168,9 @@ final class IndexChangeSorter implements AutoCloseable {
     }
 
     private StorageFailure failure(String problem, IOException cause) {
-        return new StorageFailure(
-                "the file " + spillFile.toAbsolutePath() + " of a state transfer " + problem + " (" + cause
-                        + "); check free space, permissions and health of the disk, then start again. "
-                        + "Data that was already durable is not affected",
+        return FullDiskDetector.failure(
+                "the file " + spillFile.toAbsolutePath() + " of a state transfer " + problem,
+                spillFile.resolveSibling("."),
                 cause);
     }
 

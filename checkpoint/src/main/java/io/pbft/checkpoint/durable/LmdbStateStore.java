@@ -4,6 +4,7 @@ import io.pbft.checkpoint.State;
 import io.pbft.checkpoint.StateView;
 import io.pbft.checkpoint.StorageFailure;
 import io.pbft.checkpoint.durable.CurrentCheckpointReader.ReadView;
+import io.pbft.checkpoint.io.CopyOnWrite;
 import io.pbft.checkpoint.io.Directories;
 import io.pbft.checkpoint.io.DirectoryLock;
 import io.pbft.checkpoint.io.IoErrors;
@@ -172,9 +173,21 @@ public final class LmdbStateStore implements StateStore {
         }
     }
 
-    /** Releases part of the reserved space if the disk is full. Call this before anything writes to the directory. */
+    /**
+     * Releases part of the reserved space if the disk is full. Call this before anything writes to the directory.
+     *
+     * @throws StorageFailure if the state is in use, so that a second start changes nothing
+     */
+    @SuppressWarnings("try")
     public static void freeSpaceForStartup(Path replica) {
-        new DiskSpaceReserve(directory(replica)).releaseFirstIfDiskIsFull();
+        try (DirectoryLock.InspectionLock probe = DirectoryLock.acquireForInspection(directory(replica), "the state")) {
+            new DiskSpaceReserve(directory(replica)).releaseFirstIfDiskIsFull();
+        }
+    }
+
+    /** Returns the type of the file system if it copies the state file on write; see {@link CopyOnWrite}. */
+    public static Optional<String> copyOnWriteFileSystem(Path replica) {
+        return CopyOnWrite.fileSystem(directory(replica).resolve(LmdbEnvironment.DATA_FILE));
     }
 
     /**

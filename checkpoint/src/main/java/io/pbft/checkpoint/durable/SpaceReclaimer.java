@@ -1,7 +1,6 @@
 package io.pbft.checkpoint.durable;
 
 import io.pbft.checkpoint.StorageFailure;
-import io.pbft.checkpoint.io.FullDiskDetector;
 import io.pbft.checkpoint.lmdb.LmdbEnvironment;
 import io.pbft.checkpoint.lmdb.LmdbEnvironment.TransactionLimit;
 import io.pbft.checkpoint.nodelog.CleaningPolicy;
@@ -204,8 +203,7 @@ final class SpaceReclaimer {
                 }
                 return write.get();
             } catch (StorageFailure failure) {
-                if (!FullDiskDetector.isCauseOf(failure)
-                        || env.read(tables::switchTarget).isPresent()) {
+                if (!failure.isDiskFull() || env.read(tables::switchTarget).isPresent()) {
                     throw failure;
                 }
                 StoredCheckpoints stored = env.read(tables::checkpoints);
@@ -259,7 +257,7 @@ final class SpaceReclaimer {
             try {
                 return moveInOneTransaction(step);
             } catch (StorageFailure failure) {
-                if (!FullDiskDetector.isCauseOf(failure)) {
+                if (!failure.isDiskFull()) {
                     throw failure;
                 }
                 if (step <= MOVE_BYTES_MIN) {

@@ -3,6 +3,7 @@ package io.pbft.checkpoint.durable;
 import io.pbft.checkpoint.StorageFailure;
 import io.pbft.checkpoint.io.Directories;
 import io.pbft.checkpoint.io.IoErrors;
+import io.pbft.checkpoint.io.Libc;
 import io.pbft.checkpoint.lmdb.LmdbEnvironment;
 import io.pbft.checkpoint.lmdb.LmdbEnvironment.TransactionLimit;
 import io.pbft.checkpoint.nodelog.StoredTree;
@@ -12,7 +13,6 @@ import java.nio.ByteBuffer;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
-import java.nio.file.attribute.UserPrincipal;
 import java.util.List;
 import java.util.Objects;
 import java.util.Optional;
@@ -52,25 +52,37 @@ public final class StateCompaction {
             throw new StorageFailure("cannot compact " + directory.toAbsolutePath()
                     + ", because it contains no state. Run this on the replica's machine, as the replica's user");
         }
+        requireSameOwner(directory);
         StateFileCheck check = new StateFileCheck();
-        try (LmdbEnvironment old = open(directory, check)) {
-            if (!StateTables.readFormatVersion(old).equals(Optional.of(StateTables.FORMAT_VERSION))) {
+        try (LmdbEnvironment stopped =
+                LmdbEnvironment.openStopped(directory, DISPLAY_NAME, StateTables.TABLES_MAX, check)) {
+            if (!StateTables.readFormatVersion(stopped).equals(Optional.of(StateTables.FORMAT_VERSION))) {
                 throw new StorageFailure("cannot compact " + directory.toAbsolutePath()
                         + ", because an earlier release wrote it. Start the replica once with this release, and retry");
             }
-            StateTables tables = new StateTables(StateFileSetup.prepare(old, check, part));
-            long bytesBefore = old.fileBytes();
-            try {
-                // The first check releases the reserve, without which a full disk has no block for the directory.
-                requireSpace(old, tables);
-                requireSameOwner(old);
-                writeCompactedCopy(old, tables, part);
-                replaceWithCopy(old);
-            } finally {
-                deleteUnfinished(directory);
+            StateTables.Databases databases = StateTables.Databases.open(stopped);
+            check.verifyTree(databases);
+            requireSpace(stopped, new StateTables(databases));
+            // All checks have passed, and nothing has changed so far. The replica creates a reserve for the new size.
+            new DiskSpaceReserve(directory).delete();
+            try (LmdbEnvironment old =
+                    stopped.reopenForWriting(LmdbStateStore.INITIAL_MAP_BYTES, StateTables.TABLES_MAX)) {
+                return compact(old, check, part);
             }
-            return new Result(bytesBefore, old.fileBytes(), check.seq(), check.entryCount());
         }
+    }
+
+    private static Result compact(LmdbEnvironment old, StateFileCheck check, TransactionLimit part) {
+        StateTables.Databases databases = StateTables.Databases.open(old);
+        StateFileSetup.finishInterruptedWork(databases, check, part);
+        long bytesBefore = old.fileBytes();
+        try {
+            writeCompactedCopy(old, new StateTables(databases), part);
+            replaceWithCopy(old);
+        } finally {
+            deleteUnfinished(old.directory());
+        }
+        return new Result(bytesBefore, old.fileBytes(), check.seq(), check.entryCount());
     }
 
     private static LmdbEnvironment open(Path directory, StateFileCheck check) {
@@ -79,16 +91,16 @@ public final class StateCompaction {
     }
 
     /** The replica could not open a file that a different user created. */
-    private static void requireSameOwner(LmdbEnvironment old) {
-        String action = "cannot compact " + old.directory().toAbsolutePath();
+    private static void requireSameOwner(Path directory) {
+        String action = "cannot compact " + directory.toAbsolutePath();
+        Path data = directory.resolve(LmdbEnvironment.DATA_FILE);
         try {
-            UserPrincipal owner = Files.getOwner(old.dataFile());
-            if (!owner.equals(Files.getOwner(Files.createDirectory(old.file(WORK_DIRECTORY))))) {
-                throw new StorageFailure(
-                        action + ", because it belongs to the user " + owner.getName() + ". Run this as that user");
+            if (Libc.belongsToOtherUser(data)) {
+                throw new StorageFailure(action + ", because it belongs to the user "
+                        + Files.getOwner(data).getName() + ". Run this as that user");
             }
         } catch (IOException e) {
-            throw new StorageFailure(action + " (" + IoErrors.reason(e) + "). Check its permissions and free space", e);
+            throw new StorageFailure(action + " (" + IoErrors.reason(e) + "). Check its permissions", e);
         }
     }
 
@@ -96,15 +108,17 @@ public final class StateCompaction {
     private static void requireSpace(LmdbEnvironment old, StateTables tables) {
         long needed = old.read(txn -> tables.checkpoints(txn).maxLiveBytes() + tables.indexBytes(txn));
         DiskSpaceReserve reserve = new DiskSpaceReserve(old.directory());
-        long available = reserve.diskFreeBytes() + reserve.reservedBytes();
+        long remains = old.file(WORK_DIRECTORY)
+                .resolve(LmdbEnvironment.DATA_FILE)
+                .toFile()
+                .length();
+        long available = reserve.diskFreeBytes() + reserve.reservedBytes() + remains;
         if (available < needed) {
             throw new StorageFailure("cannot compact " + old.directory().toAbsolutePath()
                     + ", because the copy needs about "
                     + Math.floorDiv(needed + (1 << 20) - 1, 1 << 20) + " MiB and its disk has only " + (available >> 20)
                     + " MiB available. The state is unchanged. Free some space or enlarge the disk, and retry");
         }
-        // The replica creates a reserve that suits the new size.
-        reserve.delete();
     }
 
     private static void writeCompactedCopy(LmdbEnvironment old, StateTables tables, TransactionLimit part) {

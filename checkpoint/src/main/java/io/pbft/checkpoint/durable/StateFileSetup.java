@@ -59,14 +59,21 @@ final class StateFileSetup {
             setup.convertFromFormat1();
         } else {
             check.verifyTree(databases);
-            if (check.hasLegacyHashedKeys()) {
-                LOG.info("{}: converting the index of long keys", env.dataFile());
-                env.writeInTransactions(part, setup.tables.keyIndex()::convertLegacyHashedKeys, Runnable::run);
-            }
-            StateCompaction.deleteUnfinished(env.directory());
-            setup.installer.finishInterruptedInstall();
+            finishInterruptedWork(databases, check, part);
         }
         return databases;
+    }
+
+    /** Prepares a file of the current format whose tree has been verified. */
+    static void finishInterruptedWork(StateTables.Databases databases, StateFileCheck check, TransactionLimit part) {
+        LmdbEnvironment env = databases.env();
+        StateFileSetup setup = new StateFileSetup(databases, part);
+        if (check.hasLegacyHashedKeys()) {
+            LOG.info("{}: converting the index of long keys", env.dataFile());
+            env.writeInTransactions(part, setup.tables.keyIndex()::convertLegacyHashedKeys, Runnable::run);
+        }
+        StateCompaction.deleteUnfinished(env.directory());
+        setup.installer.finishInterruptedInstall();
     }
 
     /** Fills a new file with checkpoints from a different one. The last checkpoint becomes current. */

@@ -15,6 +15,7 @@ import io.pbft.checkpoint.tree.TreeSource;
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Digest;
 import java.nio.ByteBuffer;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayDeque;
 import java.util.Iterator;
@@ -53,11 +54,13 @@ public final class StateSnapshot implements AutoCloseable {
      */
     public static Optional<StateSnapshot> open(Path replica, boolean inUse, long seq, Digest root) {
         Path directory = LmdbStateStore.directory(replica);
+        if (!Files.exists(directory.resolve(LmdbEnvironment.DATA_FILE))) {
+            return Optional.empty();
+        }
         StateFileCheck check = new StateFileCheck();
         LmdbEnvironment env = inUse
                 ? LmdbEnvironment.openWhileInUse(directory, "the state", StateTables.TABLES_MAX)
-                : LmdbEnvironment.open(
-                        directory, "the state", LmdbStateStore.INITIAL_MAP_BYTES, StateTables.TABLES_MAX, check);
+                : LmdbEnvironment.openStopped(directory, "the state", StateTables.TABLES_MAX, check);
         Optional<StateSnapshot> found = Optional.empty();
         try {
             Optional<Integer> format = StateTables.readFormatVersion(env);

@@ -88,7 +88,7 @@ public final class DirectoryLock implements AutoCloseable {
     }
 
     private static StorageFailure inUseFailure(String place) {
-        return new StorageFailure(place + " is in use by another process or store. Stop that process first. "
+        return StorageFailure.inUse(place + " is in use by another process or store. Stop that process first. "
                 + "Each running replica needs its own data directory");
     }
 

@@ -1,70 +1,86 @@
 package io.pbft.checkpoint.io;
 
+import io.pbft.checkpoint.StorageFailure;
+import java.io.File;
 import java.io.IOException;
-import java.nio.ByteBuffer;
-import java.nio.file.Files;
 import java.nio.file.Path;
-import java.nio.file.StandardOpenOption;
-import java.util.Optional;
-import java.util.regex.Pattern;
+import java.util.Arrays;
+import java.util.Map;
+import java.util.Objects;
 
-/** Distinguishes a full disk from a failing one by writing a probe file. LMDB reports both as an I/O error. */
+/**
+ * Distinguishes a full disk from a failing one by error numbers, because messages depend on the locale. The JDK exposes no
+ * error number, and LMDB reports a partial write as an I/O error, so such failures are reproduced with a probe file.
+ */
 public final class FullDiskDetector {
-    /** The messages of ENOSPC, EDQUOT and EFBIG. */
-    private static final Pattern NO_SPACE_PATTERN =
-            Pattern.compile("No space left on device|quota exceeded|File too large", Pattern.CASE_INSENSITIVE);
+    private static final int EFBIG = 27;
+    private static final int ENOSPC = 28;
+    private static final int EDQUOT = System.getProperty("os.name", "").equals("Linux") ? 122 : 69;
+
+    private static final Map<Integer, String> NO_SPACE_ERRORS =
+            Map.of(ENOSPC, "No space left on device", EDQUOT, "Disk quota exceeded", EFBIG, "File too large");
 
     /** About the size of one LMDB transaction, because a little space may have been freed since the failure. */
     private static final int PROBE_BYTES = 32 << 20;
 
     private static final int CHUNK_BYTES = 1 << 20;
+    private static final int OWNER_READ_WRITE = 0b110_000_000;
 
     private FullDiskDetector() {}
 
     /**
-     * Formats the cause of a failure, in parentheses, followed by advice for the operator.
+     * Creates a failure whose message adds the cause and a remedy to {@code problem}.
      *
      * @param directory the directory that could not be written or read
      */
-    public static String describeCauseWithAdvice(Path directory, String reason) {
-        return describeCauseWithAdvice(directory, 0, reason);
+    public static StorageFailure failure(String problem, Path directory, IOException cause) {
+        return failure(problem, directory, 0, IoErrors.reason(cause), cause);
     }
 
-    /** Formats a failure to write a file of {@code fileBytes}, which may have reached the limit on file sizes. */
-    public static String describeCauseWithAdvice(Path directory, long fileBytes, String reason) {
-        return findNoSpaceMessage(directory, fileBytes, reason)
-                .map(words -> "(" + words + "): its disk is full, or its quota used up. Make room there, or enlarge it,"
-                        + " then start again")
-                .orElse("(" + reason + "); check free space, permissions and health of the disk, then start again");
+    /** Creates the failure for a cause with an error number, which is 0 if it is unknown. */
+    public static StorageFailure failure(String problem, Path directory, int errno, String reason, Exception cause) {
+        String noSpace = NO_SPACE_ERRORS.get(NO_SPACE_ERRORS.containsKey(errno) ? errno : probe(directory));
+        String end = ", then start again. Data that was already durable is not affected";
+        return noSpace == null
+                ? new StorageFailure(
+                        problem + " (" + reason + "); check free space, permissions and health of the disk" + end,
+                        cause)
+                : StorageFailure.diskFull(
+                        problem + " (" + noSpace + "): its disk is full, or its quota used up. Make room there, or"
+                                + " enlarge it" + end,
+                        cause);
     }
 
-    /** Returns whether a failure, whose message includes the {@link #describeCauseWithAdvice}, was caused by a full disk. */
-    public static boolean isCauseOf(RuntimeException failure) {
-        return NO_SPACE_PATTERN.matcher(String.valueOf(failure.getMessage())).find();
-    }
-
-    private static Optional<String> findNoSpaceMessage(Path directory, long fileBytes, String reason) {
-        return NO_SPACE_PATTERN.matcher(reason).find()
-                ? Optional.of(reason)
-                : writeProbeFile(directory.resolve("probe"), fileBytes);
-    }
-
-    /** The file is sparse up to {@code offset}. */
-    private static Optional<String> writeProbeFile(Path file, long offset) {
-        try {
-            try (UninterruptibleFile probe =
-                    UninterruptibleFile.open(file, StandardOpenOption.CREATE, StandardOpenOption.WRITE)) {
-                ByteBuffer piece = ByteBuffer.allocateDirect(CHUNK_BYTES);
-                for (int at = 0; at < PROBE_BYTES; at += CHUNK_BYTES) {
-                    probe.write(piece.clear(), offset + at);
-                }
-            } finally {
-                Files.deleteIfExists(file);
-            }
-            return Optional.empty();
-        } catch (IOException e) {
-            return Optional.of(IoErrors.reason(e))
-                    .filter(words -> NO_SPACE_PATTERN.matcher(words).find());
+    /** Returns the error that a large write to the directory meets, or 0. */
+    private static int probe(Path directory) {
+        // Measure first, because XFS releases the space that it preallocated for other files when the probe needs it.
+        boolean wasFull = directory.toFile().getUsableSpace() < PROBE_BYTES;
+        // The largest file may have reached the limit on file sizes.
+        long offset = Arrays.stream(
+                        Objects.requireNonNullElse(directory.toFile().listFiles(), new File[0]))
+                .mapToLong(File::length)
+                .max()
+                .orElse(0);
+        int result = writeProbeFile(directory.resolve("probe"), offset);
+        if (result < 0 && result != Libc.UNAVAILABLE) {
+            return -result;
         }
+        return wasFull ? ENOSPC : 0;
+    }
+
+    /** Returns the result of the last call to create or write the file, which is sparse up to {@code offset}. */
+    private static int writeProbeFile(Path file, long offset) {
+        int descriptor = Libc.call("creat", file, OWNER_READ_WRITE);
+        if (descriptor < 0) {
+            return descriptor;
+        }
+        Libc.call("unlink", file);
+        byte[] chunk = new byte[CHUNK_BYTES];
+        int result = 1;
+        for (long written = 0; written < PROBE_BYTES && result > 0; written += result) {
+            result = Libc.call("pwrite", descriptor, chunk, chunk.length, offset + written);
+        }
+        Libc.call("close", descriptor);
+        return result;
     }
 }

@@ -3,7 +3,6 @@ package io.pbft.checkpoint.journal;
 import io.pbft.checkpoint.StorageFailure;
 import io.pbft.checkpoint.io.Directories;
 import io.pbft.checkpoint.io.FullDiskDetector;
-import io.pbft.checkpoint.io.IoErrors;
 import io.pbft.checkpoint.io.UninterruptibleFile;
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -132,10 +131,8 @@ final class JournalMarkFile implements AutoCloseable {
     }
 
     private static StorageFailure failure(Path file, String problem, IOException cause) {
-        return new StorageFailure(
-                file.toAbsolutePath() + " cannot be " + problem + " "
-                        + FullDiskDetector.describeCauseWithAdvice(file.resolveSibling("."), IoErrors.reason(cause)),
-                cause);
+        return FullDiskDetector.failure(
+                file.toAbsolutePath() + " cannot be " + problem, file.resolveSibling("."), cause);
     }
 
     @Override

@@ -379,10 +379,6 @@ public final class SegmentJournal implements Journal {
     }
 
     static StorageFailure failure(Path dir, String problem, IOException cause) {
-        return new StorageFailure(
-                "the journal " + dir.toAbsolutePath() + " " + problem + " "
-                        + FullDiskDetector.describeCauseWithAdvice(dir, IoErrors.reason(cause))
-                        + ". Data that was already durable is not affected",
-                cause);
+        return FullDiskDetector.failure("the journal " + dir.toAbsolutePath() + " " + problem, dir, cause);
     }
 }

@@ -2,8 +2,10 @@ package io.pbft.checkpoint.lmdb;
 
 import io.pbft.checkpoint.StorageFailure;
 import io.pbft.checkpoint.StorageFailure.Part;
+import io.pbft.checkpoint.io.CopyOnWrite;
 import io.pbft.checkpoint.io.DirectoryLock;
 import io.pbft.checkpoint.io.FullDiskDetector;
+import io.pbft.checkpoint.io.Libc;
 import io.pbft.checkpoint.io.UninterruptibleFile;
 import io.pbft.crypto.Bytes;
 import java.io.IOException;
@@ -19,6 +21,7 @@ import org.lmdbjava.DbiFlags;
 import org.lmdbjava.Env;
 import org.lmdbjava.EnvFlags;
 import org.lmdbjava.LmdbException;
+import org.lmdbjava.LmdbNativeException;
 import org.lmdbjava.Stat;
 import org.lmdbjava.Txn;
 
@@ -46,14 +49,8 @@ public final class LmdbEnvironment implements AutoCloseable {
      */
     private static final long READER_HEADROOM_BYTES = 4L << 30;
 
-    /** From this Java version on, the JVM warns about jffi's use of Unsafe unless that use is disabled. */
-    private static final int UNSAFE_WARNING_JDK = 24;
-
     static {
-        String plainAccess = "jffi.unsafe.disabled";
-        if (Runtime.version().feature() >= UNSAFE_WARNING_JDK && System.getProperty(plainAccess) == null) {
-            System.setProperty(plainAccess, "true");
-        }
+        Libc.configureBinding();
     }
 
     private final Path directory;
@@ -85,11 +82,7 @@ public final class LmdbEnvironment implements AutoCloseable {
         DirectoryLock lock = DirectoryLock.acquire(dir, label);
         try {
             checkPages(dir, label, values);
-            Env<ByteBuffer> env = Env.create(new LmdbBufferProxy())
-                    .setMapSize(mapBytes)
-                    .setMaxDbs(databases)
-                    .open(dir.toFile(), EnvFlags.MDB_NOTLS);
-            return new LmdbEnvironment(dir, label, lock, env);
+            return openForWriting(dir, label, lock, mapBytes, databases);
         } catch (LmdbException | IOException e) {
             lock.close();
             throw failure("cannot be opened", label, dir, e);
@@ -99,13 +92,64 @@ public final class LmdbEnvironment implements AutoCloseable {
         }
     }
 
+    private static LmdbEnvironment openForWriting(
+            Path dir, String label, DirectoryLock lock, long mapBytes, int databases) throws IOException {
+        CopyOnWrite.disable(dir);
+        resetLockFile(dir.resolve(LOCK_FILE));
+        Env<ByteBuffer> env = Env.create(new LmdbBufferProxy())
+                .setMapSize(mapBytes)
+                .setMaxDbs(databases)
+                .open(dir.toFile(), EnvFlags.MDB_NOTLS);
+        return new LmdbEnvironment(dir, label, lock, env);
+    }
+
+    /**
+     * Checks the file and opens the environment read-only, without creating or modifying any file. It excludes other
+     * processes unless the directory lacks its lock file, as after a restore.
+     *
+     * @throws StorageFailure if the environment cannot be opened, is in use or is corrupt
+     */
+    public static LmdbEnvironment openStopped(Path dir, String label, int databases, LmdbFileCheck.RecordCheck values) {
+        DirectoryLock lock =
+                Files.exists(dir.resolve(DirectoryLock.FILE_NAME)) ? DirectoryLock.acquire(dir, label) : null;
+        LmdbEnvironment opened = null;
+        try {
+            checkPages(dir, label, values);
+            opened = openReadOnly(dir, label, lock, databases, EnvFlags.MDB_NOLOCK);
+            return opened;
+        } catch (IOException e) {
+            throw failure("cannot be opened", label, dir, e);
+        } finally {
+            if (opened == null && lock != null) {
+                lock.close();
+            }
+        }
+    }
+
+    /**
+     * Closes an environment from {@link #openStopped} and opens it for writing, without releasing the directory.
+     *
+     * @throws StorageFailure if the environment cannot be opened
+     */
+    public LmdbEnvironment reopenForWriting(long mapBytes, int databases) {
+        DirectoryLock held = lock == null ? DirectoryLock.acquire(directory, displayName) : lock;
+        closed = true;
+        env.close();
+        try {
+            return openForWriting(directory, displayName, held, mapBytes, databases);
+        } catch (LmdbException | IOException e) {
+            held.close();
+            throw failure("cannot be opened", displayName, directory, e);
+        }
+    }
+
     /**
      * Opens an environment read-only while another process uses it. That process has already checked the file.
      *
      * @throws StorageFailure if the environment cannot be opened
      */
     public static LmdbEnvironment openWhileInUse(Path dir, String label, int databases) {
-        return openReadOnly(dir, label, databases, EnvFlags.MDB_NOTLS);
+        return openReadOnly(dir, label, null, databases, EnvFlags.MDB_NOTLS);
     }
 
     /**
@@ -114,17 +158,18 @@ public final class LmdbEnvironment implements AutoCloseable {
      * @throws StorageFailure if the environment cannot be opened
      */
     public static LmdbEnvironment openWithoutLock(Path dir, String label, int databases) {
-        return openReadOnly(dir, label, databases, EnvFlags.MDB_NOLOCK);
+        return openReadOnly(dir, label, null, databases, EnvFlags.MDB_NOLOCK);
     }
 
-    private static LmdbEnvironment openReadOnly(Path dir, String label, int databases, EnvFlags locking) {
+    private static LmdbEnvironment openReadOnly(
+            Path dir, String label, @Nullable DirectoryLock lock, int databases, EnvFlags locking) {
         LmdbLibrary.requireLoaded(label + " " + dir.toAbsolutePath());
         try {
             Env<ByteBuffer> env = Env.create(new LmdbBufferProxy())
                     .setMapSize(Files.size(dir.resolve(DATA_FILE)) + READER_HEADROOM_BYTES)
                     .setMaxDbs(databases)
                     .open(dir.toFile(), locking, EnvFlags.MDB_RDONLY_ENV);
-            return new LmdbEnvironment(dir, label, null, env);
+            return new LmdbEnvironment(dir, label, lock, env);
         } catch (LmdbException | IOException e) {
             throw failure("cannot be opened", label, dir, e);
         }
@@ -137,7 +182,6 @@ public final class LmdbEnvironment implements AutoCloseable {
         } catch (LmdbFileCheck.CorruptionException damage) {
             throw corruptionFailure(data, label, String.valueOf(damage.getMessage()));
         }
-        resetLockFile(dir.resolve(LOCK_FILE));
     }
 
     /**
@@ -149,6 +193,15 @@ public final class LmdbEnvironment implements AutoCloseable {
      * tool crash or read pages that are being overwritten.
      */
     private static void resetLockFile(Path file) throws IOException {
+        if (CopyOnWrite.fileSystem(file).isPresent()) {
+            // Copy-on-write can be disabled only for an empty file.
+            try (UninterruptibleFile open = UninterruptibleFile.open(file, StandardOpenOption.WRITE)) {
+                if (open.tryLock()) {
+                    Files.write(file, new byte[0]);
+                }
+            }
+            CopyOnWrite.disable(file);
+        }
         try (UninterruptibleFile open = UninterruptibleFile.open(
                 file, StandardOpenOption.CREATE, StandardOpenOption.READ, StandardOpenOption.WRITE)) {
             if (open.tryLock()) {
@@ -371,12 +424,9 @@ public final class LmdbEnvironment implements AutoCloseable {
     }
 
     private static StorageFailure failure(String problem, String label, Path dir, Exception cause) {
-        return new StorageFailure(
-                label + " " + dir.toAbsolutePath() + " " + problem + " "
-                        + FullDiskDetector.describeCauseWithAdvice(
-                                dir, dir.resolve(DATA_FILE).toFile().length(), String.valueOf(cause.getMessage()))
-                        + ". Data that was already durable is not affected",
-                cause);
+        int errno = cause instanceof LmdbNativeException error ? error.getResultCode() : 0;
+        String subject = label + " " + dir.toAbsolutePath() + " " + problem;
+        return FullDiskDetector.failure(subject, dir, errno, String.valueOf(cause.getMessage()), cause);
     }
 
     /** Closes the environment. All read transactions must already be closed. Idempotent. */

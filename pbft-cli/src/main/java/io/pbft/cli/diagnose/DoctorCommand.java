@@ -3,6 +3,7 @@ package io.pbft.cli.diagnose;
 import com.fasterxml.jackson.databind.node.ArrayNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.pbft.checkpoint.StorageFailure;
+import io.pbft.checkpoint.durable.LmdbStateStore;
 import io.pbft.cli.cluster.ClusterDirOption;
 import io.pbft.cli.cluster.ClusterDirectory;
 import io.pbft.cli.cluster.StatusCollector;
@@ -71,7 +72,10 @@ public final class DoctorCommand implements Callable<Integer> {
         List<Integer> lostPromises = new ArrayList<>();
         for (ProbeResult seen : health.replicas()) {
             if (seen.news() == null && !seen.silent()) {
-                Diagnosis.checkDiskSpace(seen.id(), freeBytes(ReplicaFolder.of(directory.path(), seen.id())))
+                ReplicaFolder folder = ReplicaFolder.of(directory.path(), seen.id());
+                Diagnosis.checkDiskSpace(seen.id(), freeBytes(folder)).ifPresent(findings::add);
+                LmdbStateStore.copyOnWriteFileSystem(folder.path())
+                        .flatMap(type -> Diagnosis.checkCopyOnWrite(seen.id(), type))
                         .ifPresent(findings::add);
                 findings.addAll(checkDataDirectory(directory, cluster, seen.id(), lostPromises));
             }
@@ -190,7 +194,7 @@ public final class DoctorCommand implements Callable<Integer> {
                             ? "Check the disk's health; what to do about its promises is said below."
                             : "Start it as usual: it gets what is damaged from the others."));
         } catch (StorageFailure | ConfigException | KeyFiles.KeyFileException e) {
-            if (String.valueOf(e.getMessage()).contains("in use")) {
+            if (e instanceof StorageFailure storage && storage.isInUse()) {
                 // The replica's process is alive, so the earlier findings already cover it.
                 return List.of();
             }

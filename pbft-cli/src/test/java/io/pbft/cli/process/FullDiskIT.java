@@ -4,14 +4,17 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.pbft.cli.CommandRun;
 import io.pbft.cli.PbftProcess;
+import io.pbft.cli.cluster.ClusterDirectory;
 import io.pbft.cli.support.Exit;
 import io.pbft.client.PbftClient;
 import io.pbft.client.kv.KvClient;
 import io.pbft.crypto.Bytes;
+import io.pbft.replica.server.disk.ClusterRestorer;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.nio.file.StandardCopyOption;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Deque;
@@ -26,6 +29,8 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.condition.EnabledOnOs;
 import org.junit.jupiter.api.condition.OS;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -167,10 +172,55 @@ class FullDiskIT {
         assertWorksAgain();
     }
 
+    /** Returns the arguments of mount for a new file system. */
+    private String[] newFileSystem(String type) throws Exception {
+        if (type.equals("tmpfs")) {
+            return new String[] {"-t", "tmpfs", "-o", "size=200m", "tmpfs"};
+        }
+        String image = Files.createTempFile(temp, type, "").toString();
+        Assumptions.assumeTrue(
+                run(List.of("sh", "-c", "truncate -s 300m \"$1\" && mkfs.$0 -q \"$1\"", type, image)),
+                "there is no mkfs." + type);
+        return new String[] {"-o", "loop", image};
+    }
+
+    private String doctor() {
+        return CommandRun.of("doctor", "--dir", temp.resolve("cluster"), "--json")
+                .out();
+    }
+
     @Test
-    void clusterDeletesDataOnFullDisksAndReturnsTheSpace() throws Exception {
+    void replicaAndDoctorReportCopyOnWriteUntilTheStateIsCompacted() throws Exception {
+        Path folder = cluster.clusterDirectory(ID);
+        mountUnderReplica(ID, newFileSystem("btrfs"));
+        Path dir = temp.resolve("cluster");
+        try (ClusterRestorer restorer = new ClusterRestorer(dir, new ClusterDirectory(dir).readNewestConfig())) {
+            restorer.finish(0);
+        }
+        assertThat(run(List.of("sh", "-c", "lsattr \"$0\" | grep -q '^[^ ]*C'", folder + "/state/data.mdb")))
+                .as("a restore disables copy-on-write")
+                .isTrue();
+        assertThat(doctor()).doesNotContain("COPY_ON_WRITE");
+
+        Path data = folder.resolve("state/data.mdb");
+        Files.move(Files.write(folder.resolve("copy"), Files.readAllBytes(data)), data, StandardCopyOption.ATOMIC_MOVE);
+        assertThat(doctor()).contains("COPY_ON_WRITE", "run pbft compact");
+        cluster.start(ID);
+        cluster.process(ID).awaitErr(line -> line.contains("copy-on-write") && line.contains("run pbft compact"));
+        assertThat(doctor()).contains("COPY_ON_WRITE", "run pbft compact");
+
+        cluster.stop(ID);
+        assertThat(CommandRun.of("compact", "--dir", dir, "--id", ID).exit()).isZero();
+        cluster.start(ID);
+        assertThat(cluster.process(ID).err()).doesNotContain("copy-on-write");
+        assertThat(doctor()).doesNotContain("COPY_ON_WRITE");
+    }
+
+    @ParameterizedTest
+    @ValueSource(strings = {"tmpfs", "btrfs"})
+    void clusterDeletesDataOnFullDisksAndReturnsTheSpace(String type) throws Exception {
         for (int id = 0; id <= ID; id++) {
-            mountUnderReplica(id, "-t", "tmpfs", "-o", "size=200m", "tmpfs");
+            mountUnderReplica(id, newFileSystem(type));
         }
         cluster.start(0, 1, 2, ID);
         write(2 * VALUES);

@@ -3,6 +3,7 @@ package io.pbft.replica.server.disk;
 import io.pbft.checkpoint.State;
 import io.pbft.checkpoint.StorageFailure;
 import io.pbft.checkpoint.durable.LmdbStateStore;
+import io.pbft.checkpoint.io.CopyOnWrite;
 import io.pbft.checkpoint.journal.JournalEntry;
 import io.pbft.checkpoint.journal.SegmentJournal;
 import io.pbft.checkpoint.tree.StateEntry;
@@ -24,6 +25,7 @@ import io.pbft.replica.core.replicated.StoredSettings;
 import io.pbft.replica.server.DirectoryMarkers;
 import io.pbft.replica.server.ReplicaFolder;
 import java.io.IOException;
+import java.nio.ByteBuffer;
 import java.nio.channels.FileChannel;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -50,6 +52,8 @@ import org.jspecify.annotations.Nullable;
 public final class ClusterRestorer implements AutoCloseable {
     /** The bytes written per intermediate checkpoint, which bounds the changes held in memory. */
     private static final long BYTES_PER_CHECKPOINT = 16L << 20;
+
+    private static final int COPY_CHUNK_BYTES = 1 << 20;
 
     /** 2025-01-01T00:00:00Z. */
     private static final long SEQ_ORIGIN_MILLIS = 1_735_689_600_000L;
@@ -149,11 +153,18 @@ public final class ClusterRestorer implements AutoCloseable {
         return (System.currentTimeMillis() - SEQ_ORIGIN_MILLIS) * BATCHES_PER_MILLI_MAX;
     }
 
+    /** Avoids {@link Files#copy}, which may share the blocks of the two files, so that overwriting them needs space. */
     private static void copy(Path file, Path folder) throws IOException {
-        Path copy = Files.createDirectories(folder).resolve(file.getFileName());
-        Files.copy(file, copy);
-        try (FileChannel channel = FileChannel.open(copy, StandardOpenOption.WRITE)) {
-            channel.force(true);
+        CopyOnWrite.disable(Files.createDirectories(folder));
+        Path copy = folder.resolve(file.getFileName());
+        try (FileChannel from = FileChannel.open(file);
+                FileChannel to = FileChannel.open(copy, StandardOpenOption.CREATE_NEW, StandardOpenOption.WRITE)) {
+            ByteBuffer chunk = ByteBuffer.allocateDirect(COPY_CHUNK_BYTES);
+            while (from.read(chunk) >= 0 || chunk.position() > 0) {
+                to.write(chunk.flip());
+                chunk.compact();
+            }
+            to.force(true);
         }
     }
 

@@ -2,6 +2,7 @@ package io.pbft.replica.server.disk;
 
 import io.pbft.checkpoint.StorageFailure;
 import io.pbft.checkpoint.durable.LmdbStateStore;
+import io.pbft.checkpoint.io.CopyOnWrite;
 import io.pbft.checkpoint.journal.Journal;
 import io.pbft.checkpoint.journal.SegmentJournal;
 import io.pbft.checkpoint.store.StateStore;
@@ -10,6 +11,8 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.concurrent.Executor;
 import java.util.function.Consumer;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /** Opens a replica's journal and state store. */
 public interface Storage {
@@ -32,6 +35,8 @@ public interface Storage {
 
     /** Stores files in the replica's data directory. */
     record OnDisk(JournalOpener opener) implements Storage {
+        private static final Logger LOG = LoggerFactory.getLogger(Storage.class);
+
         @Override
         public boolean hasJournal(ReplicaFolder folder) {
             return SegmentJournal.exists(folder.path());
@@ -41,7 +46,14 @@ public interface Storage {
         public OpenStores open(ReplicaFolder folder, Executor core, Consumer<Throwable> failed) {
             Journal journal = opener.open(folder.path(), core, failed::accept);
             try {
-                return new OpenStores(journal, LmdbStateStore.open(folder.path(), core, failed::accept));
+                LmdbStateStore store = LmdbStateStore.open(folder.path(), core, failed::accept);
+                LmdbStateStore.copyOnWriteFileSystem(folder.path())
+                        .ifPresent(type -> LOG.warn(
+                                "{} is stored with copy-on-write ({}), so deleting data cannot free a full disk. {}",
+                                folder.state(),
+                                type,
+                                CopyOnWrite.remedy(type)));
+                return new OpenStores(journal, store);
             } catch (RuntimeException e) {
                 journal.close();
                 throw e;

@@ -1,5 +1,6 @@
 package io.pbft.replica.server.doctor;
 
+import io.pbft.checkpoint.io.CopyOnWrite;
 import io.pbft.protocol.ClusterConfig;
 import io.pbft.protocol.Quorum;
 import io.pbft.protocol.membership.Members;
@@ -271,6 +272,17 @@ public final class Diagnosis {
                                 + " .aside, and only while all replicas are voting."));
     }
 
+    /** Returns a finding unless {@code fileSystem}, which copies a replica's state file on write, is empty. */
+    public static Optional<Finding> checkCopyOnWrite(int id, String fileSystem) {
+        return fileSystem.isEmpty()
+                ? Optional.empty()
+                : Optional.of(new Finding(
+                        false,
+                        Kind.COPY_ON_WRITE.summary(id),
+                        "Its file system (" + fileSystem + ") needs free space even to overwrite state/data.mdb.",
+                        CopyOnWrite.remedy(fileSystem)));
+    }
+
     /** Needs the reports of more than f replicas, so that a faulty or lagging one cannot cause the finding. */
     private void checkStateSize() {
         List<SettingsStatus> near = runningReplicas.stream()
@@ -293,6 +305,8 @@ public final class Diagnosis {
 
     private void checkDisk(ProbeResult seen, ReplicaStatus status) {
         checkDiskSpace(seen.id(), seen.news() == null ? -1 : seen.news().freeBytes())
+                .ifPresent(findings::add);
+        checkCopyOnWrite(seen.id(), seen.news() == null ? "" : seen.news().copyOnWrite())
                 .ifPresent(findings::add);
         if (status.disk().damaged() > 0 || !status.disk().journal().isEmpty()) {
             addFinding(

@@ -51,6 +51,7 @@ public record Finding(String code, boolean blocks, String what, String how, Stri
         DATA_CORRUPT("The data directory of replica I is corrupt."),
         DATA_DIRECTORY_UNUSABLE("The data directory of replica I cannot be checked."),
         DISK_SPACE_LOW("Replica I is low on disk space and will halt if the disk fills up."),
+        COPY_ON_WRITE("Replica I stores its state with copy-on-write, so deleting data cannot free a full disk."),
         STATE_NEAR_LIMIT("The state is near or above its size limit, at which writes that add data fail."),
         LEDGER_FILLS_DISK("The ledger will fill the disk of replica I within a week."),
         LEDGER_GAPS("Replica I lacks parts of the ledger."),

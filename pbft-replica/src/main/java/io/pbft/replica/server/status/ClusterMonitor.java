@@ -1,6 +1,7 @@
 package io.pbft.replica.server.status;
 
 import io.pbft.checkpoint.StorageFailure;
+import io.pbft.checkpoint.durable.LmdbStateStore;
 import io.pbft.crypto.Bytes;
 import io.pbft.protocol.ClusterConfig;
 import io.pbft.protocol.Link;
@@ -82,6 +83,7 @@ public final class ClusterMonitor implements AutoCloseable {
     private final LongSupplier nanoClock;
     private final ClusterConfig cluster;
     private final long registryActivationSeq;
+    private final String copyOnWrite;
     private final ServiceIdentity service;
     private final ReplacedPrimaries replacedPrimaries;
     private final AbuseTracker abuseTracker;
@@ -121,6 +123,7 @@ public final class ClusterMonitor implements AutoCloseable {
         this.nanoClock = nanoClock;
         this.cluster = cluster;
         this.service = ServiceIdentity.read(new ReplicaFolder(directory));
+        this.copyOnWrite = LmdbStateStore.copyOnWriteFileSystem(directory).orElse("");
         this.registryActivationSeq = readRegistryActivationSeq(new ReplicaFolder(directory));
         this.self = self;
         this.quorum = cluster.quorum();
@@ -309,7 +312,8 @@ public final class ClusterMonitor implements AutoCloseable {
                 abuseTracker.recentReport(),
                 ReplicaIdentity.nextPublicKey(new ReplicaFolder(directory)),
                 settings.get(),
-                roundTrips);
+                roundTrips,
+                copyOnWrite);
     }
 
     private String notReadyReason(ReplicaStatus status) {

@@ -21,6 +21,7 @@ import java.util.Objects;
  * @param nextKey the public half of {@code key.next.pem} in hexadecimal; empty if there is none or it is not reported
  * @param settings the revision of the cluster's settings, and the state's size with its limit
  * @param roundTripMillis the round trip that TCP measured to each peer, or 0 if the platform does not report it
+ * @param copyOnWrite the type of the file system if it copies the state file on write, or an empty string
  */
 @JsonIgnoreProperties(ignoreUnknown = true)
 public record HealthReport(
@@ -36,7 +37,8 @@ public record HealthReport(
         AbuseReport nuisances,
         String nextKey,
         SettingsStatus settings,
-        Map<Integer, Integer> roundTripMillis) {
+        Map<Integer, Integer> roundTripMillis,
+        String copyOnWrite) {
     /** Supplies defaults for the fields that older builds omit. */
     public HealthReport {
         // Release 0.2.0 reports the number 0.1.0. The real 0.1.0 sends no such status, so the number is unambiguous.
@@ -47,9 +49,42 @@ public record HealthReport(
         nuisances = Objects.requireNonNullElse(nuisances, AbuseReport.NONE);
         roundTripMillis = Map.copyOf(Objects.requireNonNullElse(roundTripMillis, Map.of()));
         nextKey = Objects.requireNonNullElse(nextKey, "");
+        copyOnWrite = Objects.requireNonNullElse(copyOnWrite, "");
         settings = Objects.requireNonNullElse(settings, SettingsStatus.UNSUPPORTED);
         versions = Objects.requireNonNullElse(versions, Versions.VERSION_1_DEFAULTS);
         replacedPrimaries = List.copyOf(Objects.requireNonNullElse(replacedPrimaries, List.of()));
+    }
+
+    /** Creates the status of a replica whose state file is overwritten in place. */
+    public HealthReport(
+            ReplicaStatus status,
+            boolean ready,
+            String notReady,
+            String version,
+            long timeMillis,
+            long freeBytes,
+            List<Integer> liars,
+            Versions versions,
+            List<Integer> replacedPrimaries,
+            AbuseReport nuisances,
+            String nextKey,
+            SettingsStatus settings,
+            Map<Integer, Integer> roundTripMillis) {
+        this(
+                status,
+                ready,
+                notReady,
+                version,
+                timeMillis,
+                freeBytes,
+                liars,
+                versions,
+                replacedPrimaries,
+                nuisances,
+                nextKey,
+                settings,
+                roundTripMillis,
+                "");
     }
 
     /** Creates the status of a replica without a next key. */

@@ -119,6 +119,10 @@ class FindingTest {
     }
 
     private void usesOfLimit(int id, long percent) {
+        reports(id, new SettingsStatus(1, 100, percent, List.of()), "");
+    }
+
+    private void reports(int id, SettingsStatus settings, String copyOnWrite) {
         HealthReport news = new HealthReport(
                 Diagnosis.status(seen.get(id)),
                 true,
@@ -131,8 +135,9 @@ class FindingTest {
                 List.of(),
                 AbuseReport.NONE,
                 "",
-                new SettingsStatus(1, 100, percent, List.of()),
-                Map.of());
+                settings,
+                Map.of(),
+                copyOnWrite);
         seen.set(id, ProbeResult.of(id, "host" + id, news, 0, 2));
     }
 
@@ -244,6 +249,7 @@ class FindingTest {
                                 4);
                     case REJOINING -> after(() -> says(3, "'state':'REJOINING'"), 3);
                     case DISK_SPACE_LOW -> after(() -> hasFreeBytes(3, 1_000), 3);
+                    case COPY_ON_WRITE -> after(() -> reports(3, new SettingsStatus(1, 100, 0, List.of()), "zfs"), 3);
                     case DISK_FAILING ->
                         after(() -> says(3, "'state':'NORMAL','disk':{'damaged':1,'repaired':1,'journal':[]}"), 3);
                     case CLOCK_SKEW -> after(() -> withClock(3, 60_000), 3);
