@@ -406,12 +406,11 @@ public final class Transport implements AutoCloseable {
     }
 
     private TransportException listenException(InetSocketAddress address, Throwable cause) {
-        // Match the message, because the NIO and epoll transports throw different exception types.
-        String advice = String.valueOf(cause.getMessage()).contains("in use")
+        String advice = ListenFailures.isPortTaken(address)
                 ? "Another process, perhaps an earlier " + config.self() + ", holds this port: stop it, or give "
                         + config.self() + " another port in the cluster's configuration."
-                : "The address must belong to this machine, and this user must be allowed to bind the port. Check the"
-                        + " cluster's configuration.";
+                : "The address must belong to this machine, and the port must be free and allowed for this user."
+                        + " Check the cluster's configuration.";
         String reason = cause instanceof UnresolvedAddressException
                 ? "the host name cannot be resolved"
                 : String.valueOf(cause.getMessage());

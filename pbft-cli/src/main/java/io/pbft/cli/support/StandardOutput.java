@@ -7,6 +7,8 @@ import java.io.FileOutputStream;
 import java.io.IOException;
 import java.io.OutputStream;
 import java.io.PrintWriter;
+import java.nio.ByteBuffer;
+import java.nio.channels.Pipe;
 import java.util.Optional;
 import org.jspecify.annotations.Nullable;
 
@@ -53,9 +55,23 @@ public final class StandardOutput extends PrintWriter {
         return Optional.of(cause == null ? new IOException("write error") : cause);
     }
 
-    /** Returns whether the reader closed the pipe, as {@code head} does when it has read enough. */
+    /**
+     * Returns whether the reader closed the pipe, as {@code head} does when it has read enough. The JDK exposes no error
+     * number and the message depends on the locale, so this provokes the same error for comparison.
+     */
     public static boolean isClosedPipe(IOException failure) {
-        return "Broken pipe".equals(failure.getMessage());
+        try {
+            Pipe pipe = Pipe.open();
+            try (Pipe.SinkChannel sink = pipe.sink()) {
+                pipe.source().close();
+                sink.write(ByteBuffer.allocate(1));
+            } catch (IOException closed) {
+                return closed.toString().equals(failure.toString());
+            }
+            return false;
+        } catch (IOException e) {
+            return false;
+        }
     }
 
     public static String writeErrorMessage(IOException failure) {
