@@ -8,6 +8,7 @@ import io.pbft.protocol.ClusterConfig.ReplicaInfo;
 import io.pbft.replica.server.ReplicaFolder;
 import io.pbft.replica.server.config.ExecutionParametersChange;
 import java.nio.file.Files;
+import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import picocli.CommandLine.Option;
@@ -63,10 +64,23 @@ final class OfflineChangeOptions {
      *     replicas are on other machines
      */
     long applyToLocalReplicas(ClusterDirectory directory, ClusterConfig before, ClusterConfig next) {
+        return checkAndApply(directory, before, next, !dryRun);
+    }
+
+    /** Runs the checks of {@link #applyToLocalReplicas} without writing anything. */
+    void checkLocalReplicas(ClusterDirectory directory, ClusterConfig before, ClusterConfig next) {
+        checkAndApply(directory, before, next, false);
+    }
+
+    private long checkAndApply(ClusterDirectory directory, ClusterConfig before, ClusterConfig next, boolean apply) {
         if (afterSeq < 0) {
             throw CliException.usage("--after: expected a sequence number, found " + afterSeq);
         }
         List<ReplicaFolder> localFolders = localReplicas(directory, before);
+        if (!dryRun) {
+            requireWritable(directory.path());
+            localFolders.forEach(folder -> requireWritable(folder.path()));
+        }
         ExecutionParametersChange change = inspectReplicas(before, localFolders);
         if (dryRun && afterSeq == 0) {
             return change.lowestSafeSeq();
@@ -78,13 +92,22 @@ final class OfflineChangeOptions {
                     + " on all of them. The minimum for this machine is " + change.lowestSafeSeq());
         }
         try {
-            if (dryRun) {
-                change.check(next, afterSeq);
-                return afterSeq;
+            if (apply) {
+                return change.apply(next, afterSeq);
             }
-            return change.apply(next, afterSeq);
+            if (afterSeq > 0) {
+                change.check(next, afterSeq);
+            }
+            return afterSeq;
         } catch (IllegalArgumentException e) {
             throw CliException.usage("--after: " + e.getMessage() + "; nothing was changed", e);
+        }
+    }
+
+    private static void requireWritable(Path directory) {
+        if (!Files.isWritable(directory)) {
+            throw CliException.usage("cannot write to " + directory
+                    + ". Run this as its owner, on a writable file system. Nothing was changed");
         }
     }
 

@@ -151,9 +151,11 @@ public final class UpgradeCommand extends CommandGroup {
             }
             ClusterConfig next = found;
             if (!found.administrators().exist()) {
-                next = offlineOptions.dryRun()
-                        ? before.with(new Administrators(1, List.of(ClusterDirectory.placeholderKey())))
-                        : withAdministrator(directory, before);
+                next = before.with(new Administrators(1, List.of(ClusterDirectory.placeholderKey())));
+                if (!offlineOptions.dryRun()) {
+                    offlineOptions.checkLocalReplicas(directory, before, next);
+                    next = withAdministrator(directory, before);
+                }
             }
             long after = offlineOptions.applyToLocalReplicas(directory, before, next);
             if (!offlineOptions.dryRun()) {

@@ -24,6 +24,7 @@ import java.nio.file.StandardOpenOption;
 import java.nio.file.attribute.PosixFilePermissions;
 import java.util.Set;
 import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
 
 /**
  * A file with everything that a host needs to run a replica: {@code cluster.json}, the replica ID and the private key.
@@ -81,6 +82,11 @@ public final class ReplicaPack {
 
     /** Unpacks the replica into the cluster directory unless it already exists there, and returns its ID. */
     public static int unpackIfAbsent(Path file, ClusterDirectory directory) {
+        return unpackIfAbsent(file, directory, null);
+    }
+
+    /** Rejects the pack of a replica other than {@code expectedId}, if that is given. */
+    public static int unpackIfAbsent(Path file, ClusterDirectory directory, @Nullable Integer expectedId) {
         if (!Files.exists(file)) {
             throw CliException.usage("--pack: there is no " + file + " and no cluster in " + directory.path()
                     + ". Run 'pbft pack --dir D --id I' on the machine that created the cluster, and copy the"
@@ -89,6 +95,9 @@ public final class ReplicaPack {
         try {
             JsonNode pack = read(file);
             int id = pack.get("replica").intValue();
+            if (expectedId != null && expectedId != id) {
+                throw CliException.usage("--id: the pack belongs to replica " + id + ", not " + expectedId);
+            }
             if (directory.hasConfig() && Files.exists(directory.replicaDirectory(id))) {
                 return id;
             }
@@ -103,6 +112,7 @@ public final class ReplicaPack {
                 writeReplicaFiles(directory, cluster, id, pack, ReplicaFolder::markNew, first);
                 return id;
             }
+            requireCreatable(file, directory.replicaDirectory(id));
             boolean fresh = pack.path("neverStarted").asBoolean();
             if (fresh) {
                 Path next = file.resolveSibling(file.getFileName() + ".new");
@@ -118,6 +128,19 @@ public final class ReplicaPack {
                             + ". The file and its directory must be writable, so that the pack can be marked"
                             + " as used",
                     e);
+        }
+    }
+
+    /** Runs before the pack is marked as used, because its replica could afterwards start only with --rejoin. */
+    private static void requireCreatable(Path file, Path replicaDirectory) {
+        Path existing = replicaDirectory.toAbsolutePath();
+        while (!Files.exists(existing)) {
+            existing = existing.resolveSibling("");
+        }
+        if (Files.exists(replicaDirectory) || !Files.isDirectory(existing) || !Files.isWritable(existing)) {
+            throw CliException.usage("--pack: cannot unpack " + file + ", because " + replicaDirectory
+                    + " cannot be created. Choose a --dir that this user can write and that lacks this replica."
+                    + " The pack is unchanged");
         }
     }
 

@@ -163,14 +163,11 @@ public final class ReplicaCommand implements Callable<Integer> {
     private int serve(ClusterDirectory directory) throws Exception {
         // The pack may have been deleted after it was unpacked.
         Integer packed = pack.filter(file -> Files.exists(file) || !directory.hasConfig())
-                .map(file -> ReplicaPack.unpackIfAbsent(file, directory))
+                .map(file -> ReplicaPack.unpackIfAbsent(file, directory, chosenId))
                 .orElse(null);
         Integer named = packed == null ? chosenId : packed;
         if (named == null) {
             throw new ParameterException(spec.commandLine(), "Missing required option: '--id=I'");
-        }
-        if (chosenId != null && !named.equals(chosenId)) {
-            throw CliException.usage("--id: the pack belongs to replica " + named + ", not " + chosenId);
         }
         int id = named;
         ClusterConfig cluster = directory.readNewestConfig();

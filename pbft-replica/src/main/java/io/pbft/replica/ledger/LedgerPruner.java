@@ -37,6 +37,8 @@ public final class LedgerPruner {
         }
     }
 
+    private record Range(long from, long to) {}
+
     private final Path dir;
     private final LedgerFiles files;
     private final List<LedgerReader> copies;
@@ -57,26 +59,37 @@ public final class LedgerPruner {
      */
     public Result prune(long beforeSeq, LedgerVerifier.Progress progress) throws IOException, Refused {
         LedgerReader own = new LedgerReader(LedgerSource.of(files));
-        LedgerHead head = HeadFrames.tree(LedgerReader.await(own.head()));
-        try (UninterruptibleFile lock = UninterruptibleFile.open(
-                dir.resolve("prune.lock"), StandardOpenOption.CREATE, StandardOpenOption.WRITE)) {
+        Path lockFile = dir.resolve("prune.lock");
+        // A refused run must not create the lock file, which would lock out the owner if a different user ran it.
+        Range verified = Files.exists(lockFile) ? null : verifiedRange(own, beforeSeq, progress);
+        try (UninterruptibleFile lock =
+                UninterruptibleFile.open(lockFile, StandardOpenOption.CREATE, StandardOpenOption.WRITE)) {
             if (!lock.tryLock()) {
                 throw new Refused("another process is pruning " + dir);
             }
-            long marked = LedgerReader.await(own.pruned());
-            long from = firstRemaining(marked);
-            long first = LedgerScan.firstEntry(own, head, from, entry -> entry.seq() >= beforeSeq);
-            long to = Math.max(marked, LedgerLayout.segmentOf(first) * LedgerLayout.SEGMENT_ENTRIES);
-            if (from == to) {
-                return new Result(to, 0);
-            }
+            Range range = verified != null && verified.from() == LedgerReader.await(own.pruned())
+                    ? verified
+                    : verifiedRange(own, beforeSeq, progress);
+            return new Result(range.to(), range.from() == range.to() ? 0 : delete(range.from(), range.to()));
+        }
+    }
+
+    /** Returns the entries to prune, after verifying that all copies have them. */
+    private Range verifiedRange(LedgerReader own, long beforeSeq, LedgerVerifier.Progress progress)
+            throws IOException, Refused {
+        LedgerHead head = HeadFrames.tree(LedgerReader.await(own.head()));
+        long marked = LedgerReader.await(own.pruned());
+        long from = firstRemaining(marked);
+        long first = LedgerScan.firstEntry(own, head, from, entry -> entry.seq() >= beforeSeq);
+        long to = Math.max(marked, LedgerLayout.segmentOf(first) * LedgerLayout.SEGMENT_ENTRIES);
+        if (from < to) {
             LedgerHead prefix =
                     LedgerReader.await(own.verifiedFrontier(to, head)).head();
             for (LedgerReader copy : copies) {
                 verifyCopy(copy, from, prefix, progress);
             }
-            return new Result(to, delete(from, to));
         }
+        return new Range(from, to);
     }
 
     /** Returns the first entry whose body may still exist, because an earlier run may have been interrupted. */

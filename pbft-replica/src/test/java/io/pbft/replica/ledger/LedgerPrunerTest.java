@@ -92,6 +92,7 @@ class LedgerPrunerTest {
 
         copy.replace("pruned", marker(SEGMENT));
         assertRefused(LedgerSource.of(copy), "has pruned");
+        assertThat(dir.resolve("prune.lock")).doesNotExist();
     }
 
     @Test
