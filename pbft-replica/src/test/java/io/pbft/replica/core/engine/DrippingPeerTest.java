@@ -30,7 +30,7 @@ class DrippingPeerTest {
     private static final int LAGGING = 3;
     private static final int DRIP_TICKS = 15;
 
-    private enum Drip {
+    enum Drip {
         NOTHING,
         DECISION,
         /** Enough copies of one decision to resemble a full response. */
