@@ -388,13 +388,15 @@ public final class Checkpoints {
         }
     }
 
-    /**
-     * Returns the stable checkpoint that divergence recovery, the ledger or an external task is waiting for, or 0 if
-     * there is none.
-     */
+    /** Returns the checkpoint at which this replica wants to test whether diverged states agree again, or 0 for none. */
+    public long divergenceCheckpointSeq() {
+        return divergenceRecovery.awaitedSeq();
+    }
+
+    /** Returns the stable checkpoint that the ledger or an external task is waiting for, or 0 if there is none. */
     public long awaitedCheckpointSeq() {
         return Math.max(
-                Math.max(divergenceRecovery.awaitedSeq(), execution.ledger().overdueCheckpointSeq()),
+                execution.ledger().overdueCheckpointSeq(),
                 externallyAwaitedSeq > state.lowWaterMark() ? externallyAwaitedSeq : 0);
     }
 

@@ -182,6 +182,11 @@ final class CatchUp {
      * Returns the sequence number that this replica wants an idle primary to reach with null requests, or 0 for none.
      */
     private long awaitedCheckpointSeq() {
+        if (checkpoints.divergenceCheckpointSeq() > 0) {
+            // The primary grants a reserved sequence number only if a replica names exactly that number.
+            // Later checkpoints cannot become stable until the states agree again.
+            return checkpoints.divergenceCheckpointSeq();
+        }
         long toCopy = state.registry.reconfiguration().awaitedCheckpoint(state.lastExecuted(), state.lowWaterMark());
         return Math.max(
                 toCopy,
