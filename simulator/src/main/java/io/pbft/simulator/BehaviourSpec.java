@@ -50,7 +50,9 @@ public record BehaviourSpec(String name, String argument, long fromMicros, long 
             "false-view",
             "refuse",
             "flood-clients",
-            "false-outlines");
+            "false-outlines",
+            "bad-boundary",
+            "alter-proofs");
 
     /** The names of the client behaviours. */
     public static final List<String> CLIENT_BEHAVIOURS = List.of(

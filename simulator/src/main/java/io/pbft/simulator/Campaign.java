@@ -107,7 +107,9 @@ public final class Campaign {
     }
 
     private void runSeed(long seed, long index) {
-        SimOptions run = options.optionsForSeed(seed);
+        SimOptions run = applicationRunner.equals(Runner.BUILT_IN)
+                ? options.optionsForSeed(seed)
+                : options.optionsForService(seed);
         SimResult found = runner.apply(run);
         boolean repeats = true;
         if (index % DETERMINISM_CHECK_INTERVAL == 0) {

@@ -88,6 +88,16 @@ public record CampaignOptions(
                 : SwarmGenerator.generate(seed, baseOptions);
     }
 
+    /**
+     * Returns the options for the run of {@code seed} with a user's service. They omit the additions of {@link
+     * FeatureGenerator}, because the checker cannot predict the results of an unknown service under a quota.
+     */
+    public SimOptions optionsForService(long seed) {
+        return useBaseOptionsOnly
+                ? optionsForSeed(seed)
+                : SwarmGenerator.generateWithoutFeatures(seed, baseOptions, allowMoreThanFFaulty);
+    }
+
     /** Returns the number of seeds in this shard. */
     public long seedCount() {
         long all = lastSeed - firstSeed + 1;

@@ -105,12 +105,11 @@ final class FaultSchedule {
             case FAIL_DISK -> () -> targetReplica(fault).diskHealth().setFailing(true);
             case SLOW_DISK -> () -> targetReplica(fault).diskHealth().setSlow(true);
             case STALL_STATE -> () -> targetReplica(fault).diskHealth().stallStateWrites(fault.untilMicros());
-            case LOSE_DISK ->
-                () -> {
-                    processes.stopAndNotifyPeers(targetReplica(fault), targetReplica(fault)::loseDisk);
-                    targetReplica(fault).start(true);
-                    processes.notifyPeers(targetReplica(fault), true);
-                };
+            case LOSE_DISK -> () -> rejoinAfter(targetReplica(fault), targetReplica(fault)::loseDisk);
+            case LOSE_JOURNAL -> () -> rejoinAfter(targetReplica(fault), targetReplica(fault)::loseJournal);
+            // Processes read the period directly from the options.
+            case DIVERGE -> () -> traceFault(fault, targetReplica(fault).name());
+            case TRUST_REPLICA -> () -> clients.forEach(client -> client.trust(fault.targetId()));
             case CORRUPT_DISK -> () -> targetReplica(fault).journalDisk().corruptFutureWrites();
             case MISDIRECT_DISK -> () -> targetReplica(fault).journalDisk().misdirectFutureWrites();
             case CONFIGURE -> () -> applyOfflineConfiguration(fault);
@@ -140,9 +139,23 @@ final class FaultSchedule {
         };
     }
 
+    private void rejoinAfter(ReplicaNode replica, Runnable loss) {
+        processes.stopAndNotifyPeers(replica, loss);
+        replica.start(true);
+        processes.notifyPeers(replica, true);
+    }
+
+    private void restartIfRunning(ReplicaNode replica) {
+        if (replica.isUp() && !replica.isHandingOver()) {
+            processes.stopAndNotifyPeers(replica, replica::stop);
+            processes.startAndNotifyPeers(replica);
+        }
+    }
+
     private Runnable endAction(NodeFault fault) {
         return switch (fault.kind()) {
             case PAUSE -> targetReplica(fault)::resume;
+            case DIVERGE -> () -> restartIfRunning(targetReplica(fault));
             case SLOW_DISK -> () -> targetReplica(fault).diskHealth().setSlow(false);
             // The stalled writes are already scheduled for this moment.
             case STALL_STATE -> () -> {};
@@ -158,6 +171,8 @@ final class FaultSchedule {
                     STOP,
                     RESTART,
                     LOSE_DISK,
+                    LOSE_JOURNAL,
+                    TRUST_REPLICA,
                     CORRUPT_DISK,
                     MISDIRECT_DISK,
                     STEP_CLOCK,

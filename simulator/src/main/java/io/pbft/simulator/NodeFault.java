@@ -74,6 +74,12 @@ public record NodeFault(Kind kind, int targetId, long atMicros, long untilMicros
         PAUSE("--pause", Target.REPLICA, Syntax.SPAN, Impact.NONE),
         /** Stops the replica and restarts it in rejoin mode with an empty disk. */
         LOSE_DISK("--lose-disk", Target.REPLICA, Syntax.MOMENT, Impact.DISK_LOST),
+        /** Stops the replica and restarts it in rejoin mode with an empty journal. Its state and ledger survive. */
+        LOSE_JOURNAL("--lose-journal", Target.REPLICA, Syntax.MOMENT, Impact.DISK_LOST),
+        /** Runs a wrong version of the service, whose state diverges. At the end, restarts it with the right version. */
+        DIVERGE("--diverge", Target.REPLICA, Syntax.SPAN, Impact.NONE),
+        /** Makes every client complete its writes on the reply of this replica alone. */
+        TRUST_REPLICA("--trust-replica", Target.REPLICA, Syntax.MOMENT, Impact.NONE),
         /** Flips a byte in the next write. The disk is untrusted from then on. */
         CORRUPT_DISK("--corrupt-disk", Target.REPLICA, Syntax.MOMENT, Impact.DISK_CORRUPT),
         /** Makes occasional writes overwrite the wrong location. The disk is untrusted from then on. */
@@ -178,6 +184,11 @@ public record NodeFault(Kind kind, int targetId, long atMicros, long untilMicros
                     || this == ROTATE_REPLICA
                     || this == CHANGE_PARAMETERS
                     || this == RECOVER_REPLICA;
+        }
+
+        /** Returns whether the replica loses its journal and has to rejoin. */
+        public boolean losesJournal() {
+            return impact == Impact.DISK_LOST;
         }
 
         String option() {

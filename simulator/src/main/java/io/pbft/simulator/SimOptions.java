@@ -217,6 +217,15 @@ public record SimOptions(
         return hasFaultOn(NodeFault.Kind.BREAK_IN, replica);
     }
 
+    /** Returns whether {@code replica} runs a wrong version of the service at {@code micros}. */
+    public boolean runsWrongVersion(int replica, long micros) {
+        return faults.stream()
+                .anyMatch(fault -> fault.kind() == NodeFault.Kind.DIVERGE
+                        && fault.targetId() == replica
+                        && fault.atMicros() <= micros
+                        && micros < fault.untilMicros());
+    }
+
     private boolean hasFaultOn(NodeFault.Kind kind, int node) {
         return faults.stream().anyMatch(fault -> fault.kind() == kind && fault.targetId() == node);
     }

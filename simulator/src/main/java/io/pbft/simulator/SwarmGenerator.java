@@ -20,7 +20,7 @@ import java.util.TreeSet;
  *
  * <p>Of every ten seeds, six use a random subset, two use twins, one enables everything, and one has only network
  * faults and crashes. About a third of the first group use {@link FaultScenarios}, which are important combinations that
- * rarely arise by chance.
+ * rarely arise by chance. {@link FeatureGenerator} extends one seed in five.
  *
  * <p>The result is expressed as ordinary options, so a run can be reproduced and minimized without this class. At most
  * f replicas are faulty unless the caller requests more. Each seed uses its own instance. Not thread-safe.
@@ -77,6 +77,8 @@ public final class SwarmGenerator {
                             "lie-events",
                             "beyond-border",
                             "deny-state",
+                            "bad-boundary",
+                            "alter-proofs",
                             FORGE_REQUESTS_BEHAVIOUR)
                     .contains(name))
             .filter(name -> !CLIENT_ATTACKS.contains(name) && !name.equals(FALSE_OUTLINES_BEHAVIOUR))
@@ -107,7 +109,12 @@ public final class SwarmGenerator {
 
     /** Generates the options for {@code seed}. The cluster size, operation count and output come from {@code base}. */
     static SimOptions generate(long seed, SimOptions base) {
-        return new SwarmGenerator(seed, base, false).generate();
+        return FeatureGenerator.extend(seed, base, options -> generateWithoutFeatures(seed, options, false));
+    }
+
+    /** Generates the options for {@code seed} without the additions of {@link FeatureGenerator}. */
+    static SimOptions generateWithoutFeatures(long seed, SimOptions base, boolean allowMoreThanFFaulty) {
+        return new SwarmGenerator(seed, base, allowMoreThanFFaulty).generate();
     }
 
     /**
@@ -115,7 +122,7 @@ public final class SwarmGenerator {
      * The cluster may then stall, but must remain safe.
      */
     public static SimOptions generateMoreThanF(long seed, SimOptions base) {
-        return new SwarmGenerator(seed, base, true).generate();
+        return FeatureGenerator.extend(seed, base, options -> generateWithoutFeatures(seed, options, true));
     }
 
     /** Returns the kind of run that {@code seed} generates. */

@@ -121,7 +121,7 @@ class SimOptionsTest {
                 "--restart-client 3@5; --restart-client: expected a whole number from 0 to 2, found '3'",
                 "--configure 5=speed=3; --configure: expected TIME=FIELD=NUMBER",
                 "--partition 1..2:{0}|{0}; --partition: expected each replica in one group only, found '{0}|{0}'",
-                "--byzantine 0=nice; --byzantine: expected one of the behaviours bad-checkpoint,",
+                "--byzantine 0=nice; --byzantine: expected one of the behaviours alter-proofs, bad-boundary,",
                 "--byzantine 0=delay; --byzantine: expected a time such as",
                 "--topology moon; --topology: expected one of lan, wan5, found 'moon'",
                 "--nonsense 1; --nonsense: is not an option of a simulated run",

@@ -2,6 +2,8 @@ package io.pbft.simulator.byzantine;
 
 import io.pbft.protocol.NodeId;
 import io.pbft.protocol.Statement;
+import io.pbft.protocol.membership.Change;
+import io.pbft.protocol.membership.Plan;
 import io.pbft.protocol.message.Message;
 import io.pbft.protocol.message.Signed;
 import io.pbft.protocol.message.client.Request;
@@ -38,6 +40,9 @@ interface BehaviourContext {
 
     /** Signs a client's request with a leaked former key of that client, or with an unregistered key. */
     ForgedRequest forgeRequest(Request request, long chance);
+
+    /** Returns a valid signature of the plan by a key that belongs to no administrator. */
+    Change.Approval approveWithUnregisteredKey(Plan plan);
 
     int self();
 

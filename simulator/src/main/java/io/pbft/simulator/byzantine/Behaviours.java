@@ -33,6 +33,8 @@ final class Behaviours {
             case "lie-events" -> Optional.of(new FalseEvents());
             case "forge-signature" -> Optional.of(new ReplicaBehaviours.ForgeSignature());
             case "bad-checkpoint" -> Optional.of(new ReplicaBehaviours.BadCheckpoint());
+            case "bad-boundary" -> Optional.of(new BoundaryBehaviours.BadBoundary());
+            case "alter-proofs" -> Optional.of(new BoundaryBehaviours.AlterProofs());
             case "bad-state-chunk" -> Optional.of(new ReplicaBehaviours.BadStateChunk());
             case "deny-state" -> Optional.of(new ReplicaBehaviours.DenyState(spec.delayMicros()));
             case "conflicting-view-change" -> Optional.of(new ViewChangeBehaviours.ConflictingViewChange());

@@ -1,5 +1,6 @@
 package io.pbft.simulator.byzantine;
 
+import io.pbft.crypto.SignatureScheme;
 import io.pbft.protocol.NodeId;
 import io.pbft.protocol.Sealer;
 import io.pbft.protocol.message.Message;
@@ -17,6 +18,8 @@ interface ByzantineHost {
 
     /** Returns a sealer for the replica's own key. */
     Sealer sealer();
+
+    SignatureScheme scheme();
 
     /** See {@link BehaviourContext#forgeRequest}. */
     ForgedRequest forgeRequest(Request request, long chance);

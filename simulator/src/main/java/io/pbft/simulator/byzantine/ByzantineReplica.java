@@ -2,8 +2,11 @@ package io.pbft.simulator.byzantine;
 
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Digest;
+import io.pbft.crypto.Signer;
 import io.pbft.protocol.NodeId;
 import io.pbft.protocol.Statement;
+import io.pbft.protocol.membership.Change;
+import io.pbft.protocol.membership.Plan;
 import io.pbft.protocol.message.Message;
 import io.pbft.protocol.message.NewView;
 import io.pbft.protocol.message.Signed;
@@ -167,6 +170,14 @@ public final class ByzantineReplica implements Outbox {
         @Override
         public ForgedRequest forgeRequest(Request request, long chance) {
             return host.forgeRequest(request, chance);
+        }
+
+        @Override
+        public Change.Approval approveWithUnregisteredKey(Plan plan) {
+            Signer signer = host.scheme().signer(OTHER_CLUSTER_ID.toBytes());
+            return plan.approve(host.sealer().clusterId(), List.of(signer))
+                    .approvals()
+                    .get(0);
         }
 
         @Override

@@ -3,6 +3,7 @@ package io.pbft.simulator.byzantine;
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Digest;
 import io.pbft.crypto.Ed25519;
+import io.pbft.crypto.SignatureScheme;
 import io.pbft.crypto.Signer;
 import io.pbft.protocol.NodeId;
 import io.pbft.protocol.Quorum;
@@ -134,9 +135,14 @@ public final class LiveByzantineReplica implements Corruption {
         }
 
         @Override
+        public SignatureScheme scheme() {
+            return new Ed25519();
+        }
+
+        @Override
         public ForgedRequest forgeRequest(Request request, long chance) {
-            Signer signer = new Ed25519()
-                    .signer(Digest.of(Bytes.utf8("a liar's key " + chance)).toBytes());
+            Signer signer = scheme().signer(
+                            Digest.of(Bytes.utf8("a liar's key " + chance)).toBytes());
             return new ForgedRequest(
                     signer.publicKey(),
                     sealer.of(request.signer(), signer).seal(request).message());

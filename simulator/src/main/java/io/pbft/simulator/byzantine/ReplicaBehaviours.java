@@ -328,11 +328,16 @@ final class ReplicaBehaviours {
                 boolean each = (context.randomBits(checkpoint.seq(), 0) & 1) == 0;
                 byte[] noise = Bytes.utf8("state " + (each ? to.index() : 0) + " of " + checkpoint.seq())
                         .toByteArray();
-                context.sendForged(
-                        to, context.sign(new Checkpoint(checkpoint.seq(), Digest.of(noise), context.self())));
+                context.sendForged(to, context.sign(withState(checkpoint, Digest.of(noise))));
             } else {
                 context.forward(to, message);
             }
+        }
+
+        /** Keeps the other fields, because the receiver would otherwise reject the CHECKPOINT in a later era. */
+        static Checkpoint withState(Checkpoint honest, Digest state) {
+            return new Checkpoint(
+                    honest.seq(), state, honest.replica(), honest.era(), honest.boundary(), honest.ledger());
         }
     }
 

@@ -1,5 +1,6 @@
 package io.pbft.simulator.byzantine;
 
+import io.pbft.crypto.SignatureScheme;
 import io.pbft.protocol.NodeId;
 import io.pbft.protocol.Sealer;
 import io.pbft.protocol.message.Message;
@@ -28,6 +29,11 @@ record SimulatedHost(World world, ReplicaNode node, CollusionState collusionStat
     @Override
     public Sealer sealer() {
         return node.sealer();
+    }
+
+    @Override
+    public SignatureScheme scheme() {
+        return world.scheme();
     }
 
     @Override

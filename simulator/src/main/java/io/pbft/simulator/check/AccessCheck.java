@@ -291,14 +291,14 @@ final class AccessCheck {
             Plan.Approved approved,
             boolean isAuthorized,
             AdminResult.ChangeResult changeResult,
-            BiConsumer<Long, Plan> accepted) {
+            BiConsumer<Long, Plan.Approved> accepted) {
         if (changeResult.verdict() == AdminResult.Verdict.DONE) {
             require(
                     isAuthorized && approved.isSigned(clusterId, scheme),
                     () -> "replica " + replica + " takes at " + lastSeq + " what too few have signed: " + approved);
             configNumber++;
             approved.plan().replicas().forEach(item -> replicaKeys.add(item.publicKey()));
-            accepted.accept(lastSeq, approved.plan());
+            accepted.accept(lastSeq, approved);
         }
         require(
                 changeResult.number() == configNumber,

@@ -27,6 +27,7 @@ import java.util.Set;
 import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.function.BiPredicate;
+import java.util.function.LongPredicate;
 import java.util.function.Predicate;
 import java.util.function.Supplier;
 import java.util.stream.IntStream;
@@ -45,6 +46,7 @@ final class CertificateCheck {
 
     private final Digest baseState;
     private final int checkpointInterval;
+    private final LongPredicate isNullRequest;
     private final Predicate<Signed<?>> isSigned;
     private final BiPredicate<PublicKey, Signed<?>> isSignedBy;
 
@@ -66,6 +68,7 @@ final class CertificateCheck {
                 IntStream.range(0, replicas).boxed().toList(),
                 CheckpointCertificate.GENESIS,
                 checkpointInterval,
+                seq -> false,
                 isSigned,
                 (key, statement) -> false);
     }
@@ -75,6 +78,8 @@ final class CertificateCheck {
      *
      * @param members the IDs of the voting replicas, in ascending order
      * @param baseSeq the checkpoint at which the era starts
+     * @param isNullRequest whether a null request was decided at a sequence number, which allows diverged replicas to
+     *     take an extra checkpoint there
      * @param isSigned verifies that a statement is signed by the signer that it names
      * @param isSignedBy verifies that a statement is signed with a given key
      */
@@ -83,6 +88,7 @@ final class CertificateCheck {
             List<Integer> members,
             CheckpointCertificate baseSeq,
             int checkpointInterval,
+            LongPredicate isNullRequest,
             Predicate<Signed<?>> isSigned,
             BiPredicate<PublicKey, Signed<?>> isSignedBy) {
         this.findings = findings;
@@ -90,6 +96,7 @@ final class CertificateCheck {
         this.baseSeq = baseSeq.seq();
         this.baseState = baseSeq.state();
         this.checkpointInterval = checkpointInterval;
+        this.isNullRequest = isNullRequest;
         this.isSigned = isSigned;
         this.isSignedBy = isSignedBy;
     }
@@ -223,7 +230,7 @@ final class CertificateCheck {
             return;
         }
         require(
-                (certificate.seq() - baseSeq) % checkpointInterval == 0,
+                (certificate.seq() - baseSeq) % checkpointInterval == 0 || isNullRequest.test(certificate.seq()),
                 () -> description + " at " + certificate.seq());
         Set<Integer> voters = new TreeSet<>();
         certificate.proof().forEach(vote -> {

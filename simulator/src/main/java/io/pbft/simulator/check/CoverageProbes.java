@@ -21,6 +21,7 @@ import java.util.SortedSet;
 import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.function.Consumer;
+import java.util.stream.Stream;
 
 /**
  * Records the rare code paths that correct replicas reach. A path that a campaign never reaches is a gap in its
@@ -47,6 +48,14 @@ public final class CoverageProbes {
     static final String CLIENT_EQUIVOCATED =
             "a correct replica catches a client that signed two requests for one number";
 
+    static final String ROLLBACK_AFTER_BOUNDARY = "a replica rolls back after it has signed the era boundary";
+    static final String ALTERED_PROOF = "a replica receives a transition proof with altered approvals";
+    static final String LEDGER_ENTRY = "a replica appends an entry to its ledger";
+    static final String QUOTA_EXCEEDED = "a write exceeds its client's quota";
+    public static final String REJOIN_ABOVE_WINDOW = "a replica rejoins with a state above its window";
+    public static final String TRUSTED_REPLY = "a write completes on the reply of a trusted replica";
+    public static final String REPLICA_RECOVERED = "a recovery agent reinstalls its replica with a new key";
+
     private static final List<String> RARE_PATH_PROBES = List.of(
             NEW_VIEW_WITH_NULL_REQUEST,
             COMPETING_PREPARED,
@@ -61,7 +70,14 @@ public final class CoverageProbes {
             CONFLICTING_PREPARES,
             PRE_PREPARE_FORWARDED,
             EVIDENCE_STORED,
-            CLIENT_EQUIVOCATED);
+            CLIENT_EQUIVOCATED,
+            ROLLBACK_AFTER_BOUNDARY,
+            ALTERED_PROOF,
+            LEDGER_ENTRY,
+            QUOTA_EXCEEDED,
+            REJOIN_ABOVE_WINDOW,
+            TRUSTED_REPLY,
+            REPLICA_RECOVERED);
 
     /** The state of one replica, as inferred from its effects. */
     private static final class ObservedState {
@@ -85,27 +101,10 @@ public final class CoverageProbes {
 
     /** Returns the names of all probes: the paths above, core events, kinds of fault and rejection reasons. */
     static SortedSet<String> allProbeNames() {
-        SortedSet<String> all = new TreeSet<>(RARE_PATH_PROBES);
-        for (CoreEvent event : CoreEvent.values()) {
-            // Divergence is a violation, not a rare path. The other excluded events require administrators.
-            if (event != CoreEvent.CHECKPOINT_DIVERGED
-                    && event != CoreEvent.ERA_ENDED
-                    && event != CoreEvent.ADMINISTRATORS_BEGAN
-                    && event != CoreEvent.REMOVED) {
-                all.add(coreEventProbe(event));
-            }
-        }
-        for (NodeFault.Kind fault : NodeFault.Kind.values()) {
-            // Administrative changes occur only in campaigns that enable administrators.
-            if (!fault.needsAdministrators()) {
-                all.add(faultProbe(fault));
-            }
-        }
-        for (Rejection reason : Rejection.values()) {
-            if (reason != Rejection.OTHER_ERA) {
-                all.add(rejectionProbe(reason));
-            }
-        }
+        TreeSet<String> all = new TreeSet<>(RARE_PATH_PROBES);
+        Stream.of(CoreEvent.values()).map(CoverageProbes::coreEventProbe).forEach(all::add);
+        Stream.of(NodeFault.Kind.values()).map(CoverageProbes::faultProbe).forEach(all::add);
+        Stream.of(Rejection.values()).map(CoverageProbes::rejectionProbe).forEach(all::add);
         return all;
     }
 
@@ -132,6 +131,8 @@ public final class CoverageProbes {
             observed.inStateTransfer = true;
         } else if (effect instanceof Effect.TakeSnapshot) {
             observed.inStateTransfer = false;
+        } else if (effect instanceof Effect.AppendLedger) {
+            onHit.accept(LEDGER_ENTRY);
         } else if (effect instanceof Effect.Send send) {
             hitIf(send.message().type() == MessageType.PRE_PREPARE, PRE_PREPARE_FORWARDED);
         } else if (effect instanceof Effect.ReportEvent note && note.event() == CoreEvent.STATE_TRANSFER_FINISHED) {

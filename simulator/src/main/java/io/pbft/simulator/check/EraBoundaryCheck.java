@@ -32,7 +32,9 @@ import java.util.function.Supplier;
 /**
  * Checks era transitions with an independent model, which derives the adopted plan, the era boundary and the next
  * membership from the log. A correct replica must cross at that boundary with a valid proof. It must vote in one era at
- * a time, never above the boundary, and in a new era only after it has that era's initial state. Not thread-safe.
+ * a time, never above the boundary, and in a new era only after it has that era's initial state. All correct replicas
+ * must sign the same state at the boundary, even if some of them diverged before it, and answer no later read in that era.
+ * The proofs that they store must end up with the approvals in the log. Not thread-safe.
  */
 final class EraBoundaryCheck {
     /** The model of one era. {@code nextPlan} and {@code border} are set when a plan is adopted. */
@@ -41,14 +43,17 @@ final class EraBoundaryCheck {
         final ProtocolParameters parameters;
         final List<ReplicaInfo> members;
         final Set<Integer> memberIds;
-        Optional<Plan> nextPlan = Optional.empty();
+        Optional<Plan.Approved> nextPlan = Optional.empty();
         long boundarySeq = Long.MAX_VALUE;
         long planAdoptedAtSeq = Long.MAX_VALUE;
 
         /** A plan that is waiting for its learners, and the learners that have reported ready. */
-        Optional<Plan> pendingPlan = Optional.empty();
+        Optional<Plan.Approved> pendingPlan = Optional.empty();
 
         final Set<ReplicaInfo> readyLearners = new HashSet<>();
+
+        /** The state that each correct replica has signed at the boundary. */
+        final Map<Integer, Digest> boundaryStates = new TreeMap<>();
 
         /** The sequence number of the last change to the learners. Readiness reports in the same batch do not count. */
         long learnersChangedAtSeq;
@@ -63,8 +68,8 @@ final class EraBoundaryCheck {
             this.memberIds = memberIds;
         }
 
-        List<ReplicaInfo> newMembersIn(Plan plan) {
-            return plan.replicas().stream()
+        List<ReplicaInfo> newMembersIn(Plan.Approved approved) {
+            return approved.plan().replicas().stream()
                     .filter(member -> !memberIds.contains(member.id()))
                     .toList();
         }
@@ -82,7 +87,7 @@ final class EraBoundaryCheck {
 
     private record ReadId(int replica, long era, int client, long nonce) {}
 
-    /** Whether each read arrived after its replica had executed the whole era. Used only for lookups. */
+    /** Whether each read arrived after its replica had executed or signed the boundary. Used only for lookups. */
     private final Map<ReadId, Boolean> readsAfterBoundary = new HashMap<>();
 
     /** @param isSigned verifies a statement's signature with the keys of the statement's era */
@@ -104,7 +109,7 @@ final class EraBoundaryCheck {
     }
 
     /** Records that the plan waits for its learners from {@code seq} on. */
-    void onAwaitingLearners(long seq, Plan plan) {
+    void onAwaitingLearners(long seq, Plan.Approved plan) {
         EraModel era = eras.get(eras.size() - 1);
         List<ReplicaInfo> learners = era.newMembersIn(plan);
         era.pendingPlan = learners.isEmpty() ? Optional.empty() : Optional.of(plan);
@@ -148,11 +153,12 @@ final class EraBoundaryCheck {
     Optional<Plan> planThatCreated(long era, long seq) {
         return era < 1 || era >= eras.size() || eras.get((int) era - 1).planAdoptedAtSeq > seq
                 ? Optional.empty()
-                : eras.get((int) era - 1).nextPlan;
+                : eras.get((int) era - 1).nextPlan.map(Plan.Approved::plan);
     }
 
     /** Records that the plan was adopted at {@code seq}. */
-    void onPlanAdopted(long seq, Plan plan) {
+    void onPlanAdopted(long seq, Plan.Approved approved) {
+        Plan plan = approved.plan();
         EraModel era = eras.get(eras.size() - 1);
         require(
                 plan.era() == eras.size() && era.nextPlan.isEmpty(),
@@ -170,11 +176,11 @@ final class EraBoundaryCheck {
         while (!era.isCheckpoint(boundary)) {
             boundary++;
         }
-        era.nextPlan = Optional.of(plan);
+        era.nextPlan = Optional.of(approved);
         era.boundarySeq = boundary;
         era.planAdoptedAtSeq = seq;
         era.pendingPlan = Optional.empty();
-        era.learnersBySeq.put(seq, era.newMembersIn(plan));
+        era.learnersBySeq.put(seq, era.newMembersIn(approved));
         eras.add(new EraModel(
                 boundary,
                 plan.parameters(),
@@ -195,7 +201,9 @@ final class EraBoundaryCheck {
         CheckpointCertificate boundary = proof.border();
         require(
                 boundary.seq() == era.boundarySeq
-                        && era.nextPlan.equals(Optional.of(proof.plan().plan())),
+                        && era.nextPlan
+                                .map(Plan.Approved::plan)
+                                .equals(Optional.of(proof.plan().plan())),
                 () -> "replica " + replica + " leaves era " + number + " at " + boundary.seq() + " by "
                         + proof.plan().plan() + ", and the order gives " + era.boundarySeq + " and " + era.nextPlan);
         require(
@@ -223,10 +231,37 @@ final class EraBoundaryCheck {
                 () -> "replica " + replica + " leaves era " + number + " with " + voters + " alone");
     }
 
+    /** Returns whether the approvals in {@code proof} differ from those with which the log adopted its plan. */
+    boolean hasAlteredApprovals(Link proof) {
+        long era = proof.plan().plan().era();
+        return era < eras.size() && !eras.get((int) era - 1).nextPlan.equals(Optional.of(proof.plan()));
+    }
+
+    /**
+     * Checks the proofs of a correct replica at the end of a run. The boundary's certificate does not cover the
+     * approvals, but a client cannot follow a proof without them.
+     */
+    void checkStoredProofs(Config config, long executed) {
+        for (Link proof : config.links()) {
+            require(
+                    executed < proof.border().seq() || !hasAlteredApprovals(proof),
+                    () -> "replica " + config.self() + " has executed up to " + executed + " and stores a proof of era "
+                            + proof.plan().plan().era() + " with altered approvals: "
+                            + proof.plan().approvals());
+        }
+    }
+
+    /** Returns whether a correct replica has sent its CHECKPOINT for the boundary of the era of {@code config}. */
+    boolean hasSignedBoundary(int replica, Config config) {
+        return model(config.era().number()).boundaryStates.containsKey(replica);
+    }
+
     /** Records that a read arrived at a correct replica that has executed up to {@code executed}. */
     void onRead(int replica, Config config, long executed, int client, ReadRequest request) {
         long era = config.era().number();
-        readsAfterBoundary.putIfAbsent(new ReadId(replica, era, client, request.nonce()), executed >= boundary(era));
+        readsAfterBoundary.putIfAbsent(
+                new ReadId(replica, era, client, request.nonce()),
+                executed >= model(era).boundarySeq || hasSignedBoundary(replica, config));
     }
 
     /**
@@ -244,8 +279,8 @@ final class EraBoundaryCheck {
                         + config.era().number());
     }
 
-    private long boundary(long era) {
-        return eras.get((int) Math.min(era, eras.size() - 1)).boundarySeq;
+    private EraModel model(long era) {
+        return eras.get((int) Math.min(era, eras.size() - 1));
     }
 
     /**
@@ -274,10 +309,17 @@ final class EraBoundaryCheck {
                 executed >= config.era().base().seq(),
                 () -> "replica " + replica + " has executed up to " + executed + " and signs " + statement
                         + " in an era that begins after " + config.era().base().seq());
-        long boundary = boundary(number);
+        long boundary = model(number).boundarySeq;
         require(
                 !(statement instanceof Vote vote) || vote.seq() <= boundary,
                 () -> "replica " + replica + " signs " + statement + ", and era " + number + " ends at " + boundary);
+        if (statement instanceof Checkpoint checkpoint && checkpoint.seq() == boundary) {
+            Map<Integer, Digest> states = model(number).boundaryStates;
+            states.put(replica, checkpoint.state());
+            require(
+                    states.values().stream().allMatch(checkpoint.state()::equals),
+                    () -> "correct replicas sign different states at the boundary " + boundary + ": " + states);
+        }
     }
 
     /** ceil((n + f + 1) / 2) with f = floor((n - 1) / 3). */

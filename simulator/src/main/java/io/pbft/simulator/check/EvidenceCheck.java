@@ -1,5 +1,6 @@
 package io.pbft.simulator.check;
 
+import io.pbft.protocol.NodeId;
 import io.pbft.protocol.Statement;
 import io.pbft.protocol.message.Signed;
 import io.pbft.protocol.proof.Equivocation;
@@ -54,6 +55,11 @@ final class EvidenceCheck {
         Statement a = first.statement();
         Statement b = second.statement();
         String description = "replica " + replica + " holds " + a + " and " + b;
+        if (faultyReplicas.contains(replica) && a.signer().equals(NodeId.replica(replica))) {
+            // A twin that outlives a proactive recovery signs with the retired key, and does not verify its own
+            // statements.
+            return;
+        }
         if (!Equivocation.conflicts(a, b)) {
             findings.report(Check.EVIDENCE, description + ", which do not conflict");
         } else if (!isSigned.test(first) || !isSigned.test(second)) {

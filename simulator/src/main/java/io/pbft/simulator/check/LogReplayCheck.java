@@ -44,19 +44,19 @@ final class LogReplayCheck {
         for (Effect.Execute batch : agreed) {
             ResultBudget.Meter meter = batch.budget().newMeter();
             batch.calls().forEach(call -> apply(call, store.state(), meter));
-            if (isCheckpoint.test(batch.seq())) {
-                Map<Bytes, Optional<Bytes>> system = systemChanges.get(batch.seq());
-                if (system == null) {
-                    return;
-                }
+            // Diverged replicas take extra checkpoints, whose changes the next regular checkpoint does not repeat.
+            Map<Bytes, Optional<Bytes>> system = systemChanges.get(batch.seq());
+            if (system != null) {
                 store.takeCheckpoint(batch.seq(), system, root -> compareRoot(batch.seq(), root, checkpoints));
+            } else if (isCheckpoint.test(batch.seq())) {
+                return;
             }
         }
     }
 
     private void compareRoot(long seq, Digest root, CheckpointCheck checkpoints) {
         checkpoints
-                .firstReportedDigest(seq)
+                .firstReportedDigest(seq, root)
                 .filter(claimed -> !claimed.equals(root))
                 .ifPresent(claimed -> findings.report(
                         Check.CHECKPOINTS,

@@ -2,6 +2,7 @@ package io.pbft.simulator.check;
 
 import io.pbft.crypto.Bytes;
 import io.pbft.protocol.Administrators;
+import io.pbft.protocol.message.Batch;
 import io.pbft.replica.core.Effect;
 import io.pbft.simulator.world.MessageHash;
 import io.pbft.simulator.world.SplitMix64;
@@ -104,6 +105,11 @@ public final class OrderCheck {
     /** Returns the last sequence number that any correct replica executed. */
     public long lastExecutedSeq() {
         return agreedLog.size();
+    }
+
+    /** Returns whether correct replicas executed a null request at {@code seq}. */
+    boolean isNullRequest(long seq) {
+        return seq <= agreedLog.size() && agreedLog.get((int) seq - 1).seed().equals(Batch.NULL.digest());
     }
 
     /** Returns the number of operations in the log. */

@@ -33,6 +33,7 @@ import io.pbft.simulator.node.RunObserver;
 import io.pbft.simulator.node.World;
 import io.pbft.simulator.workload.Call;
 import io.pbft.simulator.workload.KeyModel;
+import io.pbft.simulator.workload.QuotaApplication;
 import io.pbft.simulator.workload.Specification;
 import io.pbft.simulator.world.Topology;
 import java.util.List;
@@ -149,9 +150,9 @@ public final class RunCheckers implements RunObserver {
                 world::hitProbe);
         this.probes = new CoverageProbes(world::hitProbe);
         this.history = new ClientHistory(findings);
-        this.logMayBeIncomplete =
-                options.faultyReplicas().size() > options.quorum().faulty()
-                        && options.faults().stream().anyMatch(fault -> fault.kind() == NodeFault.Kind.LOSE_DISK);
+        this.logMayBeIncomplete = options.faultyReplicas().size()
+                        > options.quorum().faulty()
+                && options.faults().stream().anyMatch(fault -> fault.kind().losesJournal());
         this.subscriptionCheck =
                 new SubscriptionCheck(findings, options.parameters().eventBytesMax(), logMayBeIncomplete);
         this.dueCheckpointSeqs = new long[options.replicas() + options.spareReplicaCount()];
@@ -203,7 +204,7 @@ public final class RunCheckers implements RunObserver {
     /** Administration is harmless, and so are stalls of backups that the write throttle must absorb (rule: write throttle). */
     private static boolean justifyNoViewChange(List<NodeFault> faults, ProtocolParameters parameters) {
         List<NodeFault> others = faults.stream()
-                .filter(fault -> !fault.kind().needsAdministrators())
+                .filter(fault -> !fault.kind().needsAdministrators() && fault.kind() != NodeFault.Kind.TRUST_REPLICA)
                 .toList();
         long firstMicros = others.stream().mapToLong(NodeFault::atMicros).min().orElse(0);
         long absorbedMicros = parameters.window() < 4 * parameters.checkpointInterval()
@@ -218,7 +219,13 @@ public final class RunCheckers implements RunObserver {
     private CertificateCheck certificateCheck(
             Members members, CheckpointCertificate base, ProtocolParameters parameters) {
         return new CertificateCheck(
-                findings, members.ids(), base, parameters.checkpointInterval(), world::isSigned, world::isSignedBy);
+                findings,
+                members.ids(),
+                base,
+                parameters.checkpointInterval(),
+                orderCheck::isNullRequest,
+                world::isSigned,
+                world::isSignedBy);
     }
 
     private CertificateCheck certificateCheck(int replica) {
@@ -280,6 +287,8 @@ public final class RunCheckers implements RunObserver {
         for (ReplicaNode replica : replicas) {
             if (replica.isCorrect()) {
                 replica.report().ifPresent(this::trackView);
+                replica.report()
+                        .ifPresent(report -> boundaryCheck.checkStoredProofs(replica.config(), report.lastExecuted()));
             }
         }
         int preferred = options.parameters().preferredPrimary();
@@ -298,7 +307,8 @@ public final class RunCheckers implements RunObserver {
                 replica,
                 config,
                 proof,
-                checkpointCheck.firstReportedDigest(proof.border().seq()));
+                checkpointCheck.firstReportedDigest(
+                        proof.border().seq(), proof.border().state()));
     }
 
     @Override
@@ -435,6 +445,13 @@ public final class RunCheckers implements RunObserver {
     }
 
     @Override
+    public void onTransitionProof(Link proof) {
+        if (boundaryCheck.hasAlteredApprovals(proof)) {
+            world.hitProbe(CoverageProbes.ALTERED_PROOF);
+        }
+    }
+
+    @Override
     public void onBatchFetch(int replica, BatchFetch fetch, long stable) {
         durableStateCheck.onBatchFetch(replica, fetch, stable);
     }
@@ -494,6 +511,11 @@ public final class RunCheckers implements RunObserver {
     }
 
     @Override
+    public void onDivergedState(Digest state) {
+        checkpointCheck.onDivergedState(state);
+    }
+
+    @Override
     public void onStableStateReport(int replica, long stable, boolean hasState) {
         retentionCheck.onStoreReport(replica, stable, hasState);
     }
@@ -540,9 +562,11 @@ public final class RunCheckers implements RunObserver {
     @Override
     public void onCoreEvent(int replica, Effect.ReportEvent note) {
         if (note.event() == CoreEvent.CHECKPOINT_DIVERGED) {
-            findings.report(
-                    Check.CHECKPOINTS,
-                    "replica " + replica + " finds its state diverged at " + note.seq() + ": " + note.detail());
+            checkpointCheck.onDivergenceReported(replica, note.seq(), note.detail());
+        } else if (note.event() == CoreEvent.WENT_BACK
+                && boundaryCheck.hasSignedBoundary(
+                        replica, replicas.apply(replica).config())) {
+            world.hitProbe(CoverageProbes.ROLLBACK_AFTER_BOUNDARY);
         }
     }
 
@@ -573,9 +597,12 @@ public final class RunCheckers implements RunObserver {
     }
 
     @Override
-    public void onFastReadCompleted(int client, long callNumber, long nonce, Bytes result) {
+    public void onFastReadCompleted(int client, long callNumber, long nonce, Bytes result, long exactSeq) {
         if (options.faultyReplicas().size() <= options.quorum().faulty()) {
             fastReadCheck.onCompleted(client, callNumber, nonce, Digest.of(result));
+            if (exactSeq >= 0) {
+                fastReadCheck.onExactSeqReturned(client, callNumber, nonce, Digest.of(result), exactSeq);
+            }
         }
     }
 
@@ -586,6 +613,9 @@ public final class RunCheckers implements RunObserver {
 
     @Override
     public void onCallReturned(int client, Call call, KeyModel.Response response, long seq) {
+        if (response.failed() && response.text().equals(QuotaApplication.QUOTA_EXCEEDED)) {
+            world.hitProbe(CoverageProbes.QUOTA_EXCEEDED);
+        }
         history.onReturned(call.number(), response, world.now(), seq, orderCheck.lastExecutedSeq());
         if (seq > 0) {
             long place = orderCheck.seqOf(client, call.encode()).orElse(0L);

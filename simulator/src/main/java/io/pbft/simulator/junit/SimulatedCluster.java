@@ -186,7 +186,7 @@ public final class SimulatedCluster {
         long viewChanges = 0;
         long fingerprint = 0;
         for (long i = 0; i < campaign.seedCount(); i++) {
-            SimResult result = runSeed(withActivation(campaign.optionsForSeed(campaign.seedAt(i))));
+            SimResult result = runSeed(withActivation(campaign.optionsForService(campaign.seedAt(i))));
             if (result.verdict() != SimResult.Verdict.OK) {
                 throw minimizedFailure(result);
             }

@@ -96,6 +96,13 @@ final class ProtocolModel {
     /** The decided batches, each with the lowest view that decided it. Used by {@link #violatedInvariant}. */
     private final TreeMap<Long, Map<String, Long>> decidedBatches = new TreeMap<>();
 
+    /**
+     * The highest sequence number that each replica has undone in a rollback. Its disk may since lack the checkpoints that
+     * it signed up to there. The specification expresses such a restart as Restart followed by Install, so this history
+     * is not part of the model's state.
+     */
+    private final Map<Integer, Long> undoneSeqs = new TreeMap<>();
+
     /** The last sequence number that replicas may vote on, once the era boundary is known. */
     private long boundarySeq = Long.MAX_VALUE;
 
@@ -380,6 +387,9 @@ final class ProtocolModel {
         } else if (!sentMessages.isCheckpointCertified(s.seq(), quorum.weak())) {
             return "no f + 1 replicas vouch for that state";
         }
+        if (s.seq() < r.executedSeq) {
+            undoneSeqs.merge(s.by(), r.executedSeq, Math::max);
+        }
         replicaStates[s.by()] = r.withExecuted(s.seq());
         return null;
     }
@@ -618,7 +628,8 @@ final class ProtocolModel {
             return "it has committed to " + commits.lastKey() + ", beyond the window that it remembers";
         }
         for (Map.Entry<Long, Set<Integer>> attested : sentMessages.checkpointSenders.entrySet()) {
-            if (attested.getValue().contains(s.by()) && attested.getKey() > s.executed()) {
+            if (attested.getValue().contains(s.by())
+                    && attested.getKey() > Math.max(s.executed(), undoneSeqs.getOrDefault(s.by(), 0L))) {
                 return "it has vouched for the state at " + attested.getKey();
             }
         }

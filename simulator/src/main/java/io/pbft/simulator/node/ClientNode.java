@@ -10,6 +10,7 @@ import io.pbft.protocol.NodeId;
 import io.pbft.protocol.Outcome;
 import io.pbft.protocol.Sealer;
 import io.pbft.protocol.message.Message;
+import io.pbft.simulator.check.CoverageProbes;
 import io.pbft.simulator.workload.Application;
 import io.pbft.simulator.workload.Call;
 import io.pbft.simulator.workload.KeyModel;
@@ -190,6 +191,11 @@ public final class ClientNode implements SimNetwork.Endpoint {
         return before;
     }
 
+    /** Makes the client complete its writes on the reply of {@code replica} alone, also after restarts. */
+    public void trust(int replica) {
+        process.trust(replica);
+    }
+
     private void scheduleTick() {
         world.eventQueue().scheduleAfter(world.options().parameters().tickMillis() * 1_000L, () -> {
             onTick.run();
@@ -232,9 +238,9 @@ public final class ClientNode implements SimNetwork.Endpoint {
         world.trace().recordEvent(fast ? "read" : "ask", name(), call.number(), 0, operation.toUtf8());
         if (fast) {
             fastReadTickets.add(call.number());
-            process.step(new Input.Read(call.number(), operation, true));
+            process.step(new Input.Read(call.number(), operation, true, needsExactSeq(call.number())));
         } else {
-            process.step(new Input.Submit(call.number(), operation));
+            process.step(new Input.Submit(call.number(), operation, call.isRead()));
         }
         scheduleSubmit();
     }
@@ -268,7 +274,8 @@ public final class ClientNode implements SimNetwork.Endpoint {
                         index,
                         ticket,
                         process.lastReadReplyNonce(),
-                        read.reply().result());
+                        read.reply().result(),
+                        needsExactSeq(ticket) ? read.reply().seq() : -1);
             }
             KeyModel.Response reply = new KeyModel.Response(
                     read.reply().outcome() == Outcome.FAILED,
@@ -292,7 +299,9 @@ public final class ClientNode implements SimNetwork.Endpoint {
         if (call == null) {
             return;
         }
-        if (correct) {
+        if (reply.attestations().isEmpty() && process.trustsAReplica() && !call.isRead()) {
+            world.hitProbe(CoverageProbes.TRUSTED_REPLY);
+        } else if (correct) {
             ReceiptCheck.problems(
                             call, reply, process.verifier(), world.options().quorum())
                     .forEach(fault -> observer.onBadReceipt(index, fault));
@@ -322,6 +331,11 @@ public final class ClientNode implements SimNetwork.Endpoint {
             observer.onCallWithdrawn(index, call);
         }
         finishCall(ticket, Optional.empty(), 0);
+    }
+
+    /** Half of the fast reads use each mode. */
+    private static boolean needsExactSeq(long callNumber) {
+        return callNumber % 2 == 0;
     }
 
     private void finishCall(long ticket, Optional<KeyModel.Response> reply, long seq) {

@@ -57,6 +57,7 @@ final class ClientProcess {
     private ClientCore core;
     private long sessionCount;
     private long lastReadReplyNonce;
+    private int trustedReplica = -1;
 
     ClientProcess(World world, NodeId node, String name, NodeKey key, RunObserver observer, Callbacks callbacks) {
         this.world = world;
@@ -108,6 +109,16 @@ final class ClientProcess {
         return millis << 20 | (world.keyedRandom().randomBits(RandomDecisionKind.KEY, ~index, sessionCount) & 0xfffff);
     }
 
+    /** Completes writes on the reply of {@code replica} alone, as long as the client's cluster file lists it. */
+    void trust(int replica) {
+        trustedReplica = world.eras().clientContext().era().members().has(replica) ? replica : -1;
+        step(new Input.TrustChanged(trustedReplica));
+    }
+
+    boolean trustsAReplica() {
+        return trustedReplica >= 0;
+    }
+
     /** Opens a session, as a real client does before its first request. */
     void openSession() {
         step(new Input.SessionStarted(newSessionEpoch(), true));
@@ -126,6 +137,9 @@ final class ClientProcess {
         signedRequests.clear();
         verifier = world.clientVerifier(node);
         core = newCore();
+        if (trustsAReplica()) {
+            trust(trustedReplica);
+        }
     }
 
     void deliver(InFlightMessage parcel) {

@@ -1,5 +1,6 @@
 package io.pbft.simulator.node;
 
+import io.pbft.protocol.Link;
 import io.pbft.protocol.message.BatchFetch;
 import io.pbft.protocol.message.client.ReadRequest;
 import io.pbft.replica.core.Core;
@@ -42,10 +43,12 @@ final class ObservedCore implements WrappedCore {
 
     @Override
     public void step(Input input, Effects out) {
-        if (correct
-                && input instanceof Input.Received received
-                && received.message().message() instanceof ReadRequest request) {
-            observer.onRead(replicaId, received.message().from().index(), request);
+        if (correct && input instanceof Input.Received received) {
+            if (received.message().message() instanceof ReadRequest request) {
+                observer.onRead(replicaId, received.message().from().index(), request);
+            } else if (received.message().message() instanceof Link proof) {
+                observer.onTransitionProof(proof);
+            }
         }
         if (correct && input instanceof Input.Executed executed) {
             observer.subscriptionCheck().onExecuted(executed);

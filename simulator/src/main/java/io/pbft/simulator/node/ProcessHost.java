@@ -1,10 +1,12 @@
 package io.pbft.simulator.node;
 
+import io.pbft.checkpoint.StateView;
 import io.pbft.protocol.Link;
 import io.pbft.protocol.NodeId;
 import io.pbft.protocol.Sealer;
 import io.pbft.protocol.message.NewView;
 import io.pbft.protocol.message.Proposal;
+import java.util.List;
 import java.util.SortedMap;
 
 /** The replica that a simulated process belongs to. It outlives its processes. */
@@ -32,4 +34,7 @@ interface ProcessHost {
 
     /** Persists the era transition proof. The next process belongs to the next era however this process ends. */
     void onEraTransition(Link proof);
+
+    /** Restores the approvals of the stored transition proofs from the system entries of a checkpoint. */
+    void repairProofs(List<StateView.Entry> systemEntries);
 }

@@ -13,6 +13,7 @@ import io.pbft.protocol.membership.RecoveryPolicy;
 import io.pbft.protocol.message.Message;
 import io.pbft.protocol.message.client.Request;
 import io.pbft.simulator.NodeFault;
+import io.pbft.simulator.check.CoverageProbes;
 import io.pbft.simulator.world.RandomDecisionKind;
 import io.pbft.simulator.world.SendOnlyEndpoint;
 import io.pbft.simulator.world.SplitMix64;
@@ -78,6 +79,7 @@ public final class RecoveryAgentNodes {
         Optional<RecoveryPolicy.Agent> agent = plan.recovery().agent(replica);
         if (nextKey.isPresent() && plan.keys().contains(nextKey.get().publicKey())) {
             hosts.reinstall(replica, nextKey.get(), now);
+            world.hitProbe(CoverageProbes.REPLICA_RECOVERED);
             nextKey = Optional.empty();
             return true;
         }

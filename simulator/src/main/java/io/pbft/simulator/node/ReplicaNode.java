@@ -1,5 +1,6 @@
 package io.pbft.simulator.node;
 
+import io.pbft.checkpoint.StateView;
 import io.pbft.checkpoint.StorageFailure;
 import io.pbft.checkpoint.journal.JournalEntry;
 import io.pbft.crypto.PublicKey;
@@ -27,6 +28,7 @@ import io.pbft.simulator.world.SimJournal;
 import io.pbft.simulator.world.SimNetwork;
 import java.util.ArrayDeque;
 import java.util.Deque;
+import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.SortedMap;
@@ -270,6 +272,11 @@ public final class ReplicaNode implements SimNetwork.Endpoint, ProcessHost {
         });
     }
 
+    @Override
+    public void repairProofs(List<StateView.Entry> systemEntries) {
+        startupFiles.repairProofs(systemEntries);
+    }
+
     /** Starts the process for the next era unless the replica was stopped meanwhile. Returns whether it started. */
     public boolean startNextEra() {
         boolean continues = enteringNextEra;
@@ -455,6 +462,15 @@ public final class ReplicaNode implements SimNetwork.Endpoint, ProcessHost {
         wasDiskLost = true;
     }
 
+    /** Erases the journal, including the proof of the stable checkpoint, but not the state or the ledger. */
+    public void loseJournal() {
+        crash();
+        world.trace().recordEvent("lose-journal", name, startCount, 0, "");
+        runObserver.onDiskLost(index);
+        journalDisk.wipe();
+        wasDiskLost = true;
+    }
+
     public void pause() {
         if (process != null) {
             paused = true;
@@ -622,7 +638,8 @@ public final class ReplicaNode implements SimNetwork.Endpoint, ProcessHost {
         world.trace().recordEvent("halt", name, startCount, 0, String.valueOf(cause));
         ledger.crash();
         process = null;
-        if (correct && !wasStoppedByDisk) {
+        // A replica that rejoins counts as faulty, but only a corrupt disk may make it halt.
+        if (correct ? !wasStoppedByDisk : wasDiskLost && !byzantine && !(cause instanceof StorageFailure)) {
             runObserver.onFailure(name, cause);
         }
     }

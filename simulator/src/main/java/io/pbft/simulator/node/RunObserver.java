@@ -51,12 +51,15 @@ public interface RunObserver {
     /** A client's read reached the replica's core. */
     void onRead(int replica, int client, ReadRequest request);
 
+    /** An era transition proof from a peer reached the core of a correct replica. */
+    void onTransitionProof(Link proof);
+
     /** The replica's core requests batches from its peers. {@code stable} is its stable checkpoint. */
     void onBatchFetch(int replica, BatchFetch fetch, long stable);
 
     void onSent(int replica, Message message);
 
-    /** The replica lost its disk, including its journal. */
+    /** The replica lost its journal, and possibly the rest of its disk. */
     void onDiskLost(int replica);
 
     /** A replica that counts as faulty but is not Byzantine sent a message. {@code stable} is its stable checkpoint. */
@@ -69,6 +72,9 @@ public interface RunObserver {
     void onModelStep(ModelStep step);
 
     void onCheckpoint(int replica, long seq, Digest state);
+
+    /** A correct or faulty replica stored a checkpoint whose state a wrong version of the service has changed. */
+    void onDivergedState(Digest state);
 
     /** The replica's store has or lacks the state of its stable checkpoint. */
     void onStableStateReport(int replica, long stable, boolean hasState);
@@ -89,8 +95,12 @@ public interface RunObserver {
     /** A client signed and sent an operation. {@code correct} is false for a Byzantine client. */
     void onCallInvoked(int client, boolean correct, Call call, Bytes operation, boolean fast);
 
-    /** A correct client accepted the result of a fast read, based on the replies with this nonce. */
-    void onFastReadCompleted(int client, long callNumber, long nonce, Bytes result);
+    /**
+     * A correct client accepted the result of a fast read, based on the replies with this nonce.
+     *
+     * @param exactSeq the sequence number that the read reported, or -1 if a lower bound was acceptable
+     */
+    void onFastReadCompleted(int client, long callNumber, long nonce, Bytes result, long exactSeq);
 
     void onCallWithdrawn(int client, Call call);
 

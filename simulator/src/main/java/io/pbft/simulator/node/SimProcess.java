@@ -1,5 +1,6 @@
 package io.pbft.simulator.node;
 
+import io.pbft.checkpoint.StateView;
 import io.pbft.checkpoint.StorageFailure;
 import io.pbft.checkpoint.store.StateStore;
 import io.pbft.crypto.Bytes;
@@ -26,6 +27,7 @@ import io.pbft.replica.core.ReplicaReport;
 import io.pbft.replica.core.engine.Learner;
 import io.pbft.replica.core.engine.Replica;
 import io.pbft.replica.server.disk.LostVoteDetector;
+import io.pbft.simulator.NodeFault;
 import io.pbft.simulator.check.CoverageProbes;
 import io.pbft.simulator.model.StepRecorder;
 import io.pbft.simulator.world.SimJournal;
@@ -72,6 +74,7 @@ final class SimProcess {
         Verifier journalVerifier = world.hasReplicatedRegistry() ? verifier.forLocalJournal() : verifier;
         Recovered recovered = JournalRecovery.recover(
                 config, resources.journal(), resources.store(), journalVerifier, host.name(), rejoin);
+        host.repairProofs(recovered.system());
         this.lostVoteDetector = new LostVoteDetector(host.index(), recovered);
         boolean isMember = config.era().members().has(host.index());
         Core core = new ObservedCore(
@@ -79,6 +82,18 @@ final class SimProcess {
                 world,
                 host,
                 observer);
+        if (world.options().hasFault(NodeFault.Kind.DIVERGE)) {
+            core = new DivergingCore(
+                    core,
+                    resources.store(),
+                    () -> world.options().runsWrongVersion(host.index(), world.now()),
+                    observer);
+        }
+        if (rejoin
+                && recovered.stateSeq()
+                        > recovered.stable().seq() + config.parameters().window()) {
+            world.hitProbe(CoverageProbes.REJOIN_ABOVE_WINDOW);
+        }
         Outbox gate = new ObservedOutbox();
         if (host.isCorrect() && isMember) {
             StepRecorder tap = new StepRecorder(config, recovered, observer::onModelStep, host.unrecordedNewViews());
@@ -245,6 +260,11 @@ final class SimProcess {
         public void onClientsChanged(Map<Integer, PublicKey> clients, List<Succession> successions) {
             clientKeys = clients;
             verifier = world.eras().verifierFor(era, clients);
+        }
+
+        @Override
+        public void onStateInstalled(List<StateView.Entry> systemEntries) {
+            host.repairProofs(systemEntries);
         }
 
         @Override

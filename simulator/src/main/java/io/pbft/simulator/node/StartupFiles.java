@@ -1,5 +1,6 @@
 package io.pbft.simulator.node;
 
+import io.pbft.checkpoint.StateView;
 import io.pbft.crypto.Digest;
 import io.pbft.crypto.PublicKey;
 import io.pbft.protocol.Era;
@@ -8,9 +9,13 @@ import io.pbft.protocol.Sealer;
 import io.pbft.protocol.membership.AdminResult;
 import io.pbft.replica.core.Config;
 import io.pbft.replica.core.ExecutionParameters;
+import io.pbft.replica.core.replicated.ProofRepair;
 import io.pbft.simulator.SimOptions;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
+import java.util.TreeMap;
+import java.util.function.Consumer;
 
 /**
  * The configuration and key that a replica reads at startup, corresponding to {@code cluster.json} and {@code key.pem}
@@ -87,6 +92,24 @@ final class StartupFiles {
                 .orElseThrow()
                 .publicKey();
         nextKey.filter(next -> next.publicKey().equals(key)).ifPresent(next -> sealer = next.sealer());
+    }
+
+    /** Restores the approvals of the stored transition proofs from a checkpoint, as a server does. */
+    void repairProofs(List<StateView.Entry> systemEntries) {
+        Map<Long, Link> proofs = new TreeMap<>();
+        Consumer<Link> store = proof -> proofs.put(proof.plan().plan().era(), proof);
+        config.links().forEach(store);
+        ProofRepair.replacements(systemEntries, 1, era -> Optional.ofNullable(proofs.get(era)))
+                .forEach(store);
+        config = new Config(
+                config.self(),
+                config.quorum(),
+                config.clients(),
+                config.parameters(),
+                config.terms(),
+                config.founders(),
+                config.era(),
+                List.copyOf(proofs.values()));
     }
 
     /** Configures a new replica to start in the current era, as a member or a learner. */

@@ -23,6 +23,10 @@ public final class QuotaApplication implements Application {
     /** The quota that administrators set. It fits about three entries. */
     public static final long QUOTA_BYTES = 800;
 
+    /** The result of a write that exceeds its client's quota. */
+    public static final String QUOTA_EXCEEDED =
+            "the client's storage quota is exceeded. Delete data, or ask for a larger quota";
+
     static final Duration TIMER_DELAY = Duration.ofMillis(20);
     static final String INVALID_OPERATION = "not an operation of this application";
 

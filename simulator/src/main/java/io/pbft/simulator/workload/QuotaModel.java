@@ -21,9 +21,6 @@ import java.util.TreeSet;
  * clients with quotas together never grow the state by more than the sum of their quotas. Not thread-safe.
  */
 final class QuotaModel implements Specification {
-    private static final String EXCEEDED =
-            "the client's storage quota is exceeded. Delete data, or ask for a larger quota";
-
     private static final int TIMERS_PER_OPERATION = 8;
 
     /** The sizes of a value's entry, of a timer's entry without its content, and of its index entry. Keys have two bytes. */
@@ -88,7 +85,7 @@ final class QuotaModel implements Specification {
                 String entry = timer.client() + timer.call().key();
                 tryResize(timer.client(), entry, 0);
                 if (!tryWrite(timer.client(), timer.call())) {
-                    tryResize(timer.client(), entry, TIMER_BYTES + EXCEEDED.length());
+                    tryResize(timer.client(), entry, TIMER_BYTES + QuotaApplication.QUOTA_EXCEEDED.length());
                 }
             }
         }
@@ -153,7 +150,7 @@ final class QuotaModel implements Specification {
         next.fireTimers(timeMillis);
         boolean fits =
                 call.verb().equals("later") ? next.trySetTimer(client, call, timeMillis) : next.tryWrite(client, call);
-        return fits ? next.sizeResponse() : new KeyModel.Response(true, EXCEEDED);
+        return fits ? next.sizeResponse() : new KeyModel.Response(true, QuotaApplication.QUOTA_EXCEEDED);
     }
 
     @Override

@@ -202,6 +202,7 @@ class ByzantineMessagesTest {
         TracedRun traced = unnoticed("false-view");
         List<ForgedMessage> lies = traced.forgeries("r1", "false-view");
         assertThat(lies)
+                .filteredOn(lie -> text(lie.sent(), "m").equals("REPLY"))
                 .allMatch(lie -> same(lie, "items") && number(lie.sent(), "view") > number(lie.honest(), "view"))
                 .anyMatch(lie -> number(lie.sent(), "view") < 10)
                 .anyMatch(lie -> number(lie.sent(), "view") > 1_000 && number(lie.sent(), "view") % 4 == 1);

@@ -49,6 +49,21 @@ class ProtocolModelTest {
     }
 
     @Test
+    void restartMayLackASignedCheckpointOnlyAfterARollback() {
+        ProtocolModel model = new ProtocolModel(new Quorum(4), 1, 8, "null", Set.of());
+        for (int phase = 0; phase < 3; phase++) {
+            for (List<ModelStep> trace : oneBatch().values()) {
+                assertThat(model.apply(trace.get(phase))).isNull();
+            }
+        }
+        assertThat(model.apply(new ModelStep.SendCheckpoint(1, 1))).isNull();
+        ModelStep restart = new ModelStep.Restart(1, 0, 0, 0, 8, 1, 8, List.of(1L));
+        assertThat(model.apply(restart)).isEqualTo("it has vouched for the state at 1");
+        assertThat(model.apply(new ModelStep.Install(1, 0))).isNull();
+        assertThat(model.apply(restart)).isNull();
+    }
+
+    @Test
     void reportsFirstInvalidStep() {
         Map<Integer, List<ModelStep>> traces = oneBatch();
         traces.get(2).set(1, new ModelStep.Commit(2, 0, 1, "b"));

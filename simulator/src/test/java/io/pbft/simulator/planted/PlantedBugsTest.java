@@ -54,11 +54,30 @@ class PlantedBugsTest {
         assertThat(firstViolation(name, 200, check)).startsWith(check);
     }
 
+    /** The default fault mix must detect these bugs. Only the seeds with the right faults run. */
+    @ParameterizedTest
+    @CsvSource({
+        "no-rollback, liveness",
+        "reads-after-rollback, borders",
+        "signs-without-comparing, borders",
+        "waits-at-the-boundary, liveness",
+        "altered-proof-kept, borders",
+        "state-above-window-halts, robustness",
+    })
+    @Tag("slow")
+    void bugsBetweenFeaturesAreCaught(String name, String check) {
+        assertThat(firstViolation(MutatedClassLoader.aimedAt(PlantedBug.named(name), 4), 5_000, check))
+                .startsWith(check);
+    }
+
     /**
      * Returns the first violation of {@code check}. Other checks may detect the bug's consequences in earlier seeds.
      */
     private static String firstViolation(String name, int seeds, String check) {
-        LongFunction<String> planted = MutatedClassLoader.with(PlantedBug.named(name), 4);
+        return firstViolation(MutatedClassLoader.with(PlantedBug.named(name), 4), seeds, check);
+    }
+
+    private static String firstViolation(LongFunction<String> planted, int seeds, String check) {
         Set<String> others = new TreeSet<>();
         for (long seed = 1; seed <= seeds; seed++) {
             String violation = planted.apply(seed);
