@@ -308,10 +308,11 @@ public final class Checkpoints {
      * Runs after each status interval.
      *
      * @param idle whether nothing was executed in the interval
+     * @param starved whether execution is waiting for the network, and faulty peers may be setting its pace
      * @param behind whether a correct replica has executed further
      */
-    public void onStatusInterval(boolean idle, boolean behind, Effects out) {
-        transferTrigger.onStatusInterval(idle);
+    public void onStatusInterval(boolean idle, boolean starved, boolean behind, Effects out) {
+        transferTrigger.onStatusInterval(idle, starved);
         boolean hasDiverged = votes.findDivergence(state.quorum.quorum(), Long.MAX_VALUE) != null;
         state.updateDivergence(hasDiverged, idle);
         if (!transferTrigger.isReplacingState()

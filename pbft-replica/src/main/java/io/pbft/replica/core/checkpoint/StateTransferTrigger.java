@@ -19,8 +19,8 @@ final class StateTransferTrigger {
     private static final int TIMEOUT_INTERVALS = 3;
 
     /**
-     * Progress extends the wait for a checkpoint to at most this many timeouts, because a faulty peer that alone has the
-     * decisions could supply one per timeout (rule: slow progress).
+     * A starved replica waits at most this many timeouts for a checkpoint despite progress, because a faulty peer that
+     * alone has the decisions could supply one per timeout (rule: slow progress).
      */
     private static final int PROGRESS_TIMEOUTS_MAX = 3;
 
@@ -34,7 +34,7 @@ final class StateTransferTrigger {
     /** Consecutive status intervals in which nothing was executed. */
     private int idleIntervals;
 
-    /** An unexecuted checkpoint that f + 1 peers have signed, and the status intervals for which it has been known. */
+    /** An unexecuted checkpoint that f + 1 peers have signed, and the starved status intervals since then. */
     private long weakSeq;
 
     private int weakSeqIntervals;
@@ -43,6 +43,9 @@ final class StateTransferTrigger {
     private @Nullable CheckpointCertificate certificateAhead;
 
     private long certificateAheadTick;
+
+    /** For how long the replica has been starved since that certificate arrived. */
+    private long starvedTicks;
 
     private long transferStartTick;
 
@@ -61,6 +64,7 @@ final class StateTransferTrigger {
         if (certificateAhead == null || certificateAhead.seq() < certificate.seq()) {
             certificateAhead = certificate;
             certificateAheadTick = state.currentTick();
+            starvedTicks = 0;
         }
     }
 
@@ -76,10 +80,13 @@ final class StateTransferTrigger {
         }
     }
 
-    /** Counts a status interval. An idle interval is one in which nothing was executed. */
-    void onStatusInterval(boolean idle) {
+    /** Counts a status interval. See {@link Checkpoints#onStatusInterval} for the parameters. */
+    void onStatusInterval(boolean idle, boolean starved) {
         idleIntervals = idle ? idleIntervals + 1 : 0;
-        weakSeqIntervals++;
+        if (starved) {
+            weakSeqIntervals++;
+            starvedTicks += state.toTicks(state.parameters.statusIntervalMillis());
+        }
     }
 
     void resetIdleIntervals() {
@@ -105,8 +112,7 @@ final class StateTransferTrigger {
             return stuck && !expectsLocalCheckpoint(target.seq()) ? target : null;
         }
         boolean outOfReach = state.lastExecuted() < target.seq() - retainedDecisionCount();
-        stuck |= state.currentTick() - certificateAheadTick
-                >= PROGRESS_TIMEOUTS_MAX * (timeout + state.connections.extensionTicks());
+        stuck |= starvedTicks >= PROGRESS_TIMEOUTS_MAX * (timeout + state.connections.extensionTicks());
         return outOfReach || stuck ? target : null;
     }
 

@@ -13,6 +13,7 @@ import io.pbft.protocol.message.CommitCertificate;
 import io.pbft.protocol.message.Decision;
 import io.pbft.protocol.message.NewView;
 import io.pbft.protocol.message.Prepare;
+import io.pbft.protocol.message.Proposal;
 import io.pbft.protocol.message.Signed;
 import io.pbft.protocol.message.StableProof;
 import io.pbft.protocol.message.Status;
@@ -153,8 +154,8 @@ final class CatchUp {
             checkpoints.resendCheckpoints(out);
             fetchCommittedBatches(out);
         }
-        decisionRequester.onStatusInterval(stuck, out);
-        checkpoints.onStatusInterval(stuck, peerStatuses.isAheadOfSelf(), out);
+        boolean starved = decisionRequester.onStatusInterval(stuck, out);
+        checkpoints.onStatusInterval(stuck, starved, peerStatuses.isAheadOfSelf(), out);
         idleCheckpoints.setAwaitedSeq(state.self, awaitedCheckpointSeq());
         viewChanger.resendViewChange(out);
         long overdueTicks = 2L * statusIntervalTicks;
@@ -330,8 +331,8 @@ final class CatchUp {
     }
 
     void onDecision(int from, Decision decision, Effects out) {
-        decisionRequester.onDecision(from);
         CommitCertificate certificate = decision.certificate();
+        decisionRequester.onDecision(from, certificate.seq());
         if (certificate.seq() <= state.lastExecuted() || !state.inWindow(certificate.seq())) {
             state.countIgnored(IgnoreReason.DECISION_NOT_NEEDED);
             return;
@@ -342,6 +343,10 @@ final class CatchUp {
             state.reportEvent(out, CoreEvent.DECISION_LEARNED, certificate.seq(), "from replica " + from);
         }
         slot.offerBatch(certificate.digest(), decision.batch());
+    }
+
+    void onProposal(int from, Proposal proposal) {
+        decisionRequester.onProposal(from, proposal.prePrepare().statement().seq());
     }
 
     void requestMoreDecisionsIfDue(Effects out) {

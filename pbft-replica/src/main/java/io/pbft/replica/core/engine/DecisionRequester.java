@@ -7,6 +7,7 @@ import io.pbft.replica.core.state.PeerProgress;
 import io.pbft.replica.core.state.ReplicaState;
 import io.pbft.replica.core.state.Slot;
 import java.util.Arrays;
+import java.util.function.Predicate;
 import java.util.function.Supplier;
 
 /**
@@ -14,23 +15,36 @@ import java.util.function.Supplier;
  *
  * <p>Progress alone proves nothing, because a faulty peer can supply one decision, batch or vote per status interval
  * (rule: slow progress). The replica therefore queries its peers in round-robin order until it has caught up or f + 1 of
- * them are sending decisions. Each queried peer receives the next request as soon as a full response is executed. No
- * message from one peer can delay or redirect the requests to a different peer.
+ * them are sending decisions. Each queried peer receives the next request as soon as its full response has arrived and
+ * is executed, so a faulty peer can waste only its own turn.
+ *
+ * <p>A slow link resembles a dripping peer, but duplicates would make it slower still. The replica therefore uses at most
+ * f + 1 peers at a time while it makes progress, and none while it works through the primary's queued proposals.
  */
 final class DecisionRequester {
     /** The round trips by which a replica may trail a distant peer, in addition to one status interval. */
     private static final int LAG_ROUND_TRIPS = 2;
 
+    /** A link is assumed to carry at least this much (80 KB/s), so it cannot explain slower proposals. */
+    private static final int LINK_BYTES_PER_MILLI_MIN = 80;
+
+    private static final long NEVER = Long.MIN_VALUE / 2;
+
     private static final class Source {
-        /** Whether the peer has sent a decision in this status interval. */
-        boolean sending;
+        long requestTick = NEVER;
+
+        /** When the peer last sent a decision that left no gap after the last executed batch. */
+        long suppliedTick = NEVER;
+
+        /** The last decision that the peer has sent since the last request. */
+        long receivedSeq;
 
         /** A sequence number that the peer reported as executed, and when. It is replaced once this replica reaches it. */
         long claimedSeq;
 
         long claimedTick;
 
-        /** The peer receives the next request as soon as this sequence number is executed. */
+        /** The peer receives the next request once it has sent this sequence number, and the batch is executed. */
         long nextRequestAfterSeq = Long.MAX_VALUE;
     }
 
@@ -39,8 +53,19 @@ final class DecisionRequester {
     private final Supplier<Status> request;
     private final Source[] sources;
 
+    /** f + 1 status intervals. If f + 1 peers share a link that carries one batch per interval, each needs this long. */
+    private final long patienceTicks;
+
     private int nextPeerToQuery;
-    private long lastRequestTick = Long.MIN_VALUE / 2;
+    private long lastRequestTick = NEVER;
+
+    /** When the primary last sent a proposal that execution was waiting for. */
+    private long proposalTick = NEVER;
+
+    /** The last executed sequence number at the end of the previous status interval, and when it last changed. */
+    private long executedSeq;
+
+    private long executedTick = NEVER;
 
     DecisionRequester(ReplicaState state, PeerProgress peers, Supplier<Status> request) {
         this.state = state;
@@ -48,35 +73,65 @@ final class DecisionRequester {
         this.request = request;
         this.sources = new Source[state.members.idLimit()];
         Arrays.setAll(sources, peer -> new Source());
+        this.patienceTicks = (long) state.quorum.weak() * state.toTicks(state.parameters.statusIntervalMillis());
     }
 
-    void onDecision(int from) {
-        sources[from].sending = true;
+    void onDecision(int from, long seq) {
+        sources[from].receivedSeq = seq;
+        if (seq <= state.lastExecuted() + 1) {
+            sources[from].suppliedTick = state.currentTick();
+        }
+    }
+
+    void onProposal(int from, long seq) {
+        if (from == state.primary()
+                && from != state.self
+                && seq <= state.lastExecuted() + state.parameters.pipelineDepth()) {
+            proposalTick = state.currentTick();
+        }
     }
 
     /**
      * Runs after each status interval.
      *
      * @param stuck whether nothing was executed in the interval
+     * @return whether execution is waiting for the network, and faulty peers may be setting its pace
      */
-    void onStatusInterval(boolean stuck, Effects out) {
-        if (mayRequestDecisions() && (stuck || needsAnotherSource())) {
-            for (int i = 0; i < sources.length; i++) {
-                int peer = (nextPeerToQuery + i) % sources.length;
-                if (isAhead(peer) && (stuck || isUnusedAndLongAhead(sources[peer]))) {
-                    nextPeerToQuery = peer + 1;
-                    lastRequestTick = state.currentTick();
-                    requestFrom(peer, out);
-                    break;
-                }
-            }
+    boolean onStatusInterval(boolean stuck, Effects out) {
+        Slot next = state.log.find(state.lastExecuted() + 1);
+        boolean starved = (next == null || !next.isExecutable())
+                && !isWeakQuorum(source -> isRecent(source.suppliedTick))
+                && !isFollowingPrimary();
+        executedSeq = state.lastExecuted();
+        if (!stuck) {
+            executedTick = state.currentTick();
+        }
+        boolean needsSource = !isRecent(executedTick) || ((stuck || starved) && !isWeakQuorum(this::isInUse));
+        if (needsSource && mayRequestDecisions()) {
+            queryNextPeer(stuck, out);
         }
         for (int peer = 0; peer < sources.length; peer++) {
             Source source = sources[peer];
-            source.sending = false;
             if (source.claimedSeq <= state.lastExecuted()) {
                 source.claimedSeq = reportedSeq(peer);
                 source.claimedTick = state.currentTick();
+            }
+        }
+        return starved;
+    }
+
+    private void queryNextPeer(boolean stuck, Effects out) {
+        for (int i = 0; i < sources.length; i++) {
+            int peer = (nextPeerToQuery + i) % sources.length;
+            if (isAhead(peer) && (stuck || isUnusedAndLongAhead(sources[peer]))) {
+                if (stuck) {
+                    // The earlier requests have not helped. Continuing them would fetch every decision from every peer.
+                    Arrays.stream(sources).forEach(source -> source.nextRequestAfterSeq = Long.MAX_VALUE);
+                }
+                nextPeerToQuery = peer + 1;
+                lastRequestTick = state.currentTick();
+                requestFrom(peer, out);
+                return;
             }
         }
     }
@@ -84,7 +139,7 @@ final class DecisionRequester {
     /** Requests more decisions after a full response is executed, without waiting for the next status interval. */
     void requestMoreIfDue(Effects out) {
         for (int peer = 0; peer < sources.length; peer++) {
-            if (state.lastExecuted() >= sources[peer].nextRequestAfterSeq) {
+            if (Math.min(state.lastExecuted(), sources[peer].receivedSeq) >= sources[peer].nextRequestAfterSeq) {
                 sources[peer].nextRequestAfterSeq = Long.MAX_VALUE;
                 if (isAhead(peer)) {
                     requestFrom(peer, out);
@@ -103,18 +158,31 @@ final class DecisionRequester {
                 || (!state.isTransferringState() && state.currentTick() - lastRequestTick >= transitTicks);
     }
 
-    /** Returns whether execution is waiting for the network, and all peers that are sending decisions may be faulty. */
-    private boolean needsAnotherSource() {
-        Slot next = state.log.find(state.lastExecuted() + 1);
-        return (next == null || !next.isExecutable())
-                && Arrays.stream(sources).filter(source -> source.sending).count() < state.quorum.weak();
+    /** Returns whether the primary's proposals drove execution in the last interval, at a pace that a link can explain. */
+    private boolean isFollowingPrimary() {
+        return isRecent(proposalTick)
+                && state.log.archive().bytesBetween(executedSeq, state.lastExecuted())
+                        >= (long) LINK_BYTES_PER_MILLI_MIN * state.parameters.statusIntervalMillis();
+    }
+
+    private boolean isWeakQuorum(Predicate<Source> condition) {
+        return Arrays.stream(sources).filter(condition).count() >= state.quorum.weak();
+    }
+
+    /** Returns whether a response from the peer may still be arriving. */
+    private boolean isInUse(Source source) {
+        return isRecent(Math.max(source.requestTick, source.suppliedTick));
+    }
+
+    private boolean isRecent(long tick) {
+        return state.currentTick() - tick < patienceTicks;
     }
 
     /** Returns whether the peer is sending nothing, and has been ahead for longer than ordinary agreement explains. */
     private boolean isUnusedAndLongAhead(Source source) {
         long lagTicks = state.toTicks(state.parameters.statusIntervalMillis())
                 + (long) LAG_ROUND_TRIPS * state.connections.distanceTicks();
-        return !source.sending
+        return !isInUse(source)
                 && source.claimedSeq > state.lastExecuted()
                 && state.currentTick() - source.claimedTick >= lagTicks;
     }
@@ -133,6 +201,8 @@ final class DecisionRequester {
 
     private void requestFrom(int peer, Effects out) {
         long responseEndSeq = state.lastExecuted() + CatchUp.DECISIONS_PER_RESPONSE;
+        sources[peer].requestTick = state.currentTick();
+        sources[peer].receivedSeq = 0;
         sources[peer].nextRequestAfterSeq = reportedSeq(peer) > responseEndSeq ? responseEndSeq : Long.MAX_VALUE;
         out.add(new Effect.Send(ReplicaState.replicaNode(peer), request.get()));
     }

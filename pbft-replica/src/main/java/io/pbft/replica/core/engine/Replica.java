@@ -286,7 +286,10 @@ public final class Replica implements Core {
         }
         switch (type) {
             case REQUEST -> onRequest(message, out);
-            case PROPOSAL -> agreement.onPrePrepare(message.message(Proposal.class), out);
+            case PROPOSAL -> {
+                catchUp.onProposal(from, message.message(Proposal.class));
+                agreement.onPrePrepare(message.message(Proposal.class), out);
+            }
             case SPREAD -> onBroadcastRequest(message, out);
             case HELD ->
                 broadcastWaiter.onBroadcastAck(

@@ -60,6 +60,13 @@ public final class DecisionArchive {
         return entry == null ? null : read(entry);
     }
 
+    /** Returns the encoded size of the archived decisions in ({@code above}, {@code end}]. */
+    public long bytesBetween(long above, long end) {
+        return entries.subMap(Math.min(above, end), false, end, true).values().stream()
+                .mapToLong(Entry::bytes)
+                .sum();
+    }
+
     @Nullable
     Batch batch(Digest digest) {
         for (Map.Entry<Long, Entry> entry : entries.entrySet()) {
