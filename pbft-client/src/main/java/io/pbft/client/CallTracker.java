@@ -104,7 +104,6 @@ final class CallTracker {
                     case FAST_READ -> new Input.Read(ticket, call.operation, true);
                     case STALE_READ -> new Input.Read(ticket, call.operation, false);
                     case FAST_RESULT_ONLY_READ -> new Input.Read(ticket, call.operation, true, false);
-                    case STALE_RESULT_ONLY_READ -> new Input.Read(ticket, call.operation, false, false);
                 });
     }
 

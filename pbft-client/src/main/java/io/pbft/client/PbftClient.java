@@ -166,7 +166,6 @@ public final class PbftClient implements AutoCloseable {
             case FAST -> PendingCall.Kind.FAST_READ;
             case STALE -> PendingCall.Kind.STALE_READ;
             case FAST_RESULT_ONLY -> PendingCall.Kind.FAST_RESULT_ONLY_READ;
-            case STALE_RESULT_ONLY -> PendingCall.Kind.STALE_RESULT_ONLY_READ;
         };
     }
 
@@ -272,7 +271,7 @@ public final class PbftClient implements AutoCloseable {
         return switch (kind) {
             case OPERATION, ORDERED_READ -> ReadMode.ORDERED;
             case FAST_READ, FAST_RESULT_ONLY_READ -> ReadMode.FAST;
-            case STALE_READ, STALE_RESULT_ONLY_READ -> ReadMode.STALE;
+            case STALE_READ -> ReadMode.STALE;
         };
     }
 

@@ -11,8 +11,7 @@ final class PendingCall extends CompletableFuture<Reply> {
         ORDERED_READ,
         FAST_READ,
         STALE_READ,
-        FAST_RESULT_ONLY_READ,
-        STALE_RESULT_ONLY_READ
+        FAST_RESULT_ONLY_READ
     }
 
     final Bytes operation;

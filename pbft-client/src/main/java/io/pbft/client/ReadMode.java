@@ -12,15 +12,13 @@ public enum ReadMode {
     FAST,
     /**
      * At least f + 1 replicas, and therefore one correct replica, reply from committed state. The result was current at
-     * some point, but it may be stale, and a later read may return an older state. {@link Reply#seq()} names the state
-     * that was read. Without f + 1 matching replies from the same state, the read falls back to ordering.
+     * some point, but it may be stale, and a later read may return an older state. {@link Reply#seq()} is a lower bound
+     * for the state that was read. Without f + 1 matching replies, the read falls back to ordering.
      */
     STALE,
     /**
      * Like {@link #FAST}, but the matching replies may come from different states, so fewer reads are ordered under write
      * load. {@link Reply#seq()} is only a lower bound, and a watch from it may repeat events that the result reflects.
      */
-    FAST_RESULT_ONLY,
-    /** Like {@link #STALE}, with the same difference as {@link #FAST_RESULT_ONLY}. */
-    STALE_RESULT_ONLY
+    FAST_RESULT_ONLY
 }

@@ -7,8 +7,8 @@ import java.util.Optional;
  * The result of an operation or read, confirmed by at least f + 1 replicas or by a {@linkplain
  * ClientConfig#withTrustedReplica trusted replica}.
  *
- * @param seq the sequence number at which the operation was executed. The result of an unordered read is that of the
- *     state after this sequence number. The {@linkplain ReadMode#FAST_RESULT_ONLY result-only modes} give only a lower bound
+ * @param seq the sequence number at which the operation was executed. The result of a {@link ReadMode#FAST} read is
+ *     that of the state after this sequence number. The other unordered reads may reflect a later state
  * @param timeMillis the cluster's agreed time at that point, in milliseconds since the Unix epoch
  * @param receipt the proof of execution, or empty for an unordered read and for the reply of a trusted replica
  */

@@ -29,8 +29,9 @@ public sealed interface Input {
      * @param needsExactSeq false if a lower bound for {@link AgreedRead#seq} is acceptable
      */
     record Read(long ticket, Bytes operation, boolean linearizable, boolean needsExactSeq) implements Input {
+        /** A stale read accepts a lower bound, because it must complete on replicas that have stopped in different states. */
         public Read(long ticket, Bytes operation, boolean linearizable) {
-            this(ticket, operation, linearizable, true);
+            this(ticket, operation, linearizable, linearizable);
         }
     }
 

@@ -235,8 +235,7 @@ final class UnorderedReads {
     }
 
     private void fallBackToOrdering(ReadInFlight read) {
-        // The designated replica may have caused this with a false or outdated result. It costs at least one round
-        // trip.
+        // The designated replica may have caused this extra round trip with a false or outdated result.
         resultDelays.recordWait(
                 read.fullResultReplica,
                 1 + replicas.distanceMillis() / config.get().tickMillis());

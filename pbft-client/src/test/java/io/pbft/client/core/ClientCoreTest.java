@@ -866,10 +866,6 @@ class ClientCoreTest {
         assertThat(receive(2, read(1, 7, "2")))
                 .containsExactly(new Effect.CompleteRead(
                         1, new AgreedRead(Outcome.EXECUTED, Bytes.utf8("2"), 7, TestCluster.TIME + 7)));
-
-        step(new Input.Read(2, OP, false));
-        receive(0, read(2, 7, "2"));
-        assertThat(receive(3, read(2, 0, "2"))).isEmpty();
     }
 
     /** The value may have changed at 6 and changed back at 7, so correct replies on both sides prove nothing about 6. */
@@ -999,7 +995,7 @@ class ClientCoreTest {
 
     @Test
     void staleReadNeedsFPlusOneRepliesAndBoundsItsSequenceNumber() {
-        List<Effect> asked = step(new Input.Read(1, OP, false, false));
+        List<Effect> asked = step(new Input.Read(1, OP, false));
         assertThat(asked).contains(new Effect.SendUnsigned(3, new ReadRequest(NONCE + 1, false, true, OP)));
         receive(0, read(1, 900, "lie"));
         receive(1, read(1, 7, "value"));
@@ -1007,6 +1003,18 @@ class ClientCoreTest {
         assertThat(receive(2, read(1, 5, "value")))
                 .containsExactly(new Effect.CompleteRead(
                         1, new AgreedRead(Outcome.EXECUTED, Bytes.utf8("value"), 5, TestCluster.TIME + 5)));
+    }
+
+    @Test
+    void staleReadCompletesWithoutAQuorumOnReplicasThatStoppedInDifferentStates() {
+        step(new Input.ConnectionChanged(2, false));
+        step(new Input.ConnectionChanged(3, false));
+        step(new Input.Read(1, OP, false));
+        receive(0, read(1, 7, "value"));
+
+        assertThat(receive(1, read(1, 6, "value")))
+                .containsExactly(new Effect.CompleteRead(
+                        1, new AgreedRead(Outcome.EXECUTED, Bytes.utf8("value"), 6, TestCluster.TIME + 6)));
     }
 
     @Test

@@ -244,7 +244,7 @@ final class Driver {
         CompletableFuture<Reply> reply = switch (mode) {
             case ORDERED -> client.submit(operation, COMMAND_TIMEOUT);
             case FAST -> client.read(operation, ReadMode.FAST_RESULT_ONLY, COMMAND_TIMEOUT);
-            case STALE -> client.read(operation, ReadMode.STALE_RESULT_ONLY, COMMAND_TIMEOUT);
+            case STALE -> client.read(operation, ReadMode.STALE, COMMAND_TIMEOUT);
         };
         var unused = reply.whenComplete((done, failure) -> enqueueInput(() -> complete(id, done, failure)));
     }

@@ -364,7 +364,7 @@ public final class ZookeeperFrontEnd implements AutoCloseable {
 
         @Override
         public void read(long requestId, Bytes operation, boolean upToDate) {
-            ReadMode mode = upToDate ? ReadMode.FAST_RESULT_ONLY : ReadMode.STALE_RESULT_ONLY;
+            ReadMode mode = upToDate ? ReadMode.FAST_RESULT_ONLY : ReadMode.STALE;
             completeWhenDone(requestId, client.read(PREFIX.concat(operation), mode, REQUEST_TIMEOUT));
         }
 
