@@ -8,12 +8,15 @@ import io.pbft.client.ClientConfig;
 import io.pbft.client.PbftClient;
 import io.pbft.client.ReadMode;
 import io.pbft.crypto.Bytes;
+import io.pbft.crypto.Ed25519;
+import io.pbft.protocol.ClusterConfig;
 import io.pbft.protocol.kv.KvOperation;
 import io.pbft.protocol.service.Bundle;
 import io.pbft.protocol.service.Service;
 import io.pbft.replica.StateMachine;
 import io.pbft.replica.kv.KvStateMachine;
 import io.pbft.replica.server.NewCluster;
+import io.pbft.replica.server.ReplicaFolder;
 import io.pbft.replica.server.ReplicaServer;
 import io.pbft.replica.service.Bundles;
 import io.pbft.replica.service.Services;
@@ -44,6 +47,7 @@ class LayerActivationTest {
         Files.writeString(file, Files.readString(file).replace(id, id.substring(0, id.length() - 2) + "02"));
         StateMachine machine = Bundles.over(Services.of(new KvStateMachine()).with("etcd", new KvStateMachine()));
         for (int replica = 0; replica < 4; replica++) {
+            ReplicaFolder.of(dir, replica).keepFirstCluster(ClusterConfig.read(file, new Ed25519()));
             servers.add(ReplicaServer.fromDirectory(dir, replica, machine));
         }
         Bytes bundle = Bundle.of(List.of(Service.prefix("etcd").concat(new KvOperation.Get(Bytes.utf8("k")).encode())));
