@@ -11,6 +11,7 @@ import io.pbft.protocol.membership.AdminResult;
 import io.pbft.protocol.membership.ClusterIds;
 import io.pbft.protocol.membership.LayerChecks;
 import io.pbft.protocol.membership.QuotaChange;
+import io.pbft.protocol.membership.ServiceChange;
 import io.pbft.protocol.membership.SettingsChange;
 import io.pbft.protocol.service.Service;
 import io.pbft.replica.core.replicated.StoredSettings;
@@ -156,7 +157,7 @@ final class ActiveSettings {
 
     /** Adds the growth of an operation whose writes are kept. */
     void applyGrowth(GrowthMeter meter) {
-        storedSettings = meter.commit();
+        storedSettings = meter.commit(storedSettings);
     }
 
     /** Returns the services to reject behind layers. It is empty until the {@link LayerChecks} are active. */
@@ -168,19 +169,23 @@ final class ActiveSettings {
         return !layerChecksNeedActivation || storedSettings.layerChecksActivated();
     }
 
-    /** Activates the {@link LayerChecks}, with the contract of {@link VersionedService.Activation#activate}. */
-    int activateLayerChecks(int from, int to) {
-        int active = checksLayers() ? LayerChecks.CHECKED_VERSION : LayerChecks.UNCHECKED_VERSION;
-        if (to == 0) {
-            return active;
+    /**
+     * Activates the {@link LayerChecks} or reads their version, and returns whether the request did so. Before the
+     * activation, all other requests must fail as in release 0.4.0. That includes the query, which needs no approval.
+     */
+    boolean applyLayerChange(ServiceChange change) {
+        if (checksLayers()) {
+            if (change.toVersion() != 0) {
+                throw new IllegalStateException("the latest version of " + LayerChecks.SERVICE + " is already active");
+            }
+            return true;
         }
-        if (from != active || to <= from || to != LayerChecks.CHECKED_VERSION) {
-            throw new IllegalStateException("cannot change " + LayerChecks.SERVICE + " from version " + from + " to "
-                    + to + ". Version " + active + " is active, and only the change from 1 to 2 exists");
+        if (change.fromVersion() == LayerChecks.UNCHECKED_VERSION
+                && change.toVersion() == LayerChecks.CHECKED_VERSION) {
+            storedSettings = new StoredSettings(get(), storedSettings.nextUnmeasuredKey(), true);
+            isStored = true;
         }
-        storedSettings = new StoredSettings(get(), storedSettings.nextUnmeasuredKey(), true);
-        isStored = true;
-        return to;
+        return checksLayers();
     }
 
     /** Fails an operation or query for a disabled service, before any of that service's code runs. */

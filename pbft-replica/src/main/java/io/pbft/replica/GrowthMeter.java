@@ -92,18 +92,18 @@ final class GrowthMeter implements SizeLimit {
     }
 
     /** Adds the growth to the clients' usage, and returns the settings with the state's new size. */
-    StoredSettings commit() {
+    StoredSettings commit(StoredSettings current) {
         for (Account charged : accounts.values()) {
             if (charged.quota != null) {
                 quotas.addUsage(charged.quota, charged.growthBytes);
             }
         }
         return measuredGrowthBytes == 0
-                ? initialSettings
-                : initialSettings.withSize(
-                        initialSettings.settings().stateBytes() + measuredGrowthBytes,
-                        initialSettings.settings().measuring(),
-                        initialSettings.nextUnmeasuredKey());
+                ? current
+                : current.withSize(
+                        current.settings().stateBytes() + measuredGrowthBytes,
+                        current.settings().measuring(),
+                        current.nextUnmeasuredKey());
     }
 
     @Override

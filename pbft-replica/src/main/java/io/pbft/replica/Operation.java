@@ -124,4 +124,12 @@ public record Operation(
     public Operation withResultBytesMax(int other) {
         return new Operation(payload, client, seq, timeMillis, seed, rights, other, revokedClients, disabledServices);
     }
+
+    /** Keeps the text of release 0.4.0, because a service may include it in an error message, which is replicated. */
+    @Override
+    public String toString() {
+        return "Operation[payload=" + payload + ", client=" + client + ", seq=" + seq + ", timeMillis=" + timeMillis
+                + ", seed=" + seed + ", rights=" + rights + ", resultBytesMax=" + resultBytesMax + ", revokedClients="
+                + revokedClients + "]";
+    }
 }

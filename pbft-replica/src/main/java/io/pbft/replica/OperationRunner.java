@@ -140,8 +140,11 @@ final class OperationRunner {
                 // Clients of 0.2.0 may send this during a rolling upgrade; see ServiceChange.query.
                 throw VersionedService.unversionedException();
             }
-            int activeVersion =
-                    findActivation(change.service()).activate(change.fromVersion(), change.toVersion(), view);
+            int activeVersion = namesLayerChecks(change.service()) && settings.applyLayerChange(change)
+                    ? LayerChecks.CHECKED_VERSION
+                    : VersionedService.find(stateMachine, change.service())
+                            .activation()
+                            .activate(change.fromVersion(), change.toVersion(), view);
             return new AdminResult.ChangeResult(AdminResult.Verdict.DONE, activeVersion).encode();
         });
         if (!budgetMeter.tryCharge(call.client(), result.content().size())) {
@@ -151,13 +154,10 @@ final class OperationRunner {
         return closeView(view, result);
     }
 
-    private VersionedService.Activation findActivation(String service) {
-        boolean isLayerChecks = service.equals(LayerChecks.SERVICE)
+    private boolean namesLayerChecks(String service) {
+        return service.equals(LayerChecks.SERVICE)
                 && stateMachine.versionedServices().stream()
                         .noneMatch(own -> own.name().equals(service));
-        return isLayerChecks
-                ? (from, to, state) -> settings.activateLayerChecks(from, to)
-                : VersionedService.find(stateMachine, service).activation();
     }
 
     /** Cuts a message at a character boundary, to a length that always fits into the result budget. */

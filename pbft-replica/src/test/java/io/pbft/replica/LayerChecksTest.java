@@ -9,6 +9,7 @@ import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Digest;
 import io.pbft.protocol.Administrators;
 import io.pbft.protocol.BuiltInService;
+import io.pbft.protocol.Limits;
 import io.pbft.protocol.Outcome;
 import io.pbft.protocol.Rights;
 import io.pbft.protocol.kv.KvOperation;
@@ -116,7 +117,6 @@ class LayerChecksTest {
     void olderClusterKeepsItsResultsAndStateUntilTheActivation() {
         settings = settingsOfGeneration(2);
         disable(Set.of(BuiltInService.ETCD));
-        assertThat(activate(1, 0)).isEqualTo(activeVersion(1));
         assertThat(run(0, bundle(ETCD)).outcome()).isEqualTo(Outcome.EXECUTED);
         assertThat(query(bundle(ETCD)).outcome()).isEqualTo(Outcome.EXECUTED);
         assertThat(settings.addToSystemChanges(Map.of())
@@ -125,12 +125,56 @@ class LayerChecksTest {
                         .size())
                 .as("the length in release 0.4.0")
                 .isEqualTo(3 * Long.BYTES + 2 + Integer.BYTES);
-        assertThat(activate(1, 3).outcome()).isEqualTo(Outcome.FAILED);
 
         assertThat(activate(1, 2)).isEqualTo(activeVersion(2));
 
         assertThat(run(0, bundle(ETCD)).content().toUtf8()).contains(DISABLED);
         assertThat(activate(1, 2).outcome()).isEqualTo(Outcome.FAILED);
+    }
+
+    /** Under a charter, one operator can send the query while some replicas still run release 0.4.0. */
+    @Test
+    void otherRequestsFailAsForAnUnknownServiceUntilTheActivation() {
+        settings = settingsOfGeneration(2);
+        machine = Releases.of("shop", 1, machine);
+
+        for (Input.Result result : List.of(activate(1, 0), activate(0, 0), activate(1, 3), activate(0, 2))) {
+            assertThat(result.content().toUtf8())
+                    .endsWith("the replicas run the service \"shop\", not \"pbft-layers\"");
+        }
+
+        activate(1, 2);
+        assertThat(activate(1, 0)).isEqualTo(activeVersion(2));
+    }
+
+    @Test
+    void activationTakesEffectUnderASizeLimit() {
+        settings = settingsOfGeneration(2);
+        settings.applyChange(new SettingsChange(settings.get().revision(), 1 << 20, Set.of(BuiltInService.ETCD), 0));
+
+        assertThat(activate(1, 2)).isEqualTo(activeVersion(2));
+
+        assertThat(run(0, bundle(ETCD)).content().toUtf8()).contains(DISABLED);
+    }
+
+    @Test
+    void errorThatQuotesTheOperationHasTheTextOfRelease040() {
+        machine = new StateMachine() {
+            @Override
+            public Bytes apply(Operation operation, State state) {
+                return query(operation, state);
+            }
+
+            @Override
+            public Bytes query(Operation operation, StateView state) {
+                throw new IllegalArgumentException("unknown " + operation);
+            }
+        };
+
+        assertThat(run(0, Bytes.EMPTY).content().toUtf8())
+                .endsWith("unknown Operation[payload=" + Bytes.EMPTY + ", client=0, seq=1, timeMillis=1, seed="
+                        + Digest.ZERO + ", rights=" + Rights.ALL + ", resultBytesMax=" + Limits.RESULT_BYTES_MAX
+                        + ", revokedClients=[]]");
     }
 
     @Test

@@ -193,7 +193,7 @@ public final class AdminSession extends AdminConnection implements KeyRotation.S
 
     /** Returns the active version of the service. */
     int activeServiceVersion(String service) {
-        return submitServiceChange(ServiceChange.activeVersionQuery(service, validUntilMillis()));
+        return readActiveVersion(service);
     }
 
     /** Upgrades the service from one version to another. */

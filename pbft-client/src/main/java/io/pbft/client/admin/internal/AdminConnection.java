@@ -24,6 +24,7 @@ import io.pbft.protocol.membership.AdminOperation;
 import io.pbft.protocol.membership.AdminResult;
 import io.pbft.protocol.membership.AdminResult.Verdict;
 import io.pbft.protocol.membership.Change;
+import io.pbft.protocol.membership.LayerChecks;
 import io.pbft.protocol.membership.Plan;
 import io.pbft.protocol.membership.QuotaChange;
 import io.pbft.protocol.membership.Registration;
@@ -317,6 +318,19 @@ public class AdminConnection implements AutoCloseable {
         return submit(
                 new AdminOperation.StagePlanForLearners(plan.approveAsPending(cluster.clusterId(), signers)),
                 () -> registry);
+    }
+
+    /** Returns the active version of a service that the replicas have reported. */
+    protected int readActiveVersion(String service) {
+        try {
+            return submitServiceChange(ServiceChange.activeVersionQuery(service, validUntilMillis()));
+        } catch (AdminException e) {
+            // Until the layer checks are active, replicas reject this query as release 0.4.0 does.
+            if (service.equals(LayerChecks.SERVICE) && e.getCause() instanceof OperationFailedException) {
+                return LayerChecks.UNCHECKED_VERSION;
+            }
+            throw e;
+        }
     }
 
     /** Submits a service change, and returns the version that is active afterwards. */

@@ -37,8 +37,7 @@ public final class ServiceActivation {
     private int activeVersion(String failure) {
         // Replicas that do not know the service would answer differently, and the answer is replicated state.
         requireInstalled(0, 0, failure);
-        return connection.submitServiceChange(
-                ServiceChange.activeVersionQuery(service, AdminConnection.validUntilMillis()));
+        return connection.readActiveVersion(service);
     }
 
     /** Activates the version, or only checks it in a dry run, and returns the version that was active before. */
