@@ -42,7 +42,7 @@ class SlowPrimaryTest {
     }
 
     @ParameterizedTest
-    @CsvSource({"400, 1, 150", "400, 4, 400", "100, 4, 1200"})
+    @CsvSource({"400, 1, 150", "400, 4, 400", "200, 4, 1200"})
     @DisplayName("A delay below half the request timeout gets the primary replaced if agreement is much faster")
     void moderatelySlowPrimaryIsReplaced(int millis, int clients, int operations) {
         SimResult slow =
@@ -66,9 +66,9 @@ class SlowPrimaryTest {
     }
 
     @Test
-    @DisplayName("A delay of 10 ms is tolerated")
+    @DisplayName("A delay of 100 ms is tolerated")
     void smallDelayIsTolerated() {
-        SimResult slow = run("--seed 1 --ops 2000 --byzantine 0=delay=10");
+        SimResult slow = run("--seed 1 --ops 2000 --byzantine 0=delay=100");
         assertThat(slow.highestView()).isZero();
     }
 }

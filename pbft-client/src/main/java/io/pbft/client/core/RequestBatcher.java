@@ -60,6 +60,9 @@ final class RequestBatcher {
 
     private long lastSentTick;
 
+    /** The last tick at which no operation was waiting for a request. */
+    private long lastDrainedTick;
+
     RequestBatcher(
             Supplier<ClientCoreConfig> config,
             ReplicaTracker replicas,
@@ -85,6 +88,9 @@ final class RequestBatcher {
     void sendDue(long tick, Effects out) {
         while (!queue.isEmpty() && session.isOpen() && tryAdmitRequest(tick, out)) {
             sendRequest(tick, out);
+        }
+        if (queue.isEmpty()) {
+            lastDrainedTick = tick;
         }
     }
 
@@ -152,6 +158,7 @@ final class RequestBatcher {
                 operations);
         RequestInFlight inFlight = new RequestInFlight(request, tick, sender.retransmitTicks());
         inFlight.era = replicas.era();
+        inFlight.queuedAtTick = Math.max(lastDrainedTick, lastSentTick);
         outstanding.add(inFlight);
         lastSentTick = tick;
         for (OperationQueue.QueuedOperation waiting : taken) {

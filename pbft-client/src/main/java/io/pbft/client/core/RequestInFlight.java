@@ -8,6 +8,9 @@ final class RequestInFlight {
     final long sentAtTick;
     final long operationBytes;
 
+    /** Since when its operations have been waiting, including any time in the client's queue. */
+    long queuedAtTick;
+
     /** The number of operations without an agreed leaf. Retransmission stops at 0. */
     int unagreedCount;
 
@@ -40,6 +43,7 @@ final class RequestInFlight {
     RequestInFlight(Request request, long nowTick, long retransmitTicks) {
         this.request = request;
         this.sentAtTick = nowTick;
+        this.queuedAtTick = nowTick;
         this.operationBytes = request.operationBytes();
         this.unagreedCount = request.operations().size();
         this.unabandonedCount = unagreedCount;

@@ -1,6 +1,7 @@
 package io.pbft.client.core;
 
 import io.pbft.protocol.message.client.Request;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.function.Supplier;
 
@@ -11,26 +12,26 @@ import java.util.function.Supplier;
  * primary breaks, the same signed bytes are broadcast, which makes the backups monitor the primary. The timeout is four
  * times the recent latency, within the bounds in {@link ClientCoreConfig}, and doubles with each retransmission.
  *
- * <p>When latency reaches the lower bound, one request in {@link #LATE_BROADCAST_INTERVAL} is broadcast immediately, so that the
- * backups can detect a slow primary. At a lower latency of at least a few ticks, one in {@link #SLOW_BROADCAST_INTERVAL} is
- * broadcast. A request of at least {@link ClientCoreConfig#broadcastBytesMin} is spread to all replicas instead of being
- * sent to the primary. Spreading does not make the backups monitor the primary, so it does not count as a broadcast.
+ * <p>Backups can time the primary only on requests that they know (rule: slow primary). A small request is therefore sent
+ * to the backups as soon as it is overdue. The primary could exploit any adaptation, so that delay ignores the recent latency.
+ * Larger requests are only sampled. A request of at least {@link ClientCoreConfig#broadcastBytesMin} is spread to all replicas
+ * instead of being sent to the primary. Spreading does not make the backups monitor the primary, so it does not count as a
+ * broadcast.
  */
 final class RequestSender {
-    /** While latency is at least the minimum retransmission timeout, one in this many requests is broadcast. */
+    /** While latency is at least the minimum retransmission timeout, one in this many large requests is broadcast. */
     static final int LATE_BROADCAST_INTERVAL = 4;
 
-    /**
-     * The broadcast interval while latency is at least 1/{@link #SLOW_TIMEOUT_DIVISOR} of that timeout and at least {@link
-     * #SLOW_LATENCY_TICKS_MIN} ticks. Replicas cannot detect shorter delays.
-     */
-    static final int SLOW_BROADCAST_INTERVAL = 16;
+    /** The maximum size of a small request. */
+    static final int SMALL_REQUEST_BYTES_MAX = 64 << 10;
 
-    private static final int SLOW_TIMEOUT_DIVISOR = 16;
-    private static final int SLOW_LATENCY_TICKS_MIN = 3;
+    /** A small request is overdue after the minimum retransmission timeout divided by this value, which is 80 ms by default. */
+    static final int OVERDUE_DIVISOR = 6;
 
-    /** Larger requests are not sampled, because broadcasting them is too expensive. */
-    static final int SLOW_BROADCAST_BYTES_MAX = 64 << 10;
+    private static final int OVERDUE_TICKS_MIN = 4;
+
+    /** Across distant sites, a request takes two and a half round trips. */
+    private static final int OVERDUE_ROUND_TRIPS = 3;
 
     private final Supplier<ClientCoreConfig> config;
     private final ReplicaTracker replicas;
@@ -42,7 +43,6 @@ final class RequestSender {
     private long scaledMeanLatencyTicks;
 
     private long lateRequestCount;
-    private long slowRequestCount;
     private long retransmissions;
 
     RequestSender(
@@ -65,7 +65,7 @@ final class RequestSender {
     /** Sends a request for the first time. */
     void send(RequestInFlight inFlight, Effects out) {
         Request request = inFlight.request;
-        if (replicas.connected[viewEstimator.primary()] && !shouldAlertBackups(request)) {
+        if (replicas.connected[viewEstimator.primary()] && !shouldSample(request)) {
             out.add(
                     config.get().isLargeRequest(request)
                             ? new Effect.BroadcastLargeRequest(replicas.connectedIds(), request)
@@ -75,15 +75,30 @@ final class RequestSender {
         }
     }
 
-    private boolean shouldAlertBackups(Request request) {
-        long latencyTicks = scaledMeanLatencyTicks / 8;
-        if (latencyTicks >= config.get().retransmitTicks()) {
-            return ++lateRequestCount % LATE_BROADCAST_INTERVAL == 0;
+    private boolean shouldSample(Request request) {
+        return request.operationBytes() > SMALL_REQUEST_BYTES_MAX
+                && scaledMeanLatencyTicks / 8 >= config.get().retransmitTicks()
+                && ++lateRequestCount % LATE_BROADCAST_INTERVAL == 0;
+    }
+
+    private void alertBackupsIfOverdue(RequestInFlight inFlight, long tick, Effects out) {
+        if (inFlight.sentToAll
+                || inFlight.exceedsWindow
+                || inFlight.operationBytes > SMALL_REQUEST_BYTES_MAX
+                || tick - inFlight.queuedAtTick < overdueTicks()) {
+            return;
         }
-        // Offset by the client ID, so that clients running in lockstep do not all broadcast at the same time.
-        return latencyTicks >= Math.max(SLOW_LATENCY_TICKS_MIN, config.get().retransmitTicks() / SLOW_TIMEOUT_DIVISOR)
-                && request.operationBytes() <= SLOW_BROADCAST_BYTES_MAX
-                && (++slowRequestCount + config.get().client()) % SLOW_BROADCAST_INTERVAL == 0;
+        inFlight.sentToAll = true;
+        List<Integer> backups = new ArrayList<>(replicas.connectedIds());
+        backups.remove(Integer.valueOf(viewEstimator.primary()));
+        out.add(new Effect.SendRequest(backups, inFlight.request));
+    }
+
+    private long overdueTicks() {
+        ClientCoreConfig current = config.get();
+        long localTicks = Math.max(OVERDUE_TICKS_MIN, current.retransmitTicks() / OVERDUE_DIVISOR);
+        long distantTicks = (long) OVERDUE_ROUND_TRIPS * replicas.distanceMillis() / current.tickMillis();
+        return Math.max(localTicks, localTicks / 2 + distantTicks);
     }
 
     void sendToAll(RequestInFlight inFlight, Effects out) {
@@ -109,7 +124,10 @@ final class RequestSender {
     }
 
     void tick(long tick, Effects out) {
-        outstanding.requests().forEach(inFlight -> retransmitWhenDue(inFlight, tick, out));
+        for (RequestInFlight inFlight : outstanding.requests()) {
+            retransmitWhenDue(inFlight, tick, out);
+            alertBackupsIfOverdue(inFlight, tick, out);
+        }
         RequestInFlight probe = session.probeRequest();
         if (probe != null) {
             retransmitWhenDue(probe, tick, out);

@@ -27,8 +27,10 @@ import io.pbft.protocol.message.client.Request;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.Collections;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Optional;
+import java.util.Set;
 import java.util.function.UnaryOperator;
 import java.util.stream.IntStream;
 import java.util.stream.LongStream;
@@ -63,7 +65,10 @@ class ClientCoreTest {
         step(new Input.ConnectionChanged(2, false));
         Request request = new Request(0, EPOCH, 1, 1, -1, List.of(OP));
         assertThat(submit(1, OP)).containsExactly(new Effect.BroadcastLargeRequest(List.of(0, 1, 3), request));
-        assertThat(ticks(60)).containsExactly(new Effect.SendRequest(List.of(0, 1, 3), request));
+        assertThat(ticks(60))
+                .containsExactly(
+                        new Effect.SendRequest(List.of(1, 3), request),
+                        new Effect.SendRequest(List.of(0, 1, 3), request));
 
         assertThat(submit(2, Bytes.utf8("o"))).singleElement().isInstanceOf(Effect.SendRequest.class);
         step(new Input.ConnectionChanged(0, false));
@@ -89,27 +94,35 @@ class ClientCoreTest {
         assertThat(operations(step(new Input.Tick()))).hasSize(inFlight);
     }
 
-    @Test
-    void moderateLatencyBroadcastsASampleOfSmallRequests() {
-        assertThat(sentToAll(2, OP)).isZero();
-        assertThat(sentToAll(5, OP)).isEqualTo(2);
-        assertThat(sentToAll(5, large(RequestSender.SLOW_BROADCAST_BYTES_MAX + 1, 1)))
-                .isZero();
+    private static Effect toBackups(Request request) {
+        return new Effect.SendRequest(List.of(1, 2, 3), request);
     }
 
-    /** Counts the broadcasts in two sampling periods, after the client has adapted to the given latency. */
-    private int sentToAll(int latencyTicks, Bytes operation) {
-        core = new ClientCore(config, EPOCH);
-        int toAll = 0;
-        for (int i = 0; i < 3 * RequestSender.SLOW_BROADCAST_INTERVAL; i++) {
-            boolean counts = i >= RequestSender.SLOW_BROADCAST_INTERVAL;
-            List<Effect> out = submit(i, counts ? operation : OP);
-            Request request = onlyRequest(out);
-            toAll += counts && out.contains(new Effect.SendRequest(List.of(0, 1, 2, 3), request)) ? 1 : 0;
-            ticks(latencyTicks);
+    private int overdueTicks() {
+        return config.retransmitTicks() / RequestSender.OVERDUE_DIVISOR;
+    }
+
+    @Test
+    void overdueRequestGoesToTheBackupsHoweverSlowEarlierRepliesWere() {
+        for (int i = 1; i <= 20; i++) {
+            Request request = onlyRequest(submit(i, OP));
+            assertThat(ticks(overdueTicks() - 1)).isEmpty();
+            assertThat(ticks(1)).containsExactly(new Effect.SendRequest(List.of(1, 2, 3), request));
+            assertThat(ticks(config.retransmitTicks() / 2)).isEmpty();
             answer(request, 0, 1);
         }
-        return toAll;
+    }
+
+    @Test
+    void timeInTheClientsQueueCountsUntilARequestIsOverdue() {
+        List<Request> inFlight = new ArrayList<>();
+        for (int i = 1; i <= config.requestsInFlightMax(); i++) {
+            inFlight.add(onlyRequest(submit(i, OP)));
+        }
+        assertThat(submit(100, OP)).isEmpty();
+        ticks(overdueTicks());
+        Request queued = onlyRequest(answer(inFlight.get(0), 0, 1));
+        assertThat(ticks(1)).containsExactly(new Effect.SendRequest(List.of(1, 2, 3), queued));
     }
 
     @Test
@@ -152,6 +165,7 @@ class ClientCoreTest {
             step(new Input.RoundTripMeasured(replica, roundTripMillis[replica]));
         }
         List<Integer> ticks = new ArrayList<>();
+        Set<Long> sent = new HashSet<>();
         for (int tick = 0; tick < config.retransmitTicks() - 1; tick++) {
             long first = (long) tick * perTick;
             core.step(
@@ -160,7 +174,10 @@ class ClientCoreTest {
                             .toList(),
                     effects);
             core.step(new Input.Tick(), effects);
-            ticks.addAll(Collections.nCopies(requests(effects.drain()).size(), tick));
+            long added = requests(effects.drain()).stream()
+                    .filter(request -> sent.add(request.firstNumber()))
+                    .count();
+            ticks.addAll(Collections.nCopies((int) added, tick));
         }
         return ticks;
     }
@@ -461,7 +478,8 @@ class ClientCoreTest {
         Request request = onlyRequest(submit(1, OP));
         Effect.SendRequest toAll = new Effect.SendRequest(List.of(0, 1, 2, 3), request);
 
-        assertThat(ticks(config.retransmitTicks() - 1)).isEmpty();
+        assertThat(ticks(config.retransmitTicks() - 1))
+                .containsExactly(new Effect.SendRequest(List.of(1, 2, 3), request));
         assertThat(ticks(1)).containsExactly(toAll);
         assertThat(ticks(2 * config.retransmitTicks() - 1)).isEmpty();
         assertThat(ticks(1)).containsExactly(toAll);
@@ -473,10 +491,10 @@ class ClientCoreTest {
     }
 
     @Test
-    void highLatencyBroadcastsSomeRequestsImmediately() {
+    void highLatencyBroadcastsSomeLargeRequestsImmediately() {
         List<Integer> toldAtOnce = new ArrayList<>();
         for (int i = 1; i <= 80; i++) {
-            List<Effect> out = submit(i, OP);
+            List<Effect> out = submit(i, large(RequestSender.SMALL_REQUEST_BYTES_MAX + 1, 1));
             Effect.SendRequest sent = (Effect.SendRequest) out.get(0);
             toldAtOnce.add(sent.to().size());
             // The first twenty replies take just under the request timeout, and the remaining ones are fast.
@@ -486,9 +504,7 @@ class ClientCoreTest {
         assertThat(toldAtOnce.subList(0, 6)).containsOnly(1);
         assertThat(toldAtOnce.subList(10, 14)).containsExactlyInAnyOrder(1, 1, 1, 4);
         assertThat(toldAtOnce.subList(14, 18)).containsExactlyInAnyOrder(1, 1, 1, 4);
-        assertThat(toldAtOnce.subList(28, 28 + RequestSender.SLOW_BROADCAST_INTERVAL))
-                .containsOnlyOnce(4);
-        assertThat(toldAtOnce.subList(52, 80)).containsOnly(1);
+        assertThat(toldAtOnce.subList(28, 80)).containsOnly(1);
     }
 
     @Test
@@ -552,7 +568,7 @@ class ClientCoreTest {
         }
         Request request = onlyRequest(submit(100, OP));
 
-        assertThat(ticks(100)).isEmpty();
+        assertThat(ticks(100)).containsExactly(toBackups(request));
         assertThat(ticks(60)).containsExactly(new Effect.SendRequest(List.of(0, 1, 2, 3), request));
     }
 
@@ -672,7 +688,7 @@ class ClientCoreTest {
         assertThat(step(new Input.AbandonCall(1))).containsExactly(new Effect.FailCall(1, CallFailure.UNKNOWN));
         assertThat(step(new Input.AbandonCall(1))).as("once").isEmpty();
         assertThat(ticks(config.retransmitTicks()))
-                .containsExactly(new Effect.SendRequest(List.of(0, 1, 2, 3), request));
+                .containsExactly(toBackups(request), new Effect.SendRequest(List.of(0, 1, 2, 3), request));
         assertThat(completed(answer(request, 0, 1))).hasSize(1);
     }
 
@@ -699,7 +715,7 @@ class ClientCoreTest {
         step(new Input.AbandonCall(1));
 
         assertThat(ticks(config.retransmitTicks()))
-                .containsExactly(new Effect.SendRequest(List.of(0, 1, 2, 3), request));
+                .containsExactly(toBackups(request), new Effect.SendRequest(List.of(0, 1, 2, 3), request));
         assertThat(completed(answer(request, 0, 1))).hasSize(2);
     }
 

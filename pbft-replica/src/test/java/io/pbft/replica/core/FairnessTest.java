@@ -3,6 +3,7 @@ package io.pbft.replica.core;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.pbft.protocol.message.Batch;
+import io.pbft.protocol.message.Prepare;
 import io.pbft.protocol.message.Signed;
 import io.pbft.protocol.message.client.Request;
 import io.pbft.replica.core.state.RequestQueue;
@@ -144,7 +145,7 @@ class FairnessTest {
         world.submit(0, 1, "last", 1, 2, 3);
         world.deliver();
         // Requests are ordered by arrival, but agreement is slow and takes 460 ms for each.
-        world.link = letter -> letter.from().isClient();
+        world.link = letter -> letter.from().isClient() || CoreHarness.carries(letter, Prepare.class);
         for (int i = 1; i <= 5; i++) {
             Batch batch = of(world.request(1, i, "earlier " + i));
             seq++;

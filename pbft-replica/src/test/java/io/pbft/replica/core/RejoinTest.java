@@ -300,7 +300,9 @@ class RejoinTest {
         assertThat(world.node(3).report().status()).isEqualTo(ReplicaReport.Status.REJOINING);
         world.tick(60 * world.ticks(world.parameters.statusIntervalMillis()));
         assertThat(world.node(3).notes(CoreEvent.JOINED_VIEW_CHANGE)).hasSize(1);
-        // No peer really left the view, so the primary resigns to restore this replica's vote.
+        // No peer really left the view, so this replica moves on to view 2. It takes two resignations to restore its
+        // vote.
+        world.tick(world.ticks(world.parameters.viewChangeTimeoutMaxMillis()));
         assertThat(world.node(3).report().status()).isEqualTo(ReplicaReport.Status.NORMAL);
         assertThat(world.node(0).report().view())
                 .isEqualTo(world.node(3).report().view());

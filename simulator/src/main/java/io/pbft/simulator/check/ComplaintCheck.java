@@ -12,7 +12,7 @@ import java.util.function.IntFunction;
 
 /**
  * Checks that a correct replica leaves a view because of complaints only if the replicas that have no complaint against
- * the primary do not form a quorum (rule: turnaround). Not thread-safe.
+ * the primary do not form a quorum (rule: complaints). Not thread-safe.
  */
 final class ComplaintCheck {
     private final ViolationCollector findings;

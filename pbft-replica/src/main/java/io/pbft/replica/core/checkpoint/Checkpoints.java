@@ -123,6 +123,11 @@ public final class Checkpoints {
         state.localCheckpoints.forEachAbove(state.lowWaterMark(), (seq, root) -> signCheckpoint(seq, root, out));
     }
 
+    /** Returns whether the CHECKPOINT of {@code replica} has arrived for a sequence number above the stable one. */
+    public boolean hasVote(int replica, long seq) {
+        return votes.votesOf(replica, seq) != null;
+    }
+
     public void onCheckpoint(Signed<Checkpoint> vote, Effects out) {
         Checkpoint checkpoint = vote.statement();
         if (checkpoint.seq() <= state.lowWaterMark()) {

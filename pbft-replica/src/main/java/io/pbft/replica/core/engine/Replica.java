@@ -50,7 +50,6 @@ import io.pbft.replica.core.monitor.LoneViewChanges;
 import io.pbft.replica.core.monitor.PreferredPrimary;
 import io.pbft.replica.core.monitor.PrimaryMonitor;
 import io.pbft.replica.core.monitor.SlowPrimaryDetector;
-import io.pbft.replica.core.monitor.TurnaroundMonitor;
 import io.pbft.replica.core.ordering.Agreement;
 import io.pbft.replica.core.ordering.BroadcastWaiter;
 import io.pbft.replica.core.ordering.DeferredProposals;
@@ -86,7 +85,7 @@ import java.util.Optional;
  *   <li>{@link PrimaryMonitor}: the decision to leave a view
  *   <li>{@link ViewChanger}: VIEW-CHANGE and NEW-VIEW
  *   <li>{@link CatchUp}: STATUS, decisions for lagging replicas and retransmission
- *   <li>{@link SlowPrimaryDetector}, {@link TurnaroundMonitor}, {@link Complaints}: detection of a slow primary
+ *   <li>{@link SlowPrimaryDetector}, {@link Complaints}: detection of a slow primary
  *   <li>{@link IdleCheckpointTrigger}: null requests that lead to an awaited checkpoint
  *   <li>{@link EventSubscriptions}: subscriptions to the {@link io.pbft.replica.core.replicated.EventLog}
  * </ul>
@@ -121,13 +120,15 @@ public final class Replica implements Core {
     public Replica(Config config, Recovered recovered) {
         state = new ReplicaState(config, recovered);
         PeerProgress peers = new PeerProgress(state);
-        TurnaroundMonitor turnaround = new TurnaroundMonitor(state);
-        complaints = new Complaints(state, peers, turnaround);
-        SlowPrimaryDetector slowPrimaryDetector = new SlowPrimaryDetector(state, peers, turnaround);
+        replies = new Replies(state);
+        execution = new Execution(state, replies);
+        checkpoints = new Checkpoints(state, execution);
+        SlowPrimaryDetector slowPrimaryDetector = new SlowPrimaryDetector(state, peers, checkpoints);
+        complaints = new Complaints(state, peers, slowPrimaryDetector);
         PrimaryMonitor watch = new PrimaryMonitor(state, peers, slowPrimaryDetector, complaints);
         IdleCheckpointTrigger idleCheckpoints = new IdleCheckpointTrigger(state);
         clockEstimator = new ClockEstimator(state);
-        loneViewChanges = new LoneViewChanges(state, peers);
+        loneViewChanges = new LoneViewChanges(state, peers, slowPrimaryDetector);
         redundantRequests = new RedundantRequestMeter(state);
         forwarder = new RequestForwarder(state, slowPrimaryDetector);
         PendingProposals pendingProposals = new PendingProposals(state);
@@ -144,11 +145,8 @@ public final class Replica implements Core {
         proposer = new Proposer(state, agreement, clockEstimator, idleCheckpoints, pendingProposals);
         broadcastWaiter = new BroadcastWaiter(state, this::onRequest);
         outlineAssembler = new OutlineAssembler(state, agreement, equivocationDetector);
-        replies = new Replies(state);
-        execution = new Execution(state, replies);
         readHandler = new ReadHandler(state, execution);
         subscriptions = new EventSubscriptions(state);
-        checkpoints = new Checkpoints(state, execution);
         PreferredPrimary preferredPrimary = new PreferredPrimary(state, complaints, slowPrimaryDetector);
         viewChanger = new ViewChanger(
                 state,

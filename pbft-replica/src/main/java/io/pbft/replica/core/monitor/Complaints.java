@@ -9,14 +9,13 @@ import java.util.Map;
 import java.util.TreeMap;
 
 /**
- * Tracks which backups find the primary's {@link TurnaroundMonitor} too long, and whether they are enough to replace it (rule:
- * turnaround). Not thread-safe.
+ * Tracks which backups find the primary slow, and whether they are enough to replace it (rule: complaints). Not thread-safe.
  *
  * <p>A single backup cannot distinguish a slow primary from its own slow connection. It therefore first sends a
  * non-binding complaint, and leaves the view only when every possible quorum contains a backup that complains.
  *
- * <p>Byzantine replicas can complain about any primary, and all primaries may be slow. A replica therefore helps to
- * replace at most f different primaries within {@link #SLOW_VIEW_RETENTION_TIMEOUTS} maximum view-change timeouts.
+ * <p>All primaries may be slow. Once a replica has recently helped to replace f other primaries, it therefore tolerates four
+ * times the delay for each further one. It never stops complaining, because a Byzantine primary may be next.
  */
 public final class Complaints {
     /** How long the replacement of a slow primary is counted and reported, in maximum view-change timeouts. */
@@ -32,7 +31,7 @@ public final class Complaints {
 
     private final ReplicaState state;
     private final PeerProgress peers;
-    private final TurnaroundMonitor turnaround;
+    private final SlowPrimaryDetector slowPrimary;
 
     /** When each backup, including this one, last complained in this view. */
     private final Map<Integer, Long> lastComplaintTicks = new TreeMap<>();
@@ -40,10 +39,10 @@ public final class Complaints {
     /** For each primary, the last view that this replica left because that primary was slow. */
     private final Map<Integer, SlowView> slowViewByPrimary = new TreeMap<>();
 
-    public Complaints(ReplicaState state, PeerProgress peers, TurnaroundMonitor turnaround) {
+    public Complaints(ReplicaState state, PeerProgress peers, SlowPrimaryDetector slowPrimary) {
         this.state = state;
         this.peers = peers;
-        this.turnaround = turnaround;
+        this.slowPrimary = slowPrimary;
     }
 
     void onViewStarted() {
@@ -54,17 +53,16 @@ public final class Complaints {
     public boolean shouldComplain() {
         return state.isNormal()
                 && !state.isTransferringState()
-                && turnaround.isPrimarySlow()
+                && slowPrimary.isPrimarySlow()
                 && mayComplainAbout(state.primary());
     }
 
-    /**
-     * A primary that was replaced before can be accused again, so a Byzantine replica gains nothing from its next turn.
-     */
     private boolean mayComplainAbout(int primary) {
-        List<Integer> slow =
-                slowPrimaryConcerns().stream().map(Concern::replica).toList();
-        return slow.contains(primary) || slow.size() < state.quorum.faulty();
+        long others = slowPrimaryConcerns().stream()
+                .filter(concern -> concern.replica() != primary)
+                .count();
+        long excess = others + 1 - state.quorum.faulty();
+        return excess <= 0 || slowPrimary.budgetsChargedInView() >= 1L << 2 * excess;
     }
 
     /** Records a complaint from {@code replica} about the primary of {@code view}. */
@@ -101,9 +99,12 @@ public final class Complaints {
         return status != null && status.view() > state.view();
     }
 
-    /** Records that this replica is leaving its view because the primary is slow. */
-    void recordSlowPrimary() {
-        slowViewByPrimary.put(state.primary(), new SlowView(state.view(), state.currentTick()));
+    /** Records the primary as slow if complaints end its view, even if this replica only follows its peers. */
+    void onLeavingView() {
+        boolean peersComplain = state.members.ids().stream().filter(this::isComplaining).count() >= state.quorum.weak();
+        if (state.isNormal() && !state.isPrimary() && (peersComplain || areEnoughForViewChange())) {
+            slowViewByPrimary.put(state.primary(), new SlowView(state.view(), state.currentTick()));
+        }
     }
 
     private boolean isRecent(SlowView view) {

@@ -17,31 +17,36 @@ import java.util.List;
  * cluster has one vote less until the next view. If no view change happens anyway, the primary resigns once the replica
  * has caught up. All backups follow a resigning primary immediately, so no timeout is involved. Not thread-safe.
  *
- * <p>A Byzantine replica can falsely claim to have left. Each primary therefore resigns for a given replica at most
- * once per {@link #RESIGN_BACKOFF_TIMEOUTS} maximum view-change timeouts. In that period a Byzantine replica causes at
- * most n view changes, none of which waits for a timeout.
+ * <p>A Byzantine replica can leave every view on purpose, in order to move the primary's role towards itself. The limit on
+ * resignations therefore applies to the cluster and not to each primary. A resigning primary relays the VIEW-CHANGE that it
+ * resigns for, and every replica that follows then starts a hold-down for its sender.
  */
 public final class LoneViewChanges {
-    /** The number of maximum view-change timeouts before a primary resigns for the same replica again. */
-    static final int RESIGN_BACKOFF_TIMEOUTS = 10;
+    /** How often the hold-down doubles. It starts at the maximum view-change timeout. */
+    private static final int DOUBLINGS_MAX = 6;
 
     private static final long NEVER = -1;
 
     private final ReplicaState state;
     private final PeerProgress peers;
+    private final SlowPrimaryDetector slowPrimary;
 
     /** The tick since which each replica has been alone in a view change, or {@link #NEVER}. */
     private final long[] aloneSinceTick;
 
-    private final long[] resignedTick;
+    /** The tick before which no primary resigns for each replica again. */
+    private final long[] heldDownUntilTick;
 
-    public LoneViewChanges(ReplicaState state, PeerProgress peers) {
+    private final int[] doublings;
+
+    public LoneViewChanges(ReplicaState state, PeerProgress peers, SlowPrimaryDetector slowPrimary) {
+        this.slowPrimary = slowPrimary;
         this.state = state;
         this.peers = peers;
         this.aloneSinceTick = new long[state.members.idLimit()];
-        this.resignedTick = new long[state.members.idLimit()];
+        this.heldDownUntilTick = new long[state.members.idLimit()];
+        this.doublings = new int[state.members.idLimit()];
         Arrays.fill(aloneSinceTick, NEVER);
-        Arrays.fill(resignedTick, NEVER);
     }
 
     public void tick(Effects out) {
@@ -77,21 +82,23 @@ public final class LoneViewChanges {
         return state.toTicks(state.parameters.fairnessTimeoutMillis());
     }
 
-    /**
-     * Returns whether this replica, as the primary, should resign now to restore a peer's vote. A resignation is
-     * recorded.
-     */
-    public boolean tryResignForPeer() {
-        long againTicks = (long) RESIGN_BACKOFF_TIMEOUTS * state.toTicks(state.parameters.viewChangeTimeoutMaxMillis());
-        for (int replica = 0; replica < aloneSinceTick.length; replica++) {
-            boolean mayResign =
-                    resignedTick[replica] == NEVER || state.currentTick() - resignedTick[replica] >= againTicks;
-            if (state.isPrimary() && mayResign && isAlonePastTimeout(replica) && hasCaughtUp(replica)) {
-                resignedTick[replica] = state.currentTick();
-                return true;
-            }
+    /** Returns whether this replica, as the primary, should resign for a peer that has sent a VIEW-CHANGE. */
+    public boolean shouldResignFor(int replica) {
+        return state.currentTick() >= heldDownUntilTick[replica]
+                && isAlonePastTimeout(replica)
+                && hasCaughtUp(replica)
+                && !slowPrimary.hasExceededBudget(state.members.primary(state.view() + 1));
+    }
+
+    /** Records that a primary resigned after {@code replica} had left its view. */
+    public void onResignedFor(int replica) {
+        long firstTicks = state.toTicks(state.parameters.viewChangeTimeoutMaxMillis());
+        long expiredTicks = state.currentTick() - heldDownUntilTick[replica];
+        if (expiredTicks >= 0) {
+            int exponent = expiredTicks > firstTicks << DOUBLINGS_MAX ? 0 : doublings[replica];
+            heldDownUntilTick[replica] = state.currentTick() + (firstTicks << exponent);
+            doublings[replica] = Math.min(exponent + 1, DOUBLINGS_MAX);
         }
-        return false;
     }
 
     /** A replica that still lags would vote too late and might leave the next view too. */

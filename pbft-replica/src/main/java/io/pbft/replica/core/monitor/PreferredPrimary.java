@@ -63,7 +63,7 @@ public final class PreferredPrimary {
             waitingSinceTick = now;
             return false;
         }
-        // A recent slow primary may have used up the complaints that would be needed to replace the next one.
+        // After a recent slow primary, the backups would be slow to replace the next one.
         if (now - waitingSinceTick < state.toTicks(state.parameters.fairnessTimeoutMillis())
                 || now < heldDownUntilTick
                 || !complaints.slowPrimaryConcerns().isEmpty()) {
@@ -71,14 +71,14 @@ public final class PreferredPrimary {
         }
         heldDownUntilTick = now + ((long) state.toTicks(state.parameters.viewChangeTimeoutMaxMillis()) << doublings);
         doublings = Math.min(doublings + 1, DOUBLINGS_MAX);
-        slowPrimary.onHandover();
         return true;
     }
 
-    /** Returns whether a quorum would follow, and every primary up to the preferred one could start its view. */
+    /** Returns whether a quorum would follow, and every primary up to the preferred one is ready and has budget left. */
     private boolean arePeersReady(int preferred) {
         for (long view = state.view(); state.members.primary(view) != preferred; view++) {
-            if (!isReady(state.members.primary(view + 1))) {
+            int successor = state.members.primary(view + 1);
+            if (!isReady(successor) || slowPrimary.hasExceededBudget(successor)) {
                 return false;
             }
         }

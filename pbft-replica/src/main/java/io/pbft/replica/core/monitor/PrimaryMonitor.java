@@ -65,6 +65,11 @@ public final class PrimaryMonitor {
         this.complaints = complaints;
     }
 
+    public void onLeavingView() {
+        slowPrimary.onLeavingView();
+        complaints.onLeavingView();
+    }
+
     public void onViewStarted() {
         idleSinceTick = state.currentTick();
         idleTicks = 0;
@@ -74,12 +79,8 @@ public final class PrimaryMonitor {
 
     /** Advances one tick in the normal case. Returns the reason to leave the view, or null to stay. */
     public @Nullable String tick() {
-        if (isMonitoringBackup() && slowPrimary.tick()) {
-            complaints.recordSlowPrimary();
-            return "the primary orders requests too slowly";
-        }
+        slowPrimary.tick();
         if (isMonitoringBackup() && complaints.areEnoughForViewChange()) {
-            complaints.recordSlowPrimary();
             return Complaints.VIEW_CHANGE_REASON;
         }
         // A request that another request has settled must not run the timer, or it would use up the next request's
@@ -87,9 +88,8 @@ public final class PrimaryMonitor {
         state.queue.dropLeadingSettled(state.clientTable);
         if (!hasPendingWork()) {
             idleSinceTick = state.currentTick();
-            // Handovers in an idle cluster must not lengthen the timeouts (rule: preferred primary).
-            if (state.parameters.hasPreferredPrimary()
-                    && ++idleTicks == state.toTicks(state.parameters.fairnessTimeoutMillis() / 2)) {
+            // Resignations in an idle cluster must not lengthen the timeouts (rule: idle views).
+            if (++idleTicks == state.toTicks(state.parameters.fairnessTimeoutMillis() / 2)) {
                 state.progress.markViewSuccessful();
             }
             return null;

@@ -81,11 +81,11 @@ public final class Agreement {
             case DUPLICATE -> state.countIgnored(IgnoreReason.REQUEST_ALREADY_QUEUED);
             case CONFLICT -> state.reportConflictingRequest(statement, out);
             case REJECTED -> rejectRequest(from, statement, Refusal.Reason.OVERLOADED, out);
-            case ADDED -> {
-                if (from.isClient()) {
-                    forwarder.onClientRequest(request, out);
-                }
-            }
+            case ADDED -> {}
+        }
+        // A Byzantine primary could hide a request from the timing by relaying it before the client's own copy arrives.
+        if (from.isClient() && state.queue.markReceivedFromClient(statement)) {
+            forwarder.onClientRequest(request, out);
         }
         return offer == RequestQueue.OfferResult.ADDED;
     }

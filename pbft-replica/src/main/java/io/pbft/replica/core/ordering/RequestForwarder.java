@@ -32,6 +32,9 @@ public final class RequestForwarder {
      */
     public static final int NOTICE_DELAY_DIVISOR = 8;
 
+    /** On a local network, a fetch costs less than copies of requests above this size. */
+    private static final int LOCAL_COPY_BYTES_MAX = 4 << 10;
+
     private final ReplicaState state;
     private final SlowPrimaryDetector slowPrimary;
 
@@ -59,8 +62,10 @@ public final class RequestForwarder {
         if (!isBackup()) {
             return;
         }
-        if (state.queue.size() == 1 || !isLarge(request)) {
+        if (state.queue.size() == 1 || !(isLarge(request) || isCheaperAsNotice(request))) {
             forwardInFull(request, out);
+        } else if (!isLarge(request)) {
+            sendNotice(request, out);
         } else {
             long ticks = state.toTicks(state.parameters.requestTimeoutMillis() / NOTICE_DELAY_DIVISOR);
             delayedNotices.add(new DelayedNotice(RequestNotice.of(request.statement()), state.currentTick() + ticks));
@@ -136,12 +141,23 @@ public final class RequestForwarder {
 
     private void forwardOrNotify(Signed<Request> request, Effects out) {
         if (isLarge(request)) {
-            noticeSentTicks.put(request.statement().digest(), state.currentTick());
-            slowPrimary.onForwarded(request.statement());
-            out.add(new Effect.Send(ReplicaState.replicaNode(state.primary()), RequestNotice.of(request.statement())));
+            sendNotice(request, out);
         } else {
             forwardInFull(request, out);
         }
+    }
+
+    private void sendNotice(Signed<Request> request, Effects out) {
+        noticeSentTicks.put(request.statement().digest(), state.currentTick());
+        slowPrimary.onForwarded(request.statement());
+        out.add(new Effect.Send(ReplicaState.replicaNode(state.primary()), RequestNotice.of(request.statement())));
+    }
+
+    /** Under overload, clients send most requests to the backups too. Full copies would add to the primary's load. */
+    private boolean isCheaperAsNotice(Signed<Request> request) {
+        return request.statement().operationBytes() > LOCAL_COPY_BYTES_MAX
+                && state.connections.distanceTicks() == 0
+                && state.supportsProtocolVersion2();
     }
 
     private void forwardInFull(Signed<Request> request, Effects out) {

@@ -8,7 +8,7 @@ import io.pbft.replica.core.InvariantViolation;
 import io.pbft.replica.core.replicated.ClientMap;
 import io.pbft.replica.core.replicated.ClientTable;
 import java.util.ArrayList;
-import java.util.Collections;
+import java.util.Comparator;
 import java.util.Iterator;
 import java.util.List;
 import java.util.Map;
@@ -19,12 +19,12 @@ import org.jspecify.annotations.Nullable;
 /**
  * Queues the requests that this replica has received but not executed. Not thread-safe.
  *
- * <p>Each client's requests are kept in arrival order, and clients are served round-robin, so a greedy client delays
- * the rest by at most one request per round. While other clients are active, a client has at most {@link
- * #CLIENT_IN_FLIGHT_MAX} requests in flight (rule: equal turns). Its remaining requests wait, and neither fill nor trigger a
- * batch.
+ * <p>Each client's sessions are served in arrival order, and each session in the order of its numbers. Clients are
+ * served round-robin, so a greedy client delays the rest by at most one request per round. While other clients are active, a
+ * client has at most {@link #CLIENT_IN_FLIGHT_MAX} requests in flight (rule: equal turns). Its remaining requests wait, and
+ * neither fill nor trigger a batch.
  *
- * <p>Each client has a quota, and requests beyond it are rejected. If the queue as a whole is full, the newest request
+ * <p>Each client has a quota, and requests beyond it are rejected. If the queue as a whole is full, a recent request
  * of the client with the most bytes is evicted in favor of smaller clients. A client resends an evicted request if it
  * still needs it.
  */
@@ -86,12 +86,7 @@ public final class RequestQueue {
         final long arrivalNumber;
         final long bytes;
         long waitStartTick;
-        /**
-         * When the request was first forwarded to the primary, on the clock of {@link
-         * io.pbft.replica.core.monitor.SlowPrimaryDetector}, or -1 if it was not.
-         */
-        long forwardedTick = NOT_FORWARDED;
-
+        boolean receivedFromClient;
         boolean proposed;
 
         QueuedRequest(Signed<Request> request, int sourceReplica, long arrivalNumber, long bytes, long tick) {
@@ -107,6 +102,11 @@ public final class RequestQueue {
             return request.statement().digest().equals(other.digest());
         }
 
+        /** Returns the share of its client's quota of bytes or of requests that it uses, whichever is larger, as bytes. */
+        long load() {
+            return loadOf(bytes);
+        }
+
         int operationCount() {
             return request.statement().operations().size();
         }
@@ -115,9 +115,10 @@ public final class RequestQueue {
     static final class ClientQueue {
         final TreeMap<Key, QueuedRequest> byKey = new TreeMap<>();
         final TreeMap<Long, QueuedRequest> byArrival = new TreeMap<>();
-        /** The number of queued requests from each source. */
-        final TreeMap<Integer, Integer> countBySource = new TreeMap<>();
+        /** The {@link QueuedRequest#load} of the queued requests from each source. */
+        final TreeMap<Integer, Long> loadBySource = new TreeMap<>();
 
+        int directCount;
         long bytes;
         /** When an operation of this client was last executed. A client that is being served is not starved. */
         long servedTick;
@@ -131,8 +132,6 @@ public final class RequestQueue {
 
     /** The work that is eligible for the next batch, before the batch limits are applied. */
     public record EligibleWork(long operations, long bytes) {}
-
-    static final long NOT_FORWARDED = -1;
 
     private static final int NO_CLIENT = -1;
 
@@ -184,7 +183,9 @@ public final class RequestQueue {
         }
         long size = size(request.statement());
         while (!ensureCapacity(client, size)) {
-            if (!evictFromLargestSource(client, source)) {
+            ClientQueue full = clientQueues.get(client);
+            if (full == null
+                    || !evictFromLargestSource(full, full.loadBySource.getOrDefault(source, 0L) + loadOf(size))) {
                 return OfferResult.REJECTED;
             }
         }
@@ -194,7 +195,8 @@ public final class RequestQueue {
         requestCount++;
         queue.byKey.put(Key.of(request.statement()), pending);
         queue.byArrival.put(pending.arrivalNumber, pending);
-        queue.countBySource.merge(source, 1, Integer::sum);
+        queue.loadBySource.merge(source, pending.load(), Long::sum);
+        queue.directCount += source == FROM_CLIENT ? 1 : 0;
         queue.bytes += size;
         bytes += size;
         adjustUnproposedTotals(pending, queue, 1);
@@ -250,61 +252,61 @@ public final class RequestQueue {
                 && evictToFit(size, ownBytes + size);
     }
 
-    /**
-     * Makes room within a client's full quota by evicting a request from the source that supplied the most. A backup
-     * that forwards a request would suspect a primary that rejects it. Without this rule, a client could fill its own
-     * quota on the primary, even with useless requests, and get a correct primary replaced.
-     */
-    private boolean evictFromLargestSource(int client, int source) {
-        ClientQueue queue = clientQueues.get(client);
-        if (queue == null) {
-            return false;
-        }
-        int most = queue.countBySource.getOrDefault(source, 0) + 1;
-        // Reject a flood without scanning the queue, because this runs on the core thread.
-        if (Collections.max(queue.countBySource.values()) <= most) {
-            return false;
-        }
-        TreeMap<Integer, QueuedRequest> newest = new TreeMap<>();
-        for (QueuedRequest pending : queue.byArrival.values()) {
-            if (!pending.proposed) {
-                newest.put(pending.sourceReplica, pending);
-            }
-        }
-        QueuedRequest victim = null;
-        for (Map.Entry<Integer, QueuedRequest> candidate : newest.entrySet()) {
-            int count = queue.countBySource.getOrDefault(candidate.getKey(), 0);
-            if (count > most) {
-                most = count;
-                victim = candidate.getValue();
-            }
-        }
-        if (victim == null) {
-            return false;
-        }
-        remove(victim.request.statement());
-        return true;
+    private static long loadOf(long bytes) {
+        return Math.max(bytes, CLIENT_BYTES_MAX / CLIENT_REQUESTS_MAX);
     }
 
     /**
-     * Evicts the newest unproposed requests of the largest clients until {@code size} more bytes fit. Only clients with
+     * Returns whether the queued requests of {@code client} use so little of its quota that the primary admits them all from
+     * this replica, whatever the other {@code sources} supply.
+     */
+    public boolean isWithinSourceShare(int client, int sources) {
+        ClientQueue queue = clientQueues.get(client);
+        return queue != null
+                && queue.loadBySource.values().stream()
+                                        .mapToLong(Long::longValue)
+                                        .sum()
+                                * sources
+                        < CLIENT_BYTES_MAX;
+    }
+
+    /**
+     * Evicts a request from the source that supplied the most, if its load exceeds {@code loadMin}. A backup that forwards a
+     * request would suspect a primary that rejects it. Without this rule, a client could fill its own quota on the primary,
+     * even with useless requests, and get a correct primary replaced.
+     */
+    private boolean evictFromLargestSource(ClientQueue queue, long loadMin) {
+        List<Map.Entry<Integer, Long>> sources = new ArrayList<>(queue.loadBySource.entrySet());
+        sources.removeIf(source -> source.getValue() <= loadMin);
+        sources.sort(Map.Entry.comparingByValue(Comparator.reverseOrder()));
+        for (Map.Entry<Integer, Long> source : sources) {
+            for (QueuedRequest pending : queue.byArrival.descendingMap().values()) {
+                if (!pending.proposed && pending.sourceReplica == source.getKey()) {
+                    remove(pending.request.statement());
+                    return true;
+                }
+            }
+        }
+        return false;
+    }
+
+    /**
+     * Evicts unproposed requests of the largest clients until {@code size} more bytes fit. Only clients with
      * more than {@code ownBytes} bytes are considered.
      */
     private boolean evictToFit(long size, long ownBytes) {
         while (bytes + size > BYTES_MAX) {
-            QueuedRequest victim = null;
+            ClientQueue largest = null;
             long most = ownBytes;
             for (ClientQueue queue : clientQueues.values()) {
-                QueuedRequest newest = queue.byArrival.lastEntry().getValue();
-                if (queue.bytes > most && !newest.proposed) {
+                if (queue.bytes > most && queue.unproposedBytes > 0) {
                     most = queue.bytes;
-                    victim = newest;
+                    largest = queue;
                 }
             }
-            if (victim == null) {
+            if (largest == null || !evictFromLargestSource(largest, 0)) {
                 return false;
             }
-            remove(victim.request.statement());
         }
         return true;
     }
@@ -324,7 +326,7 @@ public final class RequestQueue {
     /** Returns the number of queued requests that came directly from {@code client}. */
     public int directRequestCount(int client) {
         ClientQueue queue = clientQueues.get(client);
-        return queue == null ? 0 : queue.countBySource.getOrDefault(FROM_CLIENT, 0);
+        return queue == null ? 0 : queue.directCount;
     }
 
     public boolean isEmpty() {
@@ -425,7 +427,7 @@ public final class RequestQueue {
                     settled.add(pending.request.statement());
                     continue;
                 }
-                found = pending;
+                found = lowestUnproposedOfSession(queue, pending, table);
                 break;
             }
             if (found != null) {
@@ -436,23 +438,36 @@ public final class RequestQueue {
         return found;
     }
 
-    /**
-     * Marks {@code request} as proposed in the current view. Returns when it was forwarded to the primary, or {@link
-     * #NOT_FORWARDED} if it was not forwarded, is not queued or was already proposed.
-     */
-    public long onProposed(Request request) {
-        QueuedRequest pending = withSameNumber(request);
-        if (pending == null || pending.proposed || !pending.matches(request)) {
-            return NOT_FORWARDED;
+    /** Backups expect each session's requests in the order of their numbers (rule: slow primary). */
+    private static QueuedRequest lowestUnproposedOfSession(ClientQueue queue, QueuedRequest oldest, ClientTable table) {
+        Key key = Key.of(oldest.request.statement());
+        for (QueuedRequest lower :
+                queue.byKey.subMap(new Key(key.epoch(), Long.MIN_VALUE), key).values()) {
+            if (!lower.proposed && !table.isSettled(lower.request.statement())) {
+                return lower;
+            }
         }
-        markProposed(pending);
-        return pending.forwardedTick;
+        return oldest;
+    }
+
+    /** Marks {@code request} as proposed in the current view, if it is queued. */
+    public void onProposed(Request request) {
+        QueuedRequest pending = withSameNumber(request);
+        if (pending != null && !pending.proposed && pending.matches(request)) {
+            markProposed(pending);
+        }
     }
 
     /** Returns the queued request with the number that {@code notice} names, or null. */
     public @Nullable Signed<Request> find(RequestNotice notice) {
         QueuedRequest pending = find(notice.client(), new Key(notice.epoch(), notice.firstNumber()));
         return pending == null ? null : pending.request;
+    }
+
+    /** Returns a number that identifies the entry of {@code request} in the queue, or -1 if there is none. */
+    public long arrivalNumber(Request request) {
+        QueuedRequest pending = withSameNumber(request);
+        return pending == null || !pending.matches(request) ? -1 : pending.arrivalNumber;
     }
 
     public Stage stage(Request request) {
@@ -463,12 +478,14 @@ public final class RequestQueue {
         return pending.proposed ? Stage.PROPOSED : Stage.UNPROPOSED;
     }
 
-    /** Records that {@code request} was forwarded to the primary. Only the first time is kept. */
-    public void onForwarded(Request request, long now) {
+    /** Returns whether {@code request} is queued, and this is the first copy that its client has sent to this replica. */
+    public boolean markReceivedFromClient(Request request) {
         QueuedRequest pending = withSameNumber(request);
-        if (pending != null && pending.forwardedTick == NOT_FORWARDED) {
-            pending.forwardedTick = now;
+        if (pending == null || pending.receivedFromClient || !pending.matches(request)) {
+            return false;
         }
+        pending.receivedFromClient = true;
+        return true;
     }
 
     private void markProposed(QueuedRequest pending) {
@@ -534,7 +551,8 @@ public final class RequestQueue {
         }
         bytes -= pending.bytes;
         queue.byArrival.remove(pending.arrivalNumber);
-        queue.countBySource.computeIfPresent(pending.sourceReplica, (sender, count) -> count == 1 ? null : count - 1);
+        queue.loadBySource.merge(pending.sourceReplica, -pending.load(), Long::sum);
+        queue.directCount -= pending.sourceReplica == FROM_CLIENT ? 1 : 0;
         queue.bytes -= pending.bytes;
         if (queue.byArrival.size() <= CLIENT_IN_FLIGHT_MAX) {
             backloggedClients.remove(request.client());
@@ -565,7 +583,6 @@ public final class RequestQueue {
                 queue.inFlightCount--;
                 adjustUnproposedTotals(pending, queue, 1);
             }
-            pending.forwardedTick = NOT_FORWARDED;
             pending.waitStartTick = tick;
         }
     }

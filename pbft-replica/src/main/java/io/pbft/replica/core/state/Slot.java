@@ -63,7 +63,6 @@ public final class Slot {
 
     private long lastCommitView = NO_VIEW;
     private boolean abstained;
-    private int settledRequestCount;
 
     private final LogSize logSize;
     private final DecisionArchive archive;
@@ -189,22 +188,10 @@ public final class Slot {
         lastCommitView = Math.max(lastCommitView, view);
     }
 
-    /** Returns the number of leading requests in the accepted batch that are known to need no execution. */
-    public int settledRequestCount() {
-        return settledRequestCount;
-    }
-
-    public void markNextRequestSettled() {
-        InvariantViolation.check(
-                acceptedPrePrepare != null, "a request was counted in a slot without an accepted batch");
-        settledRequestCount++;
-    }
-
     public void accept(Proposal proposal) {
         checkSeq(proposal.prePrepare().statement().seq());
         acceptedPrePrepare = proposal.prePrepare();
         abstained = false;
-        settledRequestCount = 0;
         storeBatch(proposal.prePrepare().statement().digest(), proposal.batch());
         dropUnreferencedBatches();
     }
@@ -328,7 +315,6 @@ public final class Slot {
     void discardProposalsBefore(long view) {
         if (acceptedPrePrepare != null && acceptedPrePrepare.statement().view() < view) {
             acceptedPrePrepare = null;
-            settledRequestCount = 0;
         }
         unacceptedDigest = null;
         dropUnreferencedBatches();

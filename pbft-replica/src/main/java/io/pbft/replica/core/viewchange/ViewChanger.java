@@ -123,9 +123,21 @@ public final class ViewChanger {
                 && !state.isPrimary()
                 && vote != null
                 && vote.statement().view() == state.view() + 1) {
+            // The primary relays the VIEW-CHANGE of a replica that it resigns for before it sends its own.
+            backupViewChanges()
+                    .forEach(earlier ->
+                            loneViewChanges.onResignedFor(earlier.statement().replica()));
             out.add(new Effect.Broadcast(vote));
             leaveView(vote.statement().view(), "the primary left the view", out);
         }
+    }
+
+    /** Returns the VIEW-CHANGEs of the backups that have left the current view. */
+    private List<Signed<ViewChange>> backupViewChanges() {
+        return latestViewChanges.values().stream()
+                .filter(vote -> vote.statement().view() > state.view()
+                        && vote.statement().replica() != state.primary())
+                .toList();
     }
 
     /**
@@ -169,6 +181,7 @@ public final class ViewChanger {
 
     /** Leaves the current view for {@code target}. The replica never votes in a lower view afterwards. */
     void leaveView(long target, String reason, Effects out) {
+        primaryMonitor.onLeavingView();
         state.startViewChange(target, reason, out);
         if (pendingView == null || pendingView.newView().statement().view() < target) {
             pendingView = null;
@@ -449,11 +462,23 @@ public final class ViewChanger {
         if (reason != null) {
             state.reportEvent(out, CoreEvent.REQUEST_TIMED_OUT, state.lastExecuted(), reason);
             leaveView(state.view() + 1, reason, out);
-        } else if (loneViewChanges.tryResignForPeer()) {
+        } else if (state.isPrimary() && tryResignForLoneBackup(out)) {
             leaveView(state.view() + 1, "following a replica that left the view alone, so that it can vote again", out);
         } else if (preferredPrimary.tryResign()) {
             leaveView(state.view() + 1, "handing over towards the preferred primary", out);
         }
+    }
+
+    /** A STATUS does not suffice, because the other backups need the signed VIEW-CHANGE to start their hold-downs. */
+    private boolean tryResignForLoneBackup(Effects out) {
+        for (Signed<ViewChange> vote : backupViewChanges()) {
+            if (loneViewChanges.shouldResignFor(vote.statement().replica())) {
+                loneViewChanges.onResignedFor(vote.statement().replica());
+                out.add(new Effect.Broadcast(vote));
+                return true;
+            }
+        }
+        return false;
     }
 
     /** Returns the running timer, for monitoring. */

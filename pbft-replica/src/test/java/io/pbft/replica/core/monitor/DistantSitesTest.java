@@ -2,7 +2,6 @@ package io.pbft.replica.core.monitor;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.pbft.protocol.NodeId;
 import io.pbft.protocol.Statement;
 import io.pbft.protocol.message.NewView;
 import io.pbft.protocol.message.Outline;
@@ -133,23 +132,10 @@ class DistantSitesTest {
         assertThat(world.node(3).report().view()).isEqualTo(2);
     }
 
-    /** A round trip of 50 ms extends the request timeout to 170 ticks. */
+    /** A round trip of 50 ms allows 19 ticks for a request, and 21 more for the transit of 70,000 bytes ahead of it. */
     @ParameterizedTest
-    @CsvSource({"50, 40, 0", "50, 90, 1", "0, 40, 1"})
-    void stallBelowHalfTheExtendedTimeoutDoesNotMakeThePrimarySlow(int millis, int stallTicks, int view) {
-        setRoundTrips(millis, millis);
-        world.delay = letter -> letter.from().equals(NodeId.replica(1)) && letter.to() == 0 ? stallTicks : 0;
-        for (int number = 1; number <= SlowPrimaryDetector.SAMPLES_MIN; number++) {
-            world.submit(0, number, "a", 1);
-        }
-        tick(300);
-        assertThat(world.node(1).report().view()).isEqualTo(view);
-    }
-
-    /** A round trip of 50 ms allows 40 ticks for the transit of a large proposal, and no round trip more than 150. */
-    @ParameterizedTest
-    @CsvSource({"70000, 40, 50, 0", "100, 40, 50, 1", "70000, 70, 50, 1", "70000, 40, 0, 1", "70000, 185, 5000, 1"})
-    void boundedTransitOfLargeProposalsIsNotBlamedOnThePrimary(int bytes, int delay, int millis, int view) {
+    @CsvSource({"100, 18, 50, 0", "100, 18, 0, 1", "70000, 40, 50, 0", "100, 40, 50, 1", "70000, 70, 50, 1"})
+    void deadlineOfARequestGrowsWithTheRoundTripAndTheBytesAhead(int bytes, int delay, int millis, int view) {
         setRoundTrips(millis, millis);
         world.delay = letter -> letter.message() instanceof Outline
                         || (letter.message() instanceof Proposal proposal
@@ -162,10 +148,10 @@ class DistantSitesTest {
                 ? delay
                 : 0;
         for (int number = 1; number <= 12 && world.node(1).report().view() == 0; number++) {
-            // The small request waits behind the proposal, and gives the turnaround monitor a sample.
             world.submit(0, number, "x".repeat(bytes), 0);
             world.submit(1, number, "small", 1, 2, 3);
-            tick(delay + 2);
+            world.deliver();
+            tick(delay + 12);
         }
         assertThat(world.node(1).report().view()).isEqualTo(view);
     }

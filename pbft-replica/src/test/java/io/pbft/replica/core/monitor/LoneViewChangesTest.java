@@ -3,11 +3,14 @@ package io.pbft.replica.core.monitor;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.pbft.protocol.MessageType;
+import io.pbft.protocol.NodeId;
 import io.pbft.protocol.message.CheckpointCertificate;
 import io.pbft.protocol.message.Status;
+import io.pbft.protocol.message.client.Request;
 import io.pbft.replica.core.Concern;
 import io.pbft.replica.core.CoreEvent;
 import io.pbft.replica.core.CoreHarness;
+import io.pbft.replica.core.Input;
 import io.pbft.replica.core.ReplicaReport;
 import org.junit.jupiter.api.Test;
 
@@ -68,21 +71,69 @@ class LoneViewChangesTest {
         assertThat(world.node(0).report().view()).isZero();
     }
 
-    @Test
-    void byzantineReplicaCausesOneResignationPerPrimaryAndPeriod() {
-        CoreHarness world = new CoreHarness(4);
+    /** Lets replica 3 claim for the given time that it has left each view. Only the current primary receives its claims. */
+    private static void claimToLeave(CoreHarness world, int millis, boolean signed) {
         world.crash(3);
-        int rounds = LoneViewChanges.RESIGN_BACKOFF_TIMEOUTS
-                * world.parameters.viewChangeTimeoutMaxMillis()
-                / world.parameters.fairnessTimeoutMillis();
-        for (int round = 0; round < rounds; round++) {
+        int stepTicks = world.ticks(world.parameters.fairnessTimeoutMillis()) / 4;
+        for (int ticks = 0; ticks < world.ticks(millis); ticks += stepTicks) {
             long view = world.node(0).report().view();
-            for (int to = 0; to < 3; to++) {
-                world.receive(to, 3, new Status(view + 1, true, 1_000_000, 0, true));
-                world.receive(to, 3, world.viewChange(3, view + 1, CheckpointCertificate.GENESIS));
+            world.receive((int) view % 4, 3, new Status(view + 1, true, 1_000_000, 0, true));
+            if (signed) {
+                world.receive((int) view % 4, 3, world.viewChange(3, view + 1, CheckpointCertificate.GENESIS));
             }
-            world.tick(world.ticks(world.parameters.fairnessTimeoutMillis()) + 1);
+            world.tick(stepTicks);
         }
-        assertThat(world.node(0).report().view()).isLessThanOrEqualTo(world.n);
+    }
+
+    @Test
+    void statusWithoutViewChangeCausesNoResignation() {
+        CoreHarness world = new CoreHarness(4);
+        claimToLeave(world, 4 * world.parameters.fairnessTimeoutMillis(), false);
+        assertThat(world.node(0).report().view()).isZero();
+    }
+
+    @Test
+    void clusterResignsForOneReplicaAtDoublingIntervals() {
+        CoreHarness world = new CoreHarness(4);
+        int holdDownMillis = world.parameters.viewChangeTimeoutMaxMillis();
+        claimToLeave(world, holdDownMillis, true);
+        assertThat(world.node(0).report().view()).isEqualTo(1);
+        claimToLeave(world, 2 * holdDownMillis, true);
+        assertThat(world.node(0).report().view()).isEqualTo(2);
+    }
+
+    @Test
+    void primaryDoesNotResignToASuccessorThatUsedUpItsBudget() {
+        CoreHarness world = new CoreHarness(4);
+        world.step(0, new Input.ShutdownRequested());
+        world.deliver();
+        // Replica 1 ignores client 0 until the fairness timeout ends its view.
+        world.link = letter -> letter.to() != 1
+                || !CoreHarness.carries(letter, Request.class)
+                || letter.from().equals(NodeId.client(1));
+        world.submit(0, 1, "censored", world.all());
+        for (int number = 1; world.node(0).report().view() == 1; number++) {
+            world.submit(1, number, "served", 1);
+            world.tick(20);
+        }
+        for (int primary = 2; primary < 4; primary++) {
+            world.step(primary, new Input.ShutdownRequested());
+            world.tick(20);
+        }
+        claimToLeave(world, 4 * world.parameters.fairnessTimeoutMillis(), true);
+        assertThat(world.node(0).report().view()).isEqualTo(4);
+    }
+
+    @Test
+    void resignationsInAnIdleClusterDoNotLengthenTheTimeouts() {
+        CoreHarness world = new CoreHarness(4);
+        for (int primary = 0; primary < 3; primary++) {
+            world.step(primary, new Input.ShutdownRequested());
+            world.tick(world.ticks(world.parameters.fairnessTimeoutMillis()));
+        }
+        world.link = letter -> letter.to() != 3;
+        world.submit(0, 1, "a", world.all());
+        world.tick(world.ticks(world.parameters.requestTimeoutMillis()) + 2);
+        assertThat(world.node(0).executed).containsExactly("a");
     }
 }

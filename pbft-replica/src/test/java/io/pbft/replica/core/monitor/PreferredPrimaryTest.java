@@ -3,7 +3,9 @@ package io.pbft.replica.core.monitor;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.pbft.protocol.message.Proposal;
+import io.pbft.protocol.message.Signed;
 import io.pbft.protocol.message.Status;
+import io.pbft.protocol.message.client.Request;
 import io.pbft.replica.core.CoreEvent;
 import io.pbft.replica.core.CoreHarness;
 import io.pbft.replica.core.Effect;
@@ -84,7 +86,7 @@ class PreferredPrimaryTest {
         assertThat(view()).isEqualTo(3);
         assertThat(world.node(0).notes(CoreEvent.REQUEST_TIMED_OUT))
                 .extracting(Effect.ReportEvent::detail)
-                .containsExactly("the primary orders requests too slowly");
+                .containsExactly(Complaints.VIEW_CHANGE_REASON);
     }
 
     @Test
@@ -92,21 +94,37 @@ class PreferredPrimaryTest {
         world.tick(3 * handoverTicks);
         delayProposalsOf(3);
         assertThat(view()).isEqualTo(4);
-        int retentionTicks =
-                Complaints.SLOW_VIEW_RETENTION_TIMEOUTS * world.ticks(world.parameters.viewChangeTimeoutMaxMillis());
-        world.tick(retentionTicks - handoverTicks);
+        // The primary exceeded its budget by at least 10 ticks and at most 100.
+        world.tick(10 * SlowPrimaryDetector.REFILL_DIVISOR);
         assertThat(view()).isEqualTo(4);
-        world.tick(4 * handoverTicks);
+        for (int i = 0; i < 90 && view() < 7; i++) {
+            world.tick(SlowPrimaryDetector.REFILL_DIVISOR);
+        }
         assertThat(view()).isEqualTo(7);
         delayProposalsOf(3);
         assertThat(view()).isEqualTo(8);
     }
 
-    /** Sends requests that the primary proposes just within the timeout. Complaints are lost. */
+    @Test
+    void preferredReplicaThatUsedUpItsBudgetDoesNotReturn() {
+        world.tick(3 * handoverTicks);
+        // The primary serves only client 1, until the fairness timeout ends its view without a complaint.
+        world.link = letter -> letter.to() != 3
+                || !(letter.message() instanceof Signed<?> signed
+                        && signed.statement() instanceof Request request
+                        && request.client() == 0);
+        world.submit(0, 1, "censored", world.all());
+        for (int number = 1; world.node(0).report().view() == 3; number++) {
+            world.submit(1, number, "served", 3);
+            world.tick(20);
+        }
+        world.tick(5 * world.ticks(world.parameters.viewChangeTimeoutMaxMillis()));
+        assertThat(world.node(0).report().concerns()).isEmpty();
+        assertThat(view()).isEqualTo(4);
+    }
+
+    /** Sends requests that the primary proposes just within the timeout. */
     private void delayProposalsOf(int primary) {
-        CoreHarness.DeliveryFilter link = world.link;
-        world.link = letter ->
-                link.delivers(letter) && !(letter.message() instanceof Status status && status.isSlowPrimaryReport());
         world.delay =
                 letter -> letter.message() instanceof Proposal && letter.from().index() == primary ? 45 : 0;
         for (int i = 0; i < 10 && view() % 4 == primary; i++) {

@@ -15,310 +15,454 @@ import io.pbft.protocol.message.Proposal;
 import io.pbft.protocol.message.Signed;
 import io.pbft.protocol.message.Status;
 import io.pbft.protocol.message.client.Request;
-import io.pbft.replica.core.CoreEvent;
 import io.pbft.replica.core.CoreHarness;
-import io.pbft.replica.core.Effect;
 import io.pbft.replica.core.GenesisRegistry;
 import io.pbft.replica.core.Input;
 import java.util.ArrayList;
-import java.util.Arrays;
+import java.util.Collections;
 import java.util.List;
-import java.util.function.IntUnaryOperator;
+import java.util.function.IntFunction;
+import java.util.function.Supplier;
+import java.util.stream.IntStream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /**
- * Tests that a slow primary is replaced and a busy one is not (Aardvark, NSDI'09, section 4.1.3; rule: slow primary).
- * The request timeout is 50 ticks, so a delay of 25 ticks is slow. The fairness timeout is 200 ticks. These tests cover
- * the decisions of individual backups, and {@link TurnaroundMonitorTest} covers those that need complaints from peers.
+ * Tests which delays the backups charge to the primary (rule: slow primary). The slack is 4 ticks, the delay budget 100 ticks
+ * and the request timeout 50 ticks.
  */
 class SlowPrimaryDetectorTest {
-    private CoreHarness world = new CoreHarness(4);
-    private int number;
+    private CoreHarness world = new CoreHarness(4, CoreHarness.withResultBytesMax(64 << 20));
+    private final long[] numbers = new long[8];
+    private long lastSeq;
 
-    /** Delays each primary's proposals by the given number of ticks, and drops all complaints. */
-    private void delayProposals(IntUnaryOperator ticksOfPrimary) {
-        world.link = letter -> !(letter.message() instanceof Status status && status.isSlowPrimaryReport());
-        world.delay = letter -> letter.message() instanceof Proposal
-                ? ticksOfPrimary.applyAsInt(letter.from().index())
-                : 0;
+    private Signed<Request> next(int client) {
+        return next(client, 1, 10);
     }
 
-    /** Sends a request to all replicas every {@code pause} ticks, for {@code ticks} ticks or until the view changes. */
-    private int ask(int ticks, int pause) {
-        return ask(ticks, pause, world.all());
+    private Signed<Request> next(int client, int operations, int bytes) {
+        long first = numbers[client] + 1;
+        numbers[client] += operations;
+        List<Bytes> payloads = Collections.nCopies(operations, Bytes.utf8("x".repeat(bytes)));
+        return world.request(new Request(client, CoreHarness.EPOCH, Math.max(1, first - 60), first, -1, payloads));
     }
 
-    private int ask(int ticks, int pause, int... replicas) {
-        long view = world.node(1).report().view();
-        int passed = 0;
-        while (passed < ticks && world.node(1).report().view() == view) {
-            if (passed % pause == 0) {
-                number++;
-                world.submit(number % 4, 1 + number / 4, "op" + number, replicas);
-                world.deliver();
-            }
-            world.tick(1);
-            passed++;
+    private void send(Signed<Request> request, int... replicas) {
+        for (int replica : replicas) {
+            world.inFlight.add(
+                    new CoreHarness.Envelope(NodeId.client(request.statement().client()), replica, request));
         }
-        return passed;
+        world.deliver();
     }
 
-    @Test
-    void primaryJustWithinRequestTimeoutIsReplaced() {
-        delayProposals(primary -> primary == 0 ? 45 : 0);
-        int ticks = ask(1_000, 46);
-        assertThat(ticks).isBetween(199, 300);
-        world.tick(20);
-        for (CoreHarness.Node node : world.nodes) {
-            assertThat(node.report().view()).as("replica %d", node.id).isEqualTo(1);
+    private void delayProposals(int ticks) {
+        world.delay =
+                letter -> letter.message() instanceof Proposal && letter.from().index() == 0 ? ticks : 0;
+    }
+
+    /** Sends requests to all replicas, one every {@code pause} ticks. */
+    private void sendRequests(int count, int pause) {
+        for (int i = 0; i < count; i++) {
+            send(next(0), world.all());
+            world.tick(pause);
         }
-        assertThat(world.node(1).notes(CoreEvent.REQUEST_TIMED_OUT))
-                .extracting(Effect.ReportEvent::detail)
-                .containsExactly("the primary orders requests too slowly");
-        // The next primary is fast and keeps its view.
-        assertThat(ask(2_000, 46)).isEqualTo(2_000);
     }
 
-    @Test
-    void concurrentRequestsDoNotHideSlowPrimary() {
-        delayProposals(primary -> primary == 0 ? 45 : 0);
-        assertThat(ask(1_000, 12)).isBetween(199, 300);
+    private long view() {
+        return world.node(1).report().view();
     }
 
-    @Test
-    void delayBelowHalfTheRequestTimeoutIsTolerated() {
-        delayProposals(primary -> 22);
-        assertThat(ask(3_000, 30)).isEqualTo(3_000);
+    private void assertNoComplaint() {
+        assertThat(world.sent)
+                .noneMatch(letter -> letter.message() instanceof Status status && status.isSlowPrimaryReport());
+        assertThat(view()).isZero();
     }
 
     @ParameterizedTest
-    @ValueSource(booleans = {true, false})
-    void atMostFConsecutiveSlowPrimariesAreReplaced(boolean backupsHearOfQuickRequests) {
-        delayProposals(primary -> 45);
-        assertThat(ask(1_000, 46)).isLessThan(1_000);
-        world.tick(20);
-        assertThat(world.node(1).report().view()).isEqualTo(1);
-        assertThat(ask(5_000, 46)).isEqualTo(5_000);
+    @CsvSource({"9, 19, 4", "24, 4, 3", "44, 2, 2"})
+    void primaryIsReplacedOnceItsDelaysExceedTheBudget(int delayTicks, int tolerated, int further) {
+        delayProposals(delayTicks);
+        sendRequests(tolerated, 46);
+        assertNoComplaint();
 
-        // If the primary becomes fast and then slow again, the delay is attributed to it.
-        delayProposals(primary -> 0);
-        assertThat(ask(2_500, 46, backupsHearOfQuickRequests ? world.all() : new int[] {1}))
-                .isEqualTo(2_500);
-        delayProposals(primary -> primary == 1 ? 45 : 0);
-        assertThat(ask(1_000, 46)).isLessThan(1_000);
-        world.tick(20);
-        assertThat(world.node(2).report().view()).isEqualTo(2);
+        sendRequests(further, 46);
+        assertThat(view()).isEqualTo(1);
+        sendRequests(50, 46);
+        assertThat(view()).isEqualTo(1);
     }
 
     @Test
-    void twoConsecutiveSlowPrimariesOfSevenAreReplaced() {
-        CoreHarness seven = new CoreHarness(7);
-        seven.delay =
-                letter -> letter.message() instanceof Proposal && letter.from().index() < 2 ? 45 : 0;
-        for (int i = 0; i < 20 && seven.node(6).report().view() < 2; i++) {
-            seven.submit(i % 4, 1 + i / 4, "op" + i, seven.all());
-            seven.tick(46);
-        }
-        assertThat(seven.node(6).report().view()).isEqualTo(2);
+    void delayWithinTheSlackIsTolerated() {
+        delayProposals(4);
+        sendRequests(300, 6);
+        assertNoComplaint();
     }
 
     @Test
-    void busyPrimaryIsNotReplaced() {
-        delayProposals(primary -> 45);
-        // Sixty operations every 46 ticks exceed the threshold of one full batch (100 operations) per 200 ticks.
-        String[] operations = new String[60];
-        Arrays.fill(operations, "bundled");
-        for (int i = 0; i < 40; i++) {
-            Signed<Request> bundle = bundle(i, operations);
-            for (int replica : world.all()) {
-                world.inFlight.add(new CoreHarness.Envelope(NodeId.client(i % 8), replica, bundle));
-            }
-            world.tick(46);
+    void promptRequestsDoNotHideLateOnes() {
+        for (int i = 0; i < 4; i++) {
+            delayProposals(44);
+            sendRequests(1, 46);
+            delayProposals(0);
+            sendRequests(30, 1);
         }
-        assertThat(world.node(0).executed).hasSizeGreaterThan(2_000);
-        assertThat(world.node(1).report().view()).isZero();
+        assertThat(view()).isEqualTo(1);
     }
 
-    private Signed<Request> bundle(int i, String... operations) {
-        List<Bytes> payloads = new ArrayList<>();
-        for (String operation : operations) {
-            payloads.add(Bytes.utf8(operation));
-        }
-        long first = 1 + (i / 8) * 60L;
-        return world.request(new Request(i % 8, CoreHarness.EPOCH, first, first, -1, payloads));
-    }
-
-    /** The test plays a primary that proposes promptly, but each batch takes a long time to commit. */
     @Test
-    void slowAgreementIsNotBlamedOnPrimary() {
-        world.node(0).up = false;
-        world.link = letter -> letter.from().isClient() || letter.message().type() == MessageType.CHECKPOINT;
-        for (int seq = 1; seq <= 16; seq++) {
-            Batch batch = new Batch(world.wallMillis(), List.of(world.request(1, seq, "op" + seq)));
-            for (int backup = 1; backup < 4; backup++) {
-                world.receive(backup, 0, world.proposal(0, seq, batch));
-            }
-            // The next request arrives while the votes are delayed, so the primary has no capacity for it.
-            world.submit(1, seq + 1, "op" + (seq + 1), 1, 2, 3);
-            world.deliver();
-            world.tick(40);
-            for (int backup = 1; backup < 4; backup++) {
-                for (int voter = 0; voter < 4; voter++) {
-                    world.receive(backup, voter, world.commit(voter, 0, seq, batch));
-                }
+    void concurrentRequestsAreChargedOnceForOneStall() {
+        delayProposals(44);
+        for (int client = 0; client < 8; client++) {
+            send(next(client), world.all());
+        }
+        delayProposals(0);
+        world.tick(100);
+        assertThat(world.node(1).executed).hasSize(8);
+        assertNoComplaint();
+    }
+
+    @Test
+    void budgetRefillsOverTime() {
+        delayProposals(44);
+        sendRequests(2, 46);
+        world.tick(25 * SlowPrimaryDetector.REFILL_DIVISOR);
+        sendRequests(1, 60);
+        assertNoComplaint();
+    }
+
+    @Test
+    void replicaGetsNoNewBudgetInItsNextView() {
+        delayProposals(44);
+        sendRequests(2, 46);
+        // The wait for a NEW-VIEW must not count as a pause of the backups, which would refill the budget.
+        CoreHarness.Delay proposals = world.delay;
+        world.delay = letter -> letter.message().type() == MessageType.NEW_VIEW ? 40 : proposals.ticks(letter);
+        for (int primary = 0; primary < 4; primary++) {
+            world.step(primary, new Input.ShutdownRequested());
+            world.tick(50);
+            if (primary < 3) {
+                sendRequests(1, 1);
             }
         }
-        assertThat(world.node(1).executed).hasSize(16);
+        assertThat(view()).isEqualTo(4);
+        sendRequests(1, 60);
+        assertThat(view()).isEqualTo(5);
+    }
+
+    /** Replica 1 receives the proposals late, and replica 2 the COMMIT that it needs instead of replica 1's. */
+    @Test
+    void delayThatLooksLikeSlowAgreementIsCharged() {
+        world.link = letter -> letter.message().type() != MessageType.DECISION;
+        world.delay = letter -> letter.from().equals(NodeId.replica(0))
+                        && (letter.to() == 1
+                                || (letter.to() == 2 && letter.message().type() == MessageType.COMMIT))
+                ? 24
+                : 0;
+        sendRequests(8, 46);
+        assertThat(view()).isEqualTo(1);
+    }
+
+    // The following tests play a Byzantine primary.
+
+    private void propose(Batch batch) {
+        propose(++lastSeq, batch);
+    }
+
+    private void propose(long seq, Batch batch) {
         for (int backup = 1; backup < 4; backup++) {
-            assertThat(world.node(backup).report().view()).isZero();
+            world.receive(backup, 0, world.proposal(0, seq, batch));
         }
+        world.deliver();
     }
 
-    @Test
-    void byzantineBackupCannotMakePrimaryLookSlow() {
-        // Replica 3 colludes with a client and forwards its requests to the backups, but not to the primary.
-        world.node(3).up = false;
-        for (int i = 1; i <= 24; i++) {
-            Signed<Request> request = world.request(1, i, "op" + i);
-            world.receive(1, 3, request);
-            world.receive(2, 3, request);
-            world.tick(46);
-        }
-        assertThat(world.node(1).executed).hasSizeGreaterThan(20);
-        assertThat(world.node(1).report().view()).isZero();
-        assertThat(world.node(2).report().view()).isZero();
+    private Batch batch(Signed<Request> request, String keySeed) {
+        return world.genesis.hasAdministrators()
+                ? new Batch(
+                        world.wallMillis(),
+                        List.of(request),
+                        List.of(signer(keySeed).publicKey()))
+                : new Batch(world.wallMillis(), List.of(request));
     }
 
-    @Test
-    void nullRequestsDoNotHideSlowPrimary() {
-        aSlowPrimaryIsNotHiddenBy(Batch.NULL, 0);
-    }
-
-    @Test
-    void replayedRequestsDoNotHideSlowPrimary() {
-        String[] operations = new String[60];
-        Arrays.fill(operations, "long executed");
-        Batch old = new Batch(world.wallMillis(), List.of(bundle(0, operations)));
-        order(1, old, true);
-        assertThat(world.node(1).executed).hasSize(60);
-        aSlowPrimaryIsNotHiddenBy(old, 1);
-    }
-
-    @Test
-    void forgedRequestsDoNotHideSlowPrimary() {
-        List<Registration> clients = new ArrayList<>();
-        for (int id = 0; id < 8; id++) {
-            clients.add(new Registration(id, signer("client " + id).publicKey(), "", Rights.ALL, true, 1));
-        }
-        world = new CoreHarness(4, CoreHarness.PARAMETERS, new GenesisRegistry(1, clients, List.of()));
-        String[] operations = new String[60];
-        Arrays.fill(operations, "forged");
-        Request statement = bundle(0, operations).statement();
-        Signed<Request> forged = new Sealer(CoreHarness.CLUSTER, statement.signer(), signer("the primary's own"))
-                .seal(statement)
-                .message();
-        aSlowPrimaryIsNotHiddenBy(batch(forged, "the primary's own"), 0);
-        assertThat(world.node(1).executed).isNotEmpty().doesNotContain("forged");
+    private Batch batch(Signed<Request> request) {
+        return batch(request, "client " + request.statement().client());
     }
 
     private Signer signer(String seed) {
         return world.scheme.signer(Digest.of(Bytes.utf8(seed)).toBytes());
     }
 
-    private Batch batch(Signed<Request> request, String seed) {
-        return world.genesis.hasAdministrators()
-                ? new Batch(
-                        world.wallMillis(),
-                        List.of(request),
-                        List.of(signer(seed).publicKey()))
-                : new Batch(world.wallMillis(), List.of(request));
-    }
-
-    private void aSlowPrimaryIsNotHiddenBy(Batch idle, int ordered) {
+    /** Delays requests of client 0 by 40 ticks each, and proposes a batch on every tick in between. */
+    private long viewAfterDelaysBehind(IntFunction<Batch> cover) {
         world.node(0).up = false;
-        world.link = letter -> letter.from().isClient() || letter.message().type() == MessageType.CHECKPOINT;
-        int seq = ordered;
-        int ticks = 0;
-        for (int i = 1; ticks < 1_000 && world.node(1).report().view() == 0; i++) {
-            Signed<Request> request = world.submit(1, i, "op" + i, 1, 2, 3);
-            world.deliver();
-            // A useless batch is always in flight. It commits together with the real batch, which is 45 ticks late.
-            seq++;
-            order(seq, idle, false);
-            world.tick(45);
-            ticks += 45;
-            order(seq, idle, true);
-            seq++;
-            order(seq, batch(request, "client 1"), true);
+        for (int i = 0; i < 5 && view() == 0; i++) {
+            Signed<Request> request = next(0);
+            send(request, 1, 2, 3);
+            for (int tick = 0; tick < 40; tick++) {
+                propose(cover.apply(tick));
+                world.tick(1);
+            }
+            propose(batch(request));
+            world.tick(10);
         }
-        assertThat(ticks).isBetween(199, 300);
+        return view();
     }
 
-    private void order(int seq, Batch batch, boolean decide) {
-        for (int backup = 1; backup < 4; backup++) {
-            world.receive(backup, 0, world.proposal(0, seq, batch));
+    private void assertDelayIsNotHiddenBy(Supplier<Batch> cover) {
+        assertThat(viewAfterDelaysBehind(tick -> cover.get())).isEqualTo(1);
+    }
+
+    @Test
+    void colludingClientDoesNotHideTheDelay() {
+        assertDelayIsNotHiddenBy(() -> batch(next(1, 1, 25_000)));
+    }
+
+    @Test
+    void laterRequestsOfTheSameClientDoNotHideTheDelay() {
+        assertDelayIsNotHiddenBy(() -> batch(next(0)));
+    }
+
+    @Test
+    void nullRequestsDoNotHideTheDelay() {
+        assertDelayIsNotHiddenBy(() -> Batch.NULL);
+    }
+
+    @Test
+    void replayedRequestsDoNotHideTheDelay() {
+        world.node(0).up = false;
+        Batch old = batch(next(0));
+        propose(old);
+        assertDelayIsNotHiddenBy(() -> old);
+    }
+
+    @Test
+    void forgedRequestsDoNotHideTheDelay() {
+        List<Registration> clients = new ArrayList<>();
+        for (int id = 0; id < 8; id++) {
+            clients.add(new Registration(id, signer("client " + id).publicKey(), "", Rights.ALL, true, 1));
         }
-        if (decide) {
+        world = new CoreHarness(4, CoreHarness.PARAMETERS, new GenesisRegistry(1, clients, List.of()));
+        Request statement = new Request(0, CoreHarness.EPOCH + 1, 1, 1, -1, List.of(Bytes.utf8("forged")));
+        Signed<Request> forged = new Sealer(CoreHarness.CLUSTER, statement.signer(), signer("the primary's own"))
+                .seal(statement)
+                .message();
+        assertDelayIsNotHiddenBy(() -> batch(forged, "the primary's own"));
+        assertThat(world.node(1).executed).isNotEmpty().doesNotContain("forged");
+    }
+
+    @Test
+    void loadOnTheBackupsExcusesOnlyBatchesThatAreInTurn() {
+        assertDelayIsNotHiddenBy(() -> {
+            world.wallMillis += 2L * world.parameters.tickMillis();
+            return batch(next(1));
+        });
+    }
+
+    /** Each of the seven clients sends enough bytes for six ticks of transit. */
+    @Test
+    void roundOfOtherClientsIsNotCharged() {
+        viewAfterDelaysBehind(tick -> tick < 7 ? batch(next(1 + tick, 1, 250_000)) : Batch.NULL);
+        assertNoComplaint();
+    }
+
+    /** A request beyond the session's window is never settled, so the primary can propose it again and again. */
+    @Test
+    void replayedProbeDoesNotHideTheDelay() {
+        Request probe = new Request(0, CoreHarness.EPOCH - 1, 1, 1L << 40, -1, List.of(Bytes.utf8("probe")));
+        assertDelayIsNotHiddenBy(() -> batch(world.request(probe)));
+    }
+
+    /** A client of release 0.4.0 sends only a sample of its requests to the backups. */
+    @Test
+    void earlierRequestThatTheBackupsDoNotKnowDoesNotHideTheDelay() {
+        world.node(0).up = false;
+        for (int i = 0; i < 5 && view() == 0; i++) {
+            Signed<Request> unknown = next(0);
+            Signed<Request> sampled = next(0);
+            send(sampled, 1, 2, 3);
+            world.tick(40);
+            propose(batch(unknown));
+            propose(batch(sampled));
+            world.tick(10);
+        }
+        assertThat(view()).isEqualTo(1);
+    }
+
+    @Test
+    void closingTheConnectionsBrieflyDoesNotHideTheDelay() {
+        world.node(0).up = false;
+        for (int i = 0; i < 10 && view() == 0; i++) {
+            Signed<Request> request = next(0);
+            IntStream.range(1, 4).forEach(backup -> world.step(backup, new Input.ConnectionChanged(0, false)));
+            send(request, 1, 2, 3);
+            IntStream.range(1, 4).forEach(backup -> world.step(backup, new Input.ConnectionChanged(0, true)));
+            world.tick(19);
+            propose(batch(request));
+            world.tick(10);
+        }
+        assertThat(view()).isEqualTo(1);
+    }
+
+    /** Thirty batches behind a gap each spend one tick in the COMMIT phase. */
+    @Test
+    void batchesBehindAGapDoNotLengthenTheDeadline() {
+        world = new CoreHarness(
+                4,
+                CoreHarness.PARAMETERS.toBuilder()
+                        .checkpointInterval(64)
+                        .window(256)
+                        .build());
+        world.node(0).up = false;
+        world.delay = letter -> letter.message().type() == MessageType.COMMIT ? 2 : 0;
+        for (int i = 0; i < 8 && view() == 0; i++) {
+            Signed<Request> request = next(0);
+            send(request, 1, 2, 3);
+            world.tick(30);
+            long own = lastSeq + 1;
+            lastSeq += 2;
+            IntStream.range(0, 30).forEach(unused -> propose(Batch.NULL));
+            world.tick(3);
+            propose(own, batch(request));
+            world.tick(3);
+            propose(own + 1, Batch.NULL);
+            world.tick(10);
+        }
+        assertThat(view()).isEqualTo(1);
+    }
+
+    /** Replica 3 receives only STATUS messages, and the primary signs no checkpoint. */
+    @Test
+    void checkpointThatThePrimaryBlocksDoesNotExcuseIt() {
+        world = new CoreHarness(
+                4,
+                CoreHarness.PARAMETERS.toBuilder()
+                        .checkpointInterval(16)
+                        .window(64)
+                        .build());
+        world.link = letter -> letter.to() == 3
+                ? letter.message() instanceof Status
+                : !(letter.from().equals(NodeId.replica(0)) && letter.message().type() == MessageType.CHECKPOINT)
+                        && letter.message().type() != MessageType.STABLE_PROOF;
+        sendRequests(32, 1);
+        delayProposals(30);
+        sendRequests(6, 46);
+        assertThat(world.sent)
+                .anyMatch(letter -> letter.message() instanceof Status status && status.isSlowPrimaryReport());
+    }
+
+    @Test
+    void relayingARequestDoesNotHideItFromTheBackups() {
+        world.node(0).up = false;
+        for (int i = 0; i < 10 && view() == 0; i++) {
+            Signed<Request> request = next(0);
             for (int backup = 1; backup < 4; backup++) {
-                for (int voter = 0; voter < 4; voter++) {
-                    world.receive(backup, voter, world.commit(voter, 0, seq, batch));
+                world.receive(backup, 0, request);
+            }
+            send(request, 1, 2, 3);
+            world.tick(19);
+            propose(batch(request));
+            world.tick(10);
+        }
+        assertThat(view()).isEqualTo(1);
+    }
+
+    // The following tests have a correct primary.
+
+    @Test
+    void slowNetworkIsNotBlamedOnPrimary() {
+        world.delay = letter -> letter.from().isReplica() ? 8 : 0;
+        sendRequests(60, 30);
+        assertNoComplaint();
+    }
+
+    @Test
+    void waitForCheckpointIsNotBlamedOnPrimary() {
+        world = new CoreHarness(
+                4,
+                CoreHarness.PARAMETERS.toBuilder()
+                        .checkpointInterval(1)
+                        .window(2)
+                        .pipelineDepth(1)
+                        .build());
+        world.delay = letter -> letter.message().type() == MessageType.CHECKPOINT ? 15 : 0;
+        sendRequests(1, 3);
+        sendRequests(60, 15);
+        assertNoComplaint();
+    }
+
+    @ParameterizedTest
+    @ValueSource(booleans = {true, false})
+    void primaryMayBeAsBusyAsTheBackups(boolean atTheSameTime) {
+        delayProposals(24);
+        for (int i = 0; i < 20; i++) {
+            send(next(0), world.all());
+            world.tick(atTheSameTime ? 1 : 30);
+            world.wallMillis += atTheSameTime ? 110 : 140;
+            world.tick(1);
+            world.wallMillis += atTheSameTime ? 110 : 0;
+            world.tick(30);
+        }
+        assertNoComplaint();
+    }
+
+    /** The backups receive only the first or only the last request of a backlog that takes 48 ticks. */
+    @ParameterizedTest
+    @ValueSource(booleans = {true, false})
+    void backlogOfAClientIsNotBlamedOnPrimary(boolean lowestArrivesLast) {
+        world = new CoreHarness(
+                4,
+                CoreHarness.unbatchedParameters().toBuilder().pipelineDepth(1).build());
+        delayProposals(1);
+        for (int i = 0; i < 10; i++) {
+            List<Signed<Request>> backlog = new ArrayList<>();
+            for (int j = 0; j < 48; j++) {
+                backlog.add(next(0));
+            }
+            Signed<Request> last = backlog.remove(lowestArrivesLast ? 0 : 47);
+            backlog.forEach(request -> send(request, 0));
+            send(last, 1, 2, 3);
+            world.tick(60);
+        }
+        assertThat(world.node(1).executed).hasSize(480);
+        assertNoComplaint();
+    }
+
+    /** The primary promptly rejects every copy of a request beyond the window, until a later request settles it. */
+    @Test
+    void requestThatIsQueuedAgainGetsANewDeadline() {
+        delayProposals(1);
+        List<Bytes> operations = List.of(Bytes.utf8("op"));
+        for (long lowest = 1; lowest < 50_000; lowest += 5_001) {
+            Signed<Request> early =
+                    world.request(new Request(1, CoreHarness.EPOCH, lowest, lowest + 5_000, -1, operations));
+            for (int tick = 0; tick < 34; tick++) {
+                if (tick == 30) {
+                    send(
+                            world.request(
+                                    new Request(1, CoreHarness.EPOCH, lowest + 5_001, lowest + 5_001, -1, operations)),
+                            0);
                 }
+                send(early, 1, 2, 3);
+                world.tick(1);
             }
         }
-        world.inFlight.clear();
-    }
-
-    /** Submits requests that wait on each backup for 45 ticks in which no batch is in flight. */
-    private void askSlowly(int requests) {
-        for (int i = 0; i < requests; i++) {
-            number++;
-            world.submit(number % 4, 1 + number / 4, "op" + number, world.all());
-        }
-        world.deliver();
-        world.tick(50);
+        assertThat(world.node(1).executed).hasSize(10);
+        assertNoComplaint();
     }
 
     @Test
-    void idleTimeDoesNotCountTowardPeriod() {
-        world.tick(999);
-        delayProposals(primary -> 45);
-        askSlowly(4);
-        world.tick(100);
-        assertThat(world.node(1).report().view()).as("150 ticks of a period").isZero();
-        world.tick(60);
-        assertThat(world.node(1).report().view()).as("the period is over").isEqualTo(1);
-    }
-
-    @Test
-    void occasionalSlowRequestsDoNotAccumulate() {
-        delayProposals(primary -> 45);
-        for (int i = 0; i < 12; i++) {
-            askSlowly(1);
-            world.tick(SlowPrimaryDetector.PERIODS_MAX * 200 / 2 - 50);
+    void byzantineBackupCannotMakePrimaryLookSlow() {
+        // Replica 3 colludes with a client and forwards its requests to the backups, but not to the primary.
+        world.node(3).up = false;
+        for (int i = 0; i < 24; i++) {
+            Signed<Request> request = next(1);
+            world.receive(1, 3, request);
+            world.receive(2, 3, request);
+            world.tick(46);
         }
-        assertThat(world.node(1).report().view()).isZero();
-    }
-
-    @Test
-    void requestsForwardedWhileDisconnectedAreNotMeasured() {
-        world.link = letter -> letter.to() != 0;
-        for (int id = 1; id < 4; id++) {
-            world.step(id, new Input.PeerNotConnected(0));
-        }
-        for (int i = 0; i < 8; i++) {
-            number++;
-            world.submit(number % 4, 1 + number / 4, "op" + number, 1, 2, 3);
-        }
-        world.deliver();
-        world.tick(60);
-        world.link = letter -> true;
-        for (int id = 1; id < 4; id++) {
-            world.step(id, new Input.ConnectionChanged(0, true));
-        }
-        world.tick(400);
-        assertThat(world.node(1).executed).hasSize(8);
-        assertThat(world.node(1).report().view()).isZero();
+        assertThat(world.node(1).executed).hasSizeGreaterThan(20);
+        assertNoComplaint();
     }
 }

@@ -39,15 +39,15 @@ class RequestQueueTest {
     }
 
     @Test
-    void clientsAreServedRoundRobinInArrivalOrder() {
+    void clientsAreServedRoundRobinInTheOrderOfTheirNumbers() {
         for (int i = 1; i <= 3; i++) {
             queue.offer(request(1, i), 0);
         }
         queue.offer(request(5, 9), 0);
         queue.offer(request(5, 1), 0);
         queue.offer(request(3, 1), 0);
-        assertThat(take(4)).containsExactly("1/1", "3/1", "5/9", "1/2");
-        assertThat(take(4)).containsExactly("5/1", "1/3");
+        assertThat(take(4)).containsExactly("1/1", "3/1", "5/1", "1/2");
+        assertThat(take(4)).containsExactly("5/9", "1/3");
         assertThat(take(4)).isEmpty();
         assertThat(queue.hasUnproposed()).isFalse();
     }
@@ -154,6 +154,24 @@ class RequestQueueTest {
         queue.onExecuted(last, 1);
         Request next = new Request(1, CoreHarness.EPOCH, 1, 1_000, -1, large);
         assertThat(queue.offer(world.request(next), 0)).isEqualTo(RequestQueue.OfferResult.ADDED);
+    }
+
+    /** Otherwise, a client could make a correct primary drop a request that a backup is timing. */
+    @Test
+    void largeRequestsDoNotDisplaceSmallForwardedOnes() {
+        List<Bytes> large = Collections.nCopies(4, Bytes.copyOf(new byte[(256 << 10) - 200]));
+        for (int client = 0; client < 8; client++) {
+            for (int i = 0; i < 16; i++) {
+                queue.offer(world.request(new Request(client, CoreHarness.EPOCH, 1, 100 + 4L * i, -1, large)), 0);
+            }
+            for (int number = 1; number <= 40 && client == 0; number++) {
+                assertThat(queue.offer(world.request(0, number, "x".repeat(1_000)), 2, 0))
+                        .isEqualTo(RequestQueue.OfferResult.ADDED);
+            }
+        }
+        assertThat(queue.all())
+                .filteredOn(request -> request.statement().firstNumber() < 100)
+                .hasSize(40);
     }
 
     @Test

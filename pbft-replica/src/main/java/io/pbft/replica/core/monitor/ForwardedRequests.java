@@ -1,0 +1,246 @@
+package io.pbft.replica.core.monitor;
+
+import io.pbft.crypto.Digest;
+import io.pbft.protocol.message.Batch;
+import io.pbft.protocol.message.PrePrepare;
+import io.pbft.protocol.message.RequestNotice;
+import io.pbft.protocol.message.Signed;
+import io.pbft.protocol.message.client.Request;
+import io.pbft.replica.core.state.ReplicaState;
+import io.pbft.replica.core.state.Slot;
+import java.util.ArrayDeque;
+import java.util.ArrayList;
+import java.util.Deque;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.TreeMap;
+import java.util.TreeSet;
+
+/**
+ * Times the requests that this backup forwarded, and reports by how much they miss their deadlines (rule: slow primary). Not
+ * thread-safe.
+ *
+ * <p>A correct primary serves the clients round-robin, and each session in the order of its numbers. Only requests that such
+ * a primary could have put first extend a deadline. A primary therefore gains little by keeping itself busy.
+ */
+final class ForwardedRequests {
+    /** The requests of one client that may come first: its turn in the round, and those that were already in transit. */
+    static final int TURNS_PER_ROUND = 4;
+
+    /** The most requests that a correct client has in flight. */
+    private static final int TIMED_PER_CLIENT_MAX = 16;
+
+    private static final int SERVED_REMEMBERED_MAX = 256;
+
+    private static final long NEVER = Long.MAX_VALUE;
+
+    private final class Wait {
+        final Request request;
+
+        /** Identifies the entry in the queue. A request that is executed without being settled can be queued again. */
+        final long arrivalNumber;
+
+        final long startTick;
+        final long reportedMicrosAtStart;
+
+        /** The recent requests that started a round. A request that is never settled could otherwise be replayed. */
+        final Set<Digest> served = new TreeSet<>();
+
+        long extensionMicros;
+
+        /** The number of the first proposal in the current round. A round ends when the request's own client is served. */
+        long roundStart;
+
+        long servedInProposal = NEVER;
+
+        /** The first sequence number that the primary used out of turn. */
+        long outOfTurnSeq = NEVER;
+
+        Wait(Request request) {
+            this.request = request;
+            this.arrivalNumber = state.queue.arrivalNumber(request);
+            this.startTick = state.currentTick();
+            this.reportedMicrosAtStart = reportedMicros;
+            this.roundStart = nextProposal;
+        }
+
+        boolean isQueued() {
+            return state.queue.arrivalNumber(request) == arrivalNumber;
+        }
+    }
+
+    private final ReplicaState state;
+    private final DelayAllowance allowance;
+    private final Map<Integer, List<Wait>> waitsByClient = new TreeMap<>();
+
+    /** For each client, the numbers of the proposals with its last turns. They are recorded only while requests wait. */
+    private final Map<Integer, Deque<Long>> turnsByClient = new TreeMap<>();
+
+    private long nextProposal;
+    private long checkedUpToSeq;
+
+    /** The sum of all reported delays. Requests that wait at the same time report their common delay only once. */
+    private long reportedMicros;
+
+    ForwardedRequests(ReplicaState state, DelayAllowance allowance) {
+        this.state = state;
+        this.allowance = allowance;
+    }
+
+    boolean isEmpty() {
+        return waitsByClient.isEmpty();
+    }
+
+    /** Starts to time a request, unless it is timed already or a correct primary might reject it. */
+    void add(Request request) {
+        // The primary may still have a conflicting request queued that this backup has just executed.
+        RequestNotice firstOperation =
+                new RequestNotice(request.client(), request.epoch(), request.firstNumber(), 1, false);
+        if (state.clientTable.isSettled(firstOperation)
+                || !state.queue.isWithinSourceShare(request.client(), state.quorum.replicas() + 1)) {
+            return;
+        }
+        List<Wait> waits = waitsByClient.computeIfAbsent(request.client(), client -> new ArrayList<>());
+        if (waits.size() < TIMED_PER_CLIENT_MAX && !contains(waits, request)) {
+            waits.add(new Wait(request));
+        }
+    }
+
+    private boolean contains(List<Wait> waits, Request request) {
+        return waits.stream().anyMatch(wait -> wait.request.digest().equals(request.digest()));
+    }
+
+    /** Extends the deadlines for an accepted proposal. {@code requests} are those of its requests that need execution. */
+    void onProposed(long seq, Batch batch, List<Request> requests) {
+        if (waitsByClient.isEmpty()) {
+            turnsByClient.clear();
+            return;
+        }
+        startRoundsOfServedClients(seq, requests);
+        TreeMap<Long, Long> extensions = extensionsByRoundStart(requests);
+        long nullMicros = batch.requests().isEmpty() ? allowance.nullRequestMicros() : 0;
+        for (List<Wait> waits : waitsByClient.values()) {
+            for (Wait wait : waits) {
+                Map.Entry<Long, Long> extension = extensions.floorEntry(wait.roundStart);
+                wait.extensionMicros += extension == null ? nullMicros : extension.getValue();
+                if (extension == null && nullMicros == 0) {
+                    wait.outOfTurnSeq = Math.min(wait.outOfTurnSeq, seq);
+                }
+            }
+        }
+        nextProposal++;
+    }
+
+    private void startRoundsOfServedClients(long seq, List<Request> requests) {
+        Set<Digest> proposedBefore = null;
+        for (Request request : requests) {
+            List<Wait> waits = waitsByClient.getOrDefault(request.client(), List.of());
+            for (Wait wait : waits) {
+                boolean isLater =
+                        request.epoch() == wait.request.epoch() && request.firstNumber() >= wait.request.firstNumber();
+                if (isLater || wait.servedInProposal == nextProposal || wait.served.contains(request.digest())) {
+                    continue;
+                }
+                proposedBefore = proposedBefore == null ? requestsInOtherSlots(seq) : proposedBefore;
+                if (!proposedBefore.contains(request.digest())) {
+                    startRound(wait, request, contains(waits, request));
+                }
+            }
+        }
+    }
+
+    private void startRound(Wait wait, Request served, boolean wasTimed) {
+        wait.servedInProposal = nextProposal;
+        wait.roundStart = nextProposal;
+        wait.outOfTurnSeq = NEVER;
+        if (!wasTimed) {
+            // The client has a backlog on the primary, which may need one batch for every few requests.
+            wait.extensionMicros += allowance.ownMicros(served);
+        }
+        if (wait.served.size() == SERVED_REMEMBERED_MAX) {
+            wait.served.clear();
+        }
+        wait.served.add(served.digest());
+    }
+
+    private Set<Digest> requestsInOtherSlots(long seq) {
+        Set<Digest> digests = new TreeSet<>();
+        for (Slot slot : state.log.unexecutedSlots()) {
+            Signed<PrePrepare> accepted = slot.prePrepareAcceptedIn(state.view());
+            if (accepted != null && slot.seq != seq) {
+                slot.proposal(accepted).batch().requests().stream()
+                        .filter(request ->
+                                waitsByClient.containsKey(request.statement().client()))
+                        .forEach(request -> digests.add(request.statement().digest()));
+            }
+        }
+        return digests;
+    }
+
+    /**
+     * Records the turns in a proposal. Returns the extension that it justifies for a round that started at a key of the map or
+     * later. The earlier a round started, the more clients have used up their turns in it.
+     */
+    private TreeMap<Long, Long> extensionsByRoundStart(List<Request> requests) {
+        TreeMap<Long, Long> extensions = new TreeMap<>();
+        for (Request request : requests) {
+            Deque<Long> turns = turnsByClient.computeIfAbsent(request.client(), client -> new ArrayDeque<>());
+            extensions.merge(turns.isEmpty() ? 0 : turns.getLast() + 1, DelayAllowance.SIGNATURE_MICROS, Long::sum);
+            long firstRoundWithTurn = turns.size() < TURNS_PER_ROUND ? 0 : turns.removeFirst() + 1;
+            extensions.merge(firstRoundWithTurn, allowance.turnMicros(request), Long::sum);
+            turns.addLast(nextProposal);
+        }
+        long sum = 0;
+        for (Map.Entry<Long, Long> entry : extensions.entrySet()) {
+            sum += entry.getValue();
+            entry.setValue(sum);
+        }
+        return extensions;
+    }
+
+    /** Advances one tick, and returns the delay of the requests that were executed since the previous one. */
+    long tick() {
+        long excusedMicros = allowance.pauseMicros() + (allowance.awaitsCheckpoint() ? allowance.tickMicros() : 0);
+        if (excusedMicros == 0 && checkedUpToSeq == state.lastExecuted()) {
+            return 0;
+        }
+        checkedUpToSeq = state.lastExecuted();
+        long before = reportedMicros;
+        waitsByClient.values().removeIf(waits -> {
+            waits.removeIf(wait -> advance(wait, excusedMicros));
+            return waits.isEmpty();
+        });
+        return reportedMicros - before;
+    }
+
+    /** Returns whether the wait has ended. */
+    private boolean advance(Wait wait, long excusedMicros) {
+        // Batches beyond the request's turn can keep this replica busy too, so they excuse nothing.
+        if (state.lastExecuted() - state.parameters.pipelineDepth() < wait.outOfTurnSeq) {
+            wait.extensionMicros += excusedMicros;
+        }
+        if (state.clientTable.isSettled(wait.request)) {
+            report(wait);
+            return true;
+        }
+        return !wait.isQueued();
+    }
+
+    private void report(Wait wait) {
+        long waitedMicros = (state.currentTick() - wait.startTick - 1) * allowance.tickMicros();
+        long lateMicros = waitedMicros - allowance.ownMicros(wait.request) - wait.extensionMicros;
+        reportedMicros = Math.max(reportedMicros, wait.reportedMicrosAtStart + lateMicros);
+    }
+
+    /** Ends all waits, and returns their delay so far. */
+    long clear() {
+        long before = reportedMicros;
+        waitsByClient.values().stream()
+                .flatMap(List::stream)
+                .filter(Wait::isQueued)
+                .forEach(this::report);
+        waitsByClient.clear();
+        return reportedMicros - before;
+    }
+}
