@@ -4,7 +4,7 @@ package io.pbft.simulator;
 public final class OptionError extends IllegalArgumentException {
     private static final long serialVersionUID = 1L;
 
-    OptionError(String option, String expected, String found) {
+    public OptionError(String option, String expected, String found) {
         super(option + ": expected " + expected + ", found '" + found + "'");
     }
 

@@ -442,6 +442,11 @@ public record SimOptions(
             return this;
         }
 
+        public Builder parameters(ProtocolParameters value) {
+            parameters = value;
+            return this;
+        }
+
         Builder byzantine(int replica, String behaviours) {
             byzantineReplicas.put(
                     replica, BehaviourSpec.parseAll("--byzantine", behaviours, BehaviourSpec.REPLICA_BEHAVIOURS));

@@ -2,8 +2,13 @@ package io.pbft.simulator;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.pbft.protocol.NodeId;
 import io.pbft.protocol.ProtocolParameters;
-import io.pbft.simulator.node.DistantLoad;
+import io.pbft.simulator.check.RunCheckers;
+import io.pbft.simulator.node.FixedRateClient;
+import io.pbft.simulator.node.ReplicaNode;
+import io.pbft.simulator.node.World;
+import java.util.ArrayList;
 import java.util.List;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -15,29 +20,37 @@ class DistantLoadTest {
 
     private static final int JITTER_MILLIS = 10;
 
-    private static DistantLoad start(String diskLatency) {
+    private static void assertWritesWaitOnlyForTheClientsPace(String diskLatency, int count) {
         String line = "--topology wan5 --gst 0ms --clients 3 --latency 100us..2ms --disk-latency " + diskLatency;
-        SimOptions.Builder options = SimOptions.parse(List.of(line.split(" "))).toBuilder();
-        options.parameters = ProtocolParameters.DEFAULT;
-        return new DistantLoad(options.build(), 2);
-    }
+        SimOptions options = SimOptions.parse(List.of(line.split(" ")));
+        World world = new World(
+                options.toBuilder().parameters(ProtocolParameters.DEFAULT).build(), false);
+        List<ReplicaNode> replicas = new ArrayList<>();
+        RunCheckers checks = new RunCheckers(world, replicas::get);
+        for (int id = 0; id < options.replicas(); id++) {
+            replicas.add(new ReplicaNode(world, id, false, world.takeSealer(NodeId.replica(id)), true, checks));
+        }
+        FixedRateClient client = new FixedRateClient(world, 2, checks);
+        replicas.forEach(replica -> replica.start(false));
+        client.start();
 
-    private static void assertWritesWaitOnlyForTheClientsPace(DistantLoad load, int count) {
-        List<Long> millis = load.write(count, 100);
-        long alone = load.write(1, 1).get(0);
+        List<Long> millis = client.write(count, 10_000);
+        long alone = client.write(1, 0).get(0);
 
+        assertThat(checks.findings().violations()).isEmpty();
+        assertThat(alone).isLessThan(1_000);
         assertThat(millis.get(count - 1)).isLessThanOrEqualTo(alone + CLIENT_PACE_MILLIS + JITTER_MILLIS);
     }
 
     @Test
     void firstWritesOfANewPrimaryDoNotWaitForALatencySample() {
-        assertWritesWaitOnlyForTheClientsPace(start("1ms..2ms"), 50);
+        assertWritesWaitOnlyForTheClientsPace("1ms..2ms", 50);
     }
 
     /** The run has more batches than the window, and the disks make agreement longer than two round trips. */
     @Test
     @Tag("slow")
     void steadyWritesWaitNeitherForCheckpointsNorForLatencySamples() {
-        assertWritesWaitOnlyForTheClientsPace(start("30ms..30ms"), 900);
+        assertWritesWaitOnlyForTheClientsPace("30ms..30ms", 900);
     }
 }

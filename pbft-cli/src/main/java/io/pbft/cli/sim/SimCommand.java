@@ -33,7 +33,7 @@ import picocli.CommandLine.Spec;
                     + " failed."
         },
         customSynopsis = {"pbft sim [OPTIONS]", "pbft sim campaign --seeds A..B [--shard K/M] [OPTIONS]"},
-        subcommands = {SimCampaignCommand.class, SimScaleCommand.class},
+        subcommands = {SimCampaignCommand.class, SimAttackCommand.class, SimScaleCommand.class},
         footer = {
             "Times are in milliseconds unless they have a unit: 300us, 1.5s. IDs start",
             "at 0. docs/how-to/simulate.md explains every option.",

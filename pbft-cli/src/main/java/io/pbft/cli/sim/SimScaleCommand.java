@@ -49,11 +49,7 @@ final class SimScaleCommand implements Callable<Integer> {
 
     @Override
     public Integer call() {
-        Topology where = switch (topology) {
-            case "lan" -> Topology.LAN;
-            case "wan5" -> Topology.WAN5;
-            default -> throw CliException.usage("--topology: expected lan or wan5, found " + topology);
-        };
+        Topology where = SimArguments.parseTopology(topology);
         clusterSizes.forEach(n -> CliException.checkRange("--replicas", n, 4, 31));
         batchSizes.forEach(b -> CliException.checkRange("--batch", b, 1, 128));
         PrintWriter out = spec.commandLine().getOut();

@@ -17,7 +17,7 @@ public final class InFlightMessage {
     private @Nullable VerifierResult cachedVerdict;
     private @Nullable Verifier lastVerifier;
 
-    InFlightMessage(NodeId from, Message message, long contentHash) {
+    public InFlightMessage(NodeId from, Message message, long contentHash) {
         this.from = from;
         this.message = message;
         this.contentHash = contentHash;

@@ -5,7 +5,10 @@ import io.pbft.simulator.SimOptions;
 import io.pbft.simulator.SimResult;
 import io.pbft.simulator.Simulation;
 import io.pbft.simulator.SwarmGenerator;
+import io.pbft.simulator.attack.AttackPlan;
+import io.pbft.simulator.attack.AttackRun;
 import io.pbft.simulator.check.ViolationCollector;
+import io.pbft.simulator.world.Topology;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.function.LongFunction;
@@ -23,13 +26,15 @@ public final class BugSearch implements LongFunction<String> {
     private final List<String> words;
     private final boolean exactly;
     private final boolean charter;
+    private final AttackPlan attack;
     private final Pattern aim;
 
     /**
      * Creates a seed runner.
      *
      * @param options the command-line options that all runs share. If they include the word {@code exactly},
-     *     no faults or parameters are generated. The word {@code charter} selects {@link CharterScenario}
+     *     no faults or parameters are generated. The word {@code charter} selects {@link CharterScenario}, and the word
+     *     {@code attack} runs the {@link AttackPlan} after it for ten minutes
      * @param aim a regular expression; runs whose command line does not match it are skipped
      */
     public BugSearch(String options, String aim) {
@@ -37,7 +42,9 @@ public final class BugSearch implements LongFunction<String> {
         words = new ArrayList<>(List.of(options.split(" ")));
         exactly = words.remove(EXACTLY);
         charter = words.remove("charter");
-        base = SimOptions.parse(words);
+        int attackIndex = words.indexOf("attack");
+        attack = attackIndex < 0 ? null : AttackPlan.parse(words.get(attackIndex + 1));
+        base = SimOptions.parse(attack == null ? words : List.of());
     }
 
     private List<String> withSeed(long seed) {
@@ -48,6 +55,10 @@ public final class BugSearch implements LongFunction<String> {
 
     @Override
     public String apply(long seed) {
+        if (attack != null) {
+            AttackRun run = AttackRun.of(attack, Topology.LAN, 600);
+            return run.passed() ? "" : "latency: " + run;
+        }
         if (charter) {
             return CharterScenario.firstViolation(seed);
         }

@@ -1,0 +1,143 @@
+package io.pbft.simulator.attack;
+
+import io.pbft.simulator.OptionError;
+import io.pbft.simulator.world.SplitMix64;
+import java.util.Arrays;
+import java.util.EnumMap;
+import java.util.Locale;
+import java.util.Map;
+import java.util.stream.Collectors;
+
+/** The parameters of one attack. The text form lists those that differ from their defaults: {@code hold=60,mute=1}. */
+public final class AttackPlan {
+    /** Each parameter has a maximum, and the values that a search tries. The first of these is the default. */
+    enum Parameter {
+        /** The ID of the Byzantine replica. */
+        REPLICA(3, 0, 0, 0, 1, 2, 3),
+        /** The cluster's preferred primary, or 4 for none. */
+        PREFERRED(4, 4, 4, 4, 0, 1, 2, 3),
+        /** The region of the correct client. */
+        SITE(3, 0, 1, 2, 3),
+        /** The milliseconds between two writes of the correct client. */
+        INTERVAL(10_000, 100, 100, 50, 20),
+        /** The milliseconds by which the primary delays a request after a backup has forwarded it. */
+        HOLD(60_000, 0, 30, 40, 50, 60, 70, 90, 120, 160, 240, 320, 400, 480, 560, 950, 1_900, 3_800),
+        /** The primary delays the request (0), its proposal (1), or the votes that two backups need (2). */
+        DELAYED(2, 0, 1, 2),
+        /** The primary delays only one in this many requests. */
+        EVERY(1_000, 1, 1, 2, 5, 16),
+        /** If not 0, the primary delays requests only during the first half second of each period of this many seconds. */
+        PERIOD(3_600, 0, 0, 2, 20, 120),
+        /** The milliseconds by which the replica delays its NEW-VIEW. */
+        NEW_VIEW(60_000, 0, 950),
+        /** The ordinal of the {@link Adversary.FalseStatus} that the replica sends as a backup. */
+        STATUS(5, 0, 1, 2, 3, 4, 5),
+        /** If 1, the replica sends no replies and no CHECKPOINTs, and does not vote as a backup. */
+        MUTE(1, 0, 1),
+        /** If 1, the primary sends nothing to one backup. */
+        STARVE(1, 0, 0, 1),
+        /** If 1, the primary relays each delayed request to the backups before its client does. */
+        RELAY(1, 0, 0, 1),
+        /** The number of colluding client keys. */
+        CLIENTS(64, 0, 1, 1, 4),
+        /** The milliseconds between two bursts of a colluding client. */
+        BURST_INTERVAL(60_000, 200, 50, 1_000),
+        /** The requests in a burst. */
+        BURST(2_000, 1, 1, 4, 12),
+        /** The operations in each of those requests. */
+        OPERATIONS(1_024, 1, 1, 16),
+        /** The padding of each of those operations. */
+        BYTES(200_000, 0),
+        /** Colluding clients send to the primary (0), to all replicas (1), or the last request of a burst only to backups (2). */
+        ROUTE(2, 0, 1, 2);
+
+        private final int max;
+
+        @SuppressWarnings("ImmutableEnumChecker") // The array is never modified.
+        private final int[] candidates;
+
+        Parameter(int max, int... candidates) {
+            this.max = max;
+            this.candidates = candidates;
+        }
+
+        private int pick(long bits) {
+            return candidates[Math.floorMod(bits, candidates.length)];
+        }
+
+        private int min() {
+            return Arrays.stream(candidates).min().orElseThrow() > 0 ? 1 : 0;
+        }
+
+        private String label() {
+            return name().toLowerCase(Locale.ROOT).replace('_', '-');
+        }
+    }
+
+    private final Map<Parameter, Integer> values = new EnumMap<>(Parameter.class);
+
+    private AttackPlan() {
+        for (Parameter parameter : Parameter.values()) {
+            values.put(parameter, parameter.candidates[0]);
+        }
+    }
+
+    /** Returns a random plan. */
+    public static AttackPlan generate(long seed) {
+        AttackPlan plan = new AttackPlan();
+        plan.values.replaceAll((parameter, unused) ->
+                parameter.pick(SplitMix64.mix(seed, parameter.label().hashCode())));
+        return plan;
+    }
+
+    /** Returns a similar plan. About two parameters are drawn again, and the hold changes by up to a quarter. */
+    AttackPlan mutate(long seed) {
+        AttackPlan plan = new AttackPlan();
+        plan.values.replaceAll((parameter, unused) -> {
+            long bits = SplitMix64.mix(seed, parameter.label().hashCode(), 1);
+            return Math.floorMod(bits >> 32, 8) == 0 ? parameter.pick(bits) : get(parameter);
+        });
+        plan.values.put(
+                Parameter.HOLD, plan.get(Parameter.HOLD) * (75 + Math.floorMod(SplitMix64.mix(seed), 51)) / 100);
+        return plan;
+    }
+
+    /**
+     * Parses the text form.
+     *
+     * @throws OptionError if a parameter is unknown or out of range
+     */
+    public static AttackPlan parse(String text) {
+        AttackPlan plan = new AttackPlan();
+        for (String item : text.split(",", -1)) {
+            String[] words = item.split("=", 2);
+            Parameter parameter = Arrays.stream(Parameter.values())
+                    .filter(known -> words.length == 2 && known.label().equals(words[0]))
+                    .findFirst()
+                    .orElseThrow(
+                            () -> new OptionError("--plan", "NAME=NUMBER with one of the names " + labels(), item));
+            int value = words[1].matches("[0-9]{1,9}") ? Integer.parseInt(words[1]) : -1;
+            if (value < parameter.min() || value > parameter.max) {
+                throw new OptionError("--plan", words[0] + " from " + parameter.min() + " to " + parameter.max, item);
+            }
+            plan.values.put(parameter, value);
+        }
+        return plan;
+    }
+
+    private static String labels() {
+        return Arrays.stream(Parameter.values()).map(Parameter::label).collect(Collectors.joining(", "));
+    }
+
+    int get(Parameter parameter) {
+        return values.getOrDefault(parameter, 0);
+    }
+
+    @Override
+    public String toString() {
+        return Arrays.stream(Parameter.values())
+                .filter(parameter -> parameter == Parameter.REPLICA || get(parameter) != parameter.candidates[0])
+                .map(parameter -> parameter.label() + "=" + get(parameter))
+                .collect(Collectors.joining(","));
+    }
+}

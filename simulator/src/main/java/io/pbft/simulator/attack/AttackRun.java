@@ -1,0 +1,127 @@
+package io.pbft.simulator.attack;
+
+import io.pbft.protocol.NodeId;
+import io.pbft.protocol.ProtocolParameters;
+import io.pbft.replica.core.ReplicaReport;
+import io.pbft.simulator.SimOptions;
+import io.pbft.simulator.attack.AttackPlan.Parameter;
+import io.pbft.simulator.check.Check;
+import io.pbft.simulator.check.RunCheckers;
+import io.pbft.simulator.node.FixedRateClient;
+import io.pbft.simulator.node.ReplicaNode;
+import io.pbft.simulator.node.World;
+import io.pbft.simulator.world.Topology;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.List;
+import java.util.Locale;
+
+/**
+ * The result of one attack on four replicas with the default parameters, while a correct client writes at a fixed rate. The
+ * run checks that 99% of the writes complete within the bound (rule: slow primary). The safety checkers do not observe
+ * the replicas, because their cost grows quadratically with the length of a run. The core still checks its invariants.
+ *
+ * @param boundMillis 250 ms on a local network, and otherwise five times the 99th percentile without the attack
+ * @param latePercent the share of the writes that exceeded the bound
+ * @param halted whether a replica or the client failed an internal check
+ */
+public record AttackRun(
+        AttackPlan plan,
+        long boundMillis,
+        long percentile99Millis,
+        long maxMillis,
+        double latePercent,
+        long highestView,
+        boolean halted) {
+    private static final int REPLICAS = 4;
+    private static final int LAN_BOUND_MILLIS = 250;
+    private static final int DISTANT_BOUND_FACTOR = 5;
+    private static final int BASELINE_SECONDS = 20;
+
+    /** Client i is in region i, so the colluding clients use the IDs after the last region. */
+    private static final int FIRST_COLLUDING_CLIENT = 5;
+
+    public static AttackRun of(AttackPlan plan, Topology topology, int seconds) {
+        long bound = topology == Topology.LAN
+                ? LAN_BOUND_MILLIS
+                : DISTANT_BOUND_FACTOR * run(plan, topology, BASELINE_SECONDS, false, 0).percentile99Millis;
+        return run(plan, topology, seconds, true, bound);
+    }
+
+    private static AttackRun run(AttackPlan plan, Topology topology, int seconds, boolean attacked, long boundMillis) {
+        World world = new World(options(plan, topology), false);
+        List<ReplicaNode> replicas = new ArrayList<>();
+        RunCheckers checks = new RunCheckers(world, replicas::get);
+        int faulty = plan.get(Parameter.REPLICA);
+        for (int id = 0; id < REPLICAS; id++) {
+            replicas.add(new ReplicaNode(world, id, false, world.takeSealer(NodeId.replica(id)), false, checks));
+        }
+        int victim = plan.get(Parameter.SITE);
+        FixedRateClient client = new FixedRateClient(world, victim, checks);
+        if (attacked) {
+            Adversary.install(world, replicas.get(faulty), plan, victim);
+            for (int i = 0; i < plan.get(Parameter.CLIENTS); i++) {
+                ColludingClient colluder =
+                        new ColludingClient(world, plan, replicas.get(faulty), FIRST_COLLUDING_CLIENT + i);
+                world.eventQueue().scheduleAfter(1_000L * i, colluder::sendBursts);
+            }
+        }
+        replicas.forEach(replica -> replica.start(false));
+        client.start();
+        int intervalMillis = plan.get(Parameter.INTERVAL);
+        List<Long> millis = client.write(Math.max(1, seconds * 1_000 / intervalMillis), 1_000L * intervalMillis);
+        return new AttackRun(
+                plan,
+                boundMillis,
+                millis.get((millis.size() * 99 + 99) / 100 - 1),
+                millis.get(millis.size() - 1),
+                100.0 * millis.stream().filter(latency -> latency > boundMillis).count() / millis.size(),
+                replicas.stream()
+                        .flatMap(replica -> replica.report().stream())
+                        .mapToLong(ReplicaReport::view)
+                        .max()
+                        .orElse(0),
+                !replicas.stream().allMatch(ReplicaNode::isUp)
+                        || checks.findings().violations().stream()
+                                .anyMatch(violation -> violation.check() == Check.ROBUSTNESS));
+    }
+
+    private static SimOptions options(AttackPlan plan, Topology topology) {
+        int preferred = plan.get(Parameter.PREFERRED);
+        return SimOptions.parse(List.of("--topology", topology.name().toLowerCase(Locale.ROOT))).toBuilder()
+                .clients(FIRST_COLLUDING_CLIENT + plan.get(Parameter.CLIENTS))
+                .parameters(
+                        preferred < REPLICAS
+                                ? ProtocolParameters.DEFAULT.toBuilder()
+                                        .preferredPrimary(preferred)
+                                        .build()
+                                : ProtocolParameters.DEFAULT)
+                .build();
+    }
+
+    public boolean passed() {
+        return percentile99Millis <= boundMillis && !halted;
+    }
+
+    boolean isWorseThan(AttackRun other) {
+        return Comparator.comparing(AttackRun::halted)
+                        .thenComparingDouble(AttackRun::latePercent)
+                        .thenComparingDouble(run -> (double) run.percentile99Millis / run.boundMillis)
+                        .compare(this, other)
+                > 0;
+    }
+
+    @Override
+    public String toString() {
+        return String.format(
+                Locale.ROOT,
+                "99%% within %d ms, %.2f%% above the bound of %d ms, longest %d ms, %d views, --plan %s%s",
+                percentile99Millis,
+                latePercent,
+                boundMillis,
+                maxMillis,
+                highestView,
+                plan,
+                halted ? "; a node halted" : "");
+    }
+}

@@ -1,0 +1,87 @@
+package io.pbft.simulator.attack;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import io.pbft.simulator.OptionError;
+import io.pbft.simulator.world.Topology;
+import java.util.ArrayList;
+import java.util.List;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
+import org.junit.jupiter.params.provider.ValueSource;
+
+/** Tests that one Byzantine replica and its clients delay only few requests of a correct client (rule: slow primary). */
+class AttackTest {
+    private static AttackRun run(String plan, Topology topology, int seconds) {
+        AttackRun run = AttackRun.of(AttackPlan.parse(plan), topology, seconds);
+        assertThat(run.halted()).as("%s", run).isFalse();
+        return run;
+    }
+
+    @Test
+    void primaryThatWaitsForTheBackupsServesEveryRequestWithinTheBound() {
+        AttackRun run = run("hold=40,interval=10,relay=1,clients=1", Topology.LAN, 10);
+        assertThat(run.highestView()).isZero();
+        assertThat(run.percentile99Millis()).isGreaterThan(100);
+        assertThat(run.maxMillis()).isLessThanOrEqualTo(run.boundMillis());
+    }
+
+    @ParameterizedTest
+    @ValueSource(strings = {"hold=3800,clients=1,burst-interval=50,route=1", "hold=160,delayed=2,mute=1"})
+    void primaryThatDelaysForLongerIsReplaced(String plan) {
+        assertThat(run(plan, Topology.LAN, 10).highestView()).isEqualTo(1);
+    }
+
+    @Test
+    void falseStatusDoesNotMoveThePrimarysRole() {
+        assertThat(run("replica=3,preferred=0,status=1", Topology.LAN, 30).highestView())
+                .isZero();
+    }
+
+    @ParameterizedTest
+    @ValueSource(strings = {"LAN", "WAN5"})
+    void falseComplaintsAndColludingClientsDoNotReplaceACorrectPrimary(Topology topology) {
+        String plan = "replica=1,status=3,mute=1,clients=4,burst=12,burst-interval=200,route=2";
+        assertThat(run(plan, topology, 30).highestView()).isZero();
+    }
+
+    @Tag("slow")
+    @ParameterizedTest
+    @CsvSource(
+            delimiter = ' ',
+            value = {
+                "LAN replica=1,preferred=1,hold=3800,new-view=950,status=2,clients=1,burst-interval=1000",
+                "LAN replica=0,hold=320,delayed=2,period=120,mute=1",
+                "WAN5 replica=1,preferred=0,hold=950,new-view=950,status=2,mute=1"
+            })
+    void boundHoldsForThirtyMinutes(Topology topology, String plan) {
+        AttackRun run = run(plan, topology, 30 * 60);
+        assertThat(run.passed()).as("%s", run).isTrue();
+        assertThat(run.latePercent()).as("the attack has an effect").isPositive();
+    }
+
+    @Test
+    @Tag("slow")
+    void searchReturnsTheWorstOfItsTrials() {
+        List<AttackRun> trials = new ArrayList<>();
+        AttackPlan worst = AttackSearch.findWorst(5, 6, Topology.LAN, trials::add);
+        AttackRun repeated = run(worst.toString(), Topology.LAN, 60);
+        assertThat(trials)
+                .hasSize(6)
+                .noneMatch(trial -> trial.isWorseThan(repeated))
+                .anyMatch(repeated::isWorseThan);
+    }
+
+    @ParameterizedTest
+    @CsvSource(
+            delimiter = '|',
+            value = {"hold|one of the names", "speed=1|one of the names", "replica=4|from 0 to 3", "every=0|from 1 to"})
+    void invalidPlanIsRejected(String plan, String message) {
+        assertThatThrownBy(() -> AttackPlan.parse(plan))
+                .isInstanceOf(OptionError.class)
+                .hasMessageContaining(message);
+    }
+}
