@@ -30,8 +30,8 @@ final class RequestSender {
 
     private static final int OVERDUE_TICKS_MIN = 4;
 
-    /** Across distant sites, a request takes two and a half round trips. */
-    private static final int OVERDUE_ROUND_TRIPS = 3;
+    /** Across distant sites, a request takes this many message delays, each of half a round trip. */
+    private static final int DISTANT_MESSAGE_DELAYS = 5;
 
     private final Supplier<ClientCoreConfig> config;
     private final ReplicaTracker replicas;
@@ -97,7 +97,7 @@ final class RequestSender {
     private long overdueTicks() {
         ClientCoreConfig current = config.get();
         long localTicks = Math.max(OVERDUE_TICKS_MIN, current.retransmitTicks() / OVERDUE_DIVISOR);
-        long distantTicks = (long) OVERDUE_ROUND_TRIPS * replicas.distanceMillis() / current.tickMillis();
+        long distantTicks = (long) DISTANT_MESSAGE_DELAYS * replicas.distanceMillis() / 2 / current.tickMillis();
         return Math.max(localTicks, localTicks / 2 + distantTicks);
     }
 

@@ -55,6 +55,7 @@ class AttackTest {
             value = {
                 "LAN replica=1,preferred=1,hold=3800,new-view=950,status=2,clients=1,burst-interval=1000",
                 "LAN replica=0,hold=320,delayed=2,period=120,mute=1",
+                "WAN5 hold=420",
                 "WAN5 replica=1,preferred=0,hold=950,new-view=950,status=2,mute=1"
             })
     void boundHoldsForThirtyMinutes(Topology topology, String plan) {

@@ -62,7 +62,7 @@ public final class Complaints {
                 .filter(concern -> concern.replica() != primary)
                 .count();
         long excess = others + 1 - state.quorum.faulty();
-        return excess <= 0 || slowPrimary.budgetsChargedInView() >= 1L << 2 * excess;
+        return excess <= 0 || slowPrimary.budgetsChargedInView() >= 1L << (2 * excess);
     }
 
     /** Records a complaint from {@code replica} about the primary of {@code view}. */
@@ -101,7 +101,8 @@ public final class Complaints {
 
     /** Records the primary as slow if complaints end its view, even if this replica only follows its peers. */
     void onLeavingView() {
-        boolean peersComplain = state.members.ids().stream().filter(this::isComplaining).count() >= state.quorum.weak();
+        boolean peersComplain =
+                state.members.ids().stream().filter(this::isComplaining).count() >= state.quorum.weak();
         if (state.isNormal() && !state.isPrimary() && (peersComplain || areEnoughForViewChange())) {
             slowViewByPrimary.put(state.primary(), new SlowView(state.view(), state.currentTick()));
         }

@@ -25,11 +25,17 @@ import java.util.TreeSet;
  * a primary could have put first extend a deadline. A primary therefore gains little by keeping itself busy.
  */
 final class ForwardedRequests {
-    /** The requests of one client that may come first: its turn in the round, and those that were already in transit. */
-    static final int TURNS_PER_ROUND = 4;
+    /** A client has one turn per round, and three more of its requests may already be in transit. */
+    private static final int TURNS_PER_ROUND = 4;
 
     /** The most requests that a correct client has in flight. */
     private static final int TIMED_PER_CLIENT_MAX = 16;
+
+    /**
+     * Lateness counts this many times, up to the whole wait. Otherwise, a primary could make all requests slightly late for a
+     * long time, because concurrent requests report their delay only once.
+     */
+    private static final int LATENESS_WEIGHT = 3;
 
     private static final int SERVED_REMEMBERED_MAX = 256;
 
@@ -230,7 +236,8 @@ final class ForwardedRequests {
     private void report(Wait wait) {
         long waitedMicros = (state.currentTick() - wait.startTick - 1) * allowance.tickMicros();
         long lateMicros = waitedMicros - allowance.ownMicros(wait.request) - wait.extensionMicros;
-        reportedMicros = Math.max(reportedMicros, wait.reportedMicrosAtStart + lateMicros);
+        long delayMicros = Math.min(LATENESS_WEIGHT * lateMicros, waitedMicros);
+        reportedMicros = Math.max(reportedMicros, wait.reportedMicrosAtStart + delayMicros);
     }
 
     /** Ends all waits, and returns their delay so far. */

@@ -112,7 +112,8 @@ class ComplaintsTest {
     @Test
     void viewChangesBecomeRarerIfAllPrimariesAreSlow() {
         delayProposals(20, primary -> true, backup -> true);
-        // Each request is 16 ticks late, and the budget is 100 ticks. A replica does not count its own view, so the views
+        // Each request is charged 20 ticks, and the budget is 100 ticks. A replica does not count its own view, so the
+        // views
         // last for one, four, four and sixteen budgets.
         ask(100 * 40, 40);
         assertThat(views()).containsOnly(3L);

@@ -81,7 +81,7 @@ class SlowPrimaryDetectorTest {
     }
 
     @ParameterizedTest
-    @CsvSource({"9, 19, 4", "24, 4, 3", "44, 2, 2"})
+    @CsvSource({"5, 32, 8", "9, 11, 3", "24, 4, 3", "44, 2, 2"})
     void primaryIsReplacedOnceItsDelaysExceedTheBudget(int delayTicks, int tolerated, int further) {
         delayProposals(delayTicks);
         sendRequests(tolerated, 46);
@@ -127,7 +127,7 @@ class SlowPrimaryDetectorTest {
     void budgetRefillsOverTime() {
         delayProposals(44);
         sendRequests(2, 46);
-        world.tick(25 * SlowPrimaryDetector.REFILL_DIVISOR);
+        world.tick(35 * SlowPrimaryDetector.REFILL_DIVISOR);
         sendRequests(1, 60);
         assertNoComplaint();
     }
