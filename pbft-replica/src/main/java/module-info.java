@@ -24,6 +24,8 @@ module io.pbft.replica {
     exports io.pbft.replica.core.engine to
             io.pbft.benchmarks,
             io.pbft.simulator;
+    exports io.pbft.replica.core.replicated to
+            io.pbft.simulator;
     exports io.pbft.replica.frontend to
             io.pbft.etcd,
             io.pbft.guest,
