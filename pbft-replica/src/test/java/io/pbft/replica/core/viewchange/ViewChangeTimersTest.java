@@ -260,13 +260,13 @@ class ViewChangeTimersTest {
         for (int id = 1; id < 4; id++) {
             world.step(id, new Input.ConnectionChanged(0, false));
         }
-        // One request stays queued throughout, while other requests are executed.
+        // One request stays queued while others are executed, beyond the request timeout but within the delay budget.
         world.link = letter -> letter.to() != 0
                 || !(letter.message() instanceof Signed<?> signed
                         && signed.statement() instanceof io.pbft.protocol.message.client.Request request
                         && request.client() == 1);
         world.submit(1, 1, "waits", 1, 2, 3);
-        for (int i = 1; i <= 20; i++) {
+        for (int i = 1; i <= 10; i++) {
             world.submit(0, i, "op" + i, world.all());
             world.deliver();
             world.tick(early - 1);
@@ -280,7 +280,7 @@ class ViewChangeTimersTest {
                 .as("disconnected, but no request is waiting")
                 .isZero();
         world.crash(0);
-        world.submit(0, 21, "b", 1, 2, 3);
+        world.submit(0, 11, "b", 1, 2, 3);
         world.deliver();
         world.tick(early + 2);
         assertThat(early + 2).isLessThan(request(world));
