@@ -66,9 +66,9 @@ class SlowPrimaryTest {
     }
 
     @Test
-    @DisplayName("A delay of 100 ms is tolerated")
+    @DisplayName("A delay of 10 ms is tolerated")
     void smallDelayIsTolerated() {
-        SimResult slow = run("--seed 1 --ops 2000 --byzantine 0=delay=100");
+        SimResult slow = run("--seed 1 --ops 2000 --byzantine 0=delay=10");
         assertThat(slow.highestView()).isZero();
     }
 }

@@ -63,7 +63,9 @@ public final class FixedRateClient implements SimNetwork.Endpoint, ClientProcess
      */
     public List<Long> write(int count, long intervalMicros) {
         latenciesMillis.clear();
-        submit(count, intervalMicros);
+        for (int i = 0; i < count; i++) {
+            world.eventQueue().scheduleAfter(i * intervalMicros, this::submit);
+        }
         long deadline = world.now() + count * intervalMicros + LAST_REPLY_MICROS_MAX;
         while (latenciesMillis.size() < count && world.now() < deadline) {
             world.eventQueue().runNextEvent();
@@ -72,15 +74,12 @@ public final class FixedRateClient implements SimNetwork.Endpoint, ClientProcess
         return latenciesMillis.stream().sorted().toList();
     }
 
-    private void submit(int remaining, long intervalMicros) {
+    private void submit() {
         Call call = new Call(nextTicket++, "put", "key", "value", "");
         Bytes operation = call.encode();
         submittedMicros.put(call.number(), world.now());
         observer.onCallInvoked(node.index(), true, call, operation, false);
         client.step(new Input.Submit(call.number(), operation));
-        if (remaining > 1) {
-            world.eventQueue().scheduleAfter(intervalMicros, () -> submit(remaining - 1, intervalMicros));
-        }
     }
 
     private void recordLatency(long ticket) {

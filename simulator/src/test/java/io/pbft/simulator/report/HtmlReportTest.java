@@ -18,7 +18,7 @@ import org.junit.jupiter.api.Test;
 
 class HtmlReportTest {
     /** Two of four replicas are Byzantine, and this seed violates safety. */
-    static final String UNSAFE = "--seed 11 --byzantine 0=twin --byzantine 1=twin";
+    static final String UNSAFE = "--seed 21 --byzantine 0=twin --byzantine 1=twin";
 
     static SimResult run(String line) {
         return Simulation.run(SimOptions.parse(List.of(line.split(" "))), true);

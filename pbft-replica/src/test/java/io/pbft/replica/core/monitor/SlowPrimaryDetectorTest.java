@@ -117,6 +117,7 @@ class SlowPrimaryDetectorTest {
         for (int client = 0; client < 8; client++) {
             send(next(client), world.all());
         }
+        world.tick(40);
         delayProposals(0);
         world.tick(100);
         assertThat(world.node(1).executed).hasSize(8);
@@ -216,7 +217,7 @@ class SlowPrimaryDetectorTest {
 
     @Test
     void colludingClientDoesNotHideTheDelay() {
-        assertDelayIsNotHiddenBy(() -> batch(next(1, 1, 25_000)));
+        assertDelayIsNotHiddenBy(() -> batch(next(1, 1, 45_000)));
     }
 
     @Test
