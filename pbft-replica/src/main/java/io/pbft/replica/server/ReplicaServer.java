@@ -251,10 +251,11 @@ public final class ReplicaServer implements AutoCloseable {
                     startEraServer(next, listen.map(options::withListen).orElse(options), crossing);
             after.recentEvents().addEarlierEvents(before.recentEvents());
             LOG.info(
-                    "replica {} entered era {} with replicas {}",
+                    "replica {} entered era {} with replicas {}, in state {}",
                     id,
                     next.era().number(),
-                    next.era().members().ids());
+                    next.era().members().ids(),
+                    after.status().state());
             return after;
         } catch (RuntimeException | Error cause) {
             if (crossing != null) {
