@@ -43,7 +43,7 @@ final class RollingUpgrade {
 
     private static final Path LOAD =
             Path.of("tools/compatibility/src/released/java/io/pbft/compatibility/trial/Load.java");
-    private static final List<String> NEWEST_SERVICES = List.of("etcd=3", "guest=3", "zookeeper=2");
+    private static final List<String> NEWEST_SERVICES = List.of("etcd=3", "guest=3", "zookeeper=2", "pbft-layers=2");
     private static final int REPLICAS = 4;
     private static final int BASE_PORT = 23_400;
     private static final int ROUNDS_A_STEP = 100;
@@ -203,7 +203,8 @@ final class RollingUpgrade {
             step("replica " + id + " replaced");
         }
         activate();
-        for (String version : NEWEST_SERVICES) {
+        // A cluster of release 0.4.0 starts with the newest versions of the built-in services.
+        for (String version : release.equals("0.4.0") ? List.of("pbft-layers=2") : NEWEST_SERVICES) {
             String dir = cluster.toString();
             System.out.println(command(today, "upgrade", "activate", "--dir", dir, "--service", version));
         }
