@@ -109,7 +109,7 @@ class UnauthenticatedPeersTest {
         // Replica 0 is a member but is not listening.
         net.addresses.put(R0, new InetSocketAddress(InetAddress.getLoopbackAddress(), 1));
         // List replica 1 as a member, because a joining replica would accept the connection.
-        net.addresses.put(R1, new InetSocketAddress(InetAddress.getLoopbackAddress(), 2));
+        net.addresses.put(R1, new InetSocketAddress(InetAddress.getLoopbackAddress(), 0));
         Transport replica1 = net.start(R1, at1);
         try (RawPeer replica0 = RawPeer.dial(net.addresses.get(R1), R0, TransportFixture.seed(R0))) {
             assertThat(replica0.readToEnd()).isZero();
