@@ -171,7 +171,7 @@ class BrowserTest {
     @Test
     void urlFragmentSelectsTheRun() throws Exception {
         SimResult whole = HtmlReportTest.run(HtmlReportTest.UNSAFE);
-        SimResult smallest = HtmlReportTest.run(HtmlReportTest.UNSAFE + " --ops 30");
+        SimResult smallest = HtmlReportTest.run(HtmlReportTest.UNSAFE_SHORTER);
         assertThat(smallest.messageCount()).isNotEqualTo(whole.messageCount());
         String page = HtmlReport.render(whole, smallest);
         assertThat(number(dom(page), "messages")).isEqualTo((int) smallest.messageCount());

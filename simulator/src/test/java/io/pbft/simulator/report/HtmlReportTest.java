@@ -20,6 +20,9 @@ class HtmlReportTest {
     /** Two of four replicas are Byzantine, and this seed violates safety. */
     static final String UNSAFE = "--seed 21 --byzantine 0=twin --byzantine 1=twin";
 
+    /** Violates safety too, with fewer messages. */
+    static final String UNSAFE_SHORTER = UNSAFE + " --ops 12";
+
     static SimResult run(String line) {
         return Simulation.run(SimOptions.parse(List.of(line.split(" "))), true);
     }
@@ -177,7 +180,10 @@ class HtmlReportTest {
     @Test
     void failedRunShowsMinimizedRunFirst() {
         SimResult whole = run(UNSAFE);
-        String page = HtmlReport.render(whole, run(UNSAFE + " --ops 30"));
+        SimResult shorter = run(UNSAFE_SHORTER);
+        assertThat(shorter.verdict()).isEqualTo(SimResult.Verdict.SAFETY);
+        assertThat(shorter.messageCount()).isLessThan(whole.messageCount());
+        String page = HtmlReport.render(whole, shorter);
         assertThat(page.indexOf("data-run=\"smallest\"")).isPositive().isLessThan(page.indexOf("data-run=\"whole\""));
         assertThat(page).contains("<a href=\"#whole\">", "<a href=\"#smallest\">", "Violation detected at");
         assertThat(HtmlReport.render(whole)).doesNotContain("data-run=\"smallest\"");
