@@ -5,6 +5,10 @@ import io.pbft.crypto.Digest;
 import io.pbft.protocol.BuiltInService;
 import io.pbft.protocol.Limits;
 import io.pbft.protocol.Rights;
+import io.pbft.protocol.governance.Ownership;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
 import java.util.Set;
 
 /**
@@ -30,6 +34,7 @@ import java.util.Set;
  *     operations for later, like timers, must not run theirs. The set must be immutable
  * @param disabledServices the built-in services that {@link io.pbft.replica.service.Services} must reject. A layer
  *     passes them on if it derives its operations with the {@code with} methods. The set must be immutable
+ * @param ownership internal; use {@link #organization} and {@link #organizations}
  */
 public record Operation(
         Bytes payload,
@@ -40,8 +45,9 @@ public record Operation(
         Rights rights,
         int resultBytesMax,
         Set<Integer> revokedClients,
-        Set<BuiltInService> disabledServices) {
-    /** Creates an operation in a cluster without disabled services. */
+        Set<BuiltInService> disabledServices,
+        Ownership ownership) {
+    /** Creates an operation in a cluster without disabled services or organizations. */
     public Operation(
             Bytes payload,
             int client,
@@ -51,7 +57,7 @@ public record Operation(
             Rights rights,
             int resultBytesMax,
             Set<Integer> revokedClients) {
-        this(payload, client, seq, timeMillis, seed, rights, resultBytesMax, revokedClients, Set.of());
+        this(payload, client, seq, timeMillis, seed, rights, resultBytesMax, revokedClients, Set.of(), Ownership.NONE);
     }
 
     /** Creates an operation in a cluster without revoked clients. */
@@ -91,38 +97,130 @@ public record Operation(
         return payload;
     }
 
-    public Operation withPayload(Bytes other) {
-        return new Operation(
-                other, client, seq, timeMillis, seed, rights, resultBytesMax, revokedClients, disabledServices);
+    /**
+     * Returns the organization that owns the client. It is empty if the cluster has no charter, or if the client predates
+     * the charter and has no owner. Record this name as the owner of an asset, because it outlasts the client.
+     */
+    public Optional<String> organization() {
+        return ownership.ownerOf(client);
     }
 
+    /**
+     * Returns the names of the cluster's organizations in alphabetical order, or an empty list if it has no charter. Like
+     * {@link #organization}, the list is identical on all replicas, and changes with the batch after the one that adopts
+     * a proposal.
+     *
+     * <p>A name never denotes two organizations. If {@code acme} is expelled and that name is admitted again, a service
+     * sees the newcomer as {@code acme.2}.
+     */
+    public List<String> organizations() {
+        return ownership.organizations();
+    }
+
+    public Operation withPayload(Bytes other) {
+        return new Operation(
+                other,
+                client,
+                seq,
+                timeMillis,
+                seed,
+                rights,
+                resultBytesMax,
+                revokedClients,
+                disabledServices,
+                ownership);
+    }
+
+    /** Returns a copy for a different client, whose owner becomes the {@link #organization}. */
     public Operation withClient(int other) {
         return new Operation(
-                payload, other, seq, timeMillis, seed, rights, resultBytesMax, revokedClients, disabledServices);
+                payload,
+                other,
+                seq,
+                timeMillis,
+                seed,
+                rights,
+                resultBytesMax,
+                revokedClients,
+                disabledServices,
+                ownership);
     }
 
     public Operation withSeq(long other) {
         return new Operation(
-                payload, client, other, timeMillis, seed, rights, resultBytesMax, revokedClients, disabledServices);
+                payload,
+                client,
+                other,
+                timeMillis,
+                seed,
+                rights,
+                resultBytesMax,
+                revokedClients,
+                disabledServices,
+                ownership);
     }
 
     public Operation withTimeMillis(long other) {
         return new Operation(
-                payload, client, seq, other, seed, rights, resultBytesMax, revokedClients, disabledServices);
+                payload, client, seq, other, seed, rights, resultBytesMax, revokedClients, disabledServices, ownership);
     }
 
     public Operation withSeed(Digest other) {
         return new Operation(
-                payload, client, seq, timeMillis, other, rights, resultBytesMax, revokedClients, disabledServices);
+                payload,
+                client,
+                seq,
+                timeMillis,
+                other,
+                rights,
+                resultBytesMax,
+                revokedClients,
+                disabledServices,
+                ownership);
     }
 
     public Operation withRights(Rights other) {
         return new Operation(
-                payload, client, seq, timeMillis, seed, other, resultBytesMax, revokedClients, disabledServices);
+                payload,
+                client,
+                seq,
+                timeMillis,
+                seed,
+                other,
+                resultBytesMax,
+                revokedClients,
+                disabledServices,
+                ownership);
     }
 
     public Operation withResultBytesMax(int other) {
-        return new Operation(payload, client, seq, timeMillis, seed, rights, other, revokedClients, disabledServices);
+        return new Operation(
+                payload, client, seq, timeMillis, seed, rights, other, revokedClients, disabledServices, ownership);
+    }
+
+    /** Returns a copy for tests, in which every client belongs to this organization. */
+    public Operation withOrganization(String other) {
+        return withOwnership(new Ownership(ownership.organizations(), Map.of(), Optional.of(other)));
+    }
+
+    /** Returns a copy for tests, with a different list of {@link #organizations}. */
+    public Operation withOrganizations(List<String> other) {
+        return withOwnership(new Ownership(other, ownership.owners(), ownership.defaultOwner()));
+    }
+
+    /** Internal. Returns a copy with different organizations and owners. */
+    public Operation withOwnership(Ownership other) {
+        return new Operation(
+                payload,
+                client,
+                seq,
+                timeMillis,
+                seed,
+                rights,
+                resultBytesMax,
+                revokedClients,
+                disabledServices,
+                other);
     }
 
     /** Keeps the text of release 0.4.0, because a service may include it in an error message, which is replicated. */

@@ -81,7 +81,8 @@ final class OperationRunner {
                     call.permissions(),
                     budgetMeter.availableBytes(call.client()),
                     batch.revokedClients(),
-                    settings.disabledBehindLayers());
+                    settings.disabledBehindLayers(),
+                    batch.ownership());
             results.add(apply(operation, budgetMeter, events));
         }
         return results;
@@ -209,7 +210,8 @@ final class OperationRunner {
                 query.permissions(),
                 Limits.RESULT_BYTES_MAX,
                 Set.of(),
-                settings.disabledBehindLayers());
+                settings.disabledBehindLayers(),
+                query.ownership());
         OperationView view = new OperationView(store, false, new OperationView.EventBudget());
         Input.Result result = runCatching(OperationFailure.Kind.QUERY, query.client(), () -> {
             settings.requireEnabled(operation.payloadView());

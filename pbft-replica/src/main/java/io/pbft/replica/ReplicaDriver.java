@@ -516,7 +516,7 @@ public final class ReplicaDriver {
         }
     }
 
-    /** Runs a queued query against the current state, with the client's current permissions. */
+    /** Runs a queued query against the current state, with the client's current permissions and owner. */
     private int runQueuedQuery(Effect.RunQuery query) {
         return core.mayRead(query.client())
                 .map(rights -> runQuery(new Effect.RunQuery(
@@ -526,7 +526,8 @@ public final class ReplicaDriver {
                         agreedTimeMillis,
                         query.fullResult(),
                         query.operation(),
-                        rights)))
+                        rights,
+                        core.ownership())))
                 .orElse(0);
     }
 

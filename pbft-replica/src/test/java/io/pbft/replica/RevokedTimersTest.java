@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.pbft.checkpoint.store.MemoryStateStore;
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Digest;
+import io.pbft.protocol.governance.Ownership;
 import io.pbft.protocol.kv.KvOperation;
 import io.pbft.protocol.service.Timer;
 import io.pbft.replica.core.Effect;
@@ -25,7 +26,8 @@ class RevokedTimersTest {
 
     private void run(long timeMillis, int client, Bytes payload, Set<Integer> revoked) {
         List<Effect.OperationCall> calls = List.of(new Effect.OperationCall(client, payload));
-        runner.run(new Effect.Execute(timeMillis, timeMillis, Digest.ZERO, calls, ResultBudget.UNBOUNDED, revoked));
+        runner.run(new Effect.Execute(
+                timeMillis, timeMillis, Digest.ZERO, calls, ResultBudget.UNBOUNDED, revoked, Ownership.NONE));
     }
 
     @Test

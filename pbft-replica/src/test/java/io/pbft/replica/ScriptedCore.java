@@ -1,6 +1,7 @@
 package io.pbft.replica;
 
 import io.pbft.protocol.Rights;
+import io.pbft.protocol.governance.Ownership;
 import io.pbft.replica.core.Core;
 import io.pbft.replica.core.Effect;
 import io.pbft.replica.core.Effects;
@@ -21,6 +22,9 @@ public final class ScriptedCore implements Core {
 
     /** The result of {@link #mayRead}. */
     public Optional<Rights> mayRead = Optional.of(Rights.ALL);
+
+    /** The result of {@link #ownership}. */
+    public Ownership ownership = Ownership.NONE;
 
     private final Function<Input, List<Effect>> script;
 
@@ -57,6 +61,11 @@ public final class ScriptedCore implements Core {
     @Override
     public Optional<Rights> mayRead(int client) {
         return mayRead;
+    }
+
+    @Override
+    public Ownership ownership() {
+        return ownership;
     }
 
     @Override

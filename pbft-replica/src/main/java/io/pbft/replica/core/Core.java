@@ -1,6 +1,7 @@
 package io.pbft.replica.core;
 
 import io.pbft.protocol.Rights;
+import io.pbft.protocol.governance.Ownership;
 import io.pbft.protocol.message.Signed;
 import io.pbft.protocol.message.client.Request;
 import java.util.List;
@@ -40,5 +41,10 @@ public interface Core {
      */
     default Optional<Rights> mayRead(int client) {
         return Optional.empty();
+    }
+
+    /** Returns the organizations and their clients after the last executed batch, for queued reads. */
+    default Ownership ownership() {
+        return Ownership.NONE;
     }
 }

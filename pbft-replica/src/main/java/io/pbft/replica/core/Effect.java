@@ -8,6 +8,7 @@ import io.pbft.protocol.NodeId;
 import io.pbft.protocol.Outcome;
 import io.pbft.protocol.ReplyLeaf;
 import io.pbft.protocol.Rights;
+import io.pbft.protocol.governance.Ownership;
 import io.pbft.protocol.ledger.LedgerEntry;
 import io.pbft.protocol.ledger.LedgerFrontier;
 import io.pbft.protocol.membership.Succession;
@@ -54,14 +55,15 @@ public sealed interface Effect {
             Digest seed,
             List<OperationCall> calls,
             ResultBudget budget,
-            Set<Integer> revokedClients)
+            Set<Integer> revokedClients,
+            Ownership ownership)
             implements Effect {
         public Execute {
             calls = List.copyOf(calls);
         }
 
         public Execute(long seq, long timeMillis, Digest seed, List<OperationCall> calls, ResultBudget budget) {
-            this(seq, timeMillis, seed, calls, budget, Collections.emptySortedSet());
+            this(seq, timeMillis, seed, calls, budget, Collections.emptySortedSet(), Ownership.NONE);
         }
     }
 
@@ -129,8 +131,26 @@ public sealed interface Effect {
 
     /** Runs a query on the current state and sends the {@link io.pbft.protocol.message.client.ReadReply}. */
     record RunQuery(
-            int client, long nonce, long seq, long timeMillis, boolean fullResult, Bytes operation, Rights permissions)
+            int client,
+            long nonce,
+            long seq,
+            long timeMillis,
+            boolean fullResult,
+            Bytes operation,
+            Rights permissions,
+            Ownership ownership)
             implements Effect {
+        public RunQuery(
+                int client,
+                long nonce,
+                long seq,
+                long timeMillis,
+                boolean fullResult,
+                Bytes operation,
+                Rights permissions) {
+            this(client, nonce, seq, timeMillis, fullResult, operation, permissions, Ownership.NONE);
+        }
+
         public RunQuery(int client, long nonce, long seq, long timeMillis, boolean fullResult, Bytes operation) {
             this(client, nonce, seq, timeMillis, fullResult, operation, Rights.ALL);
         }

@@ -1,6 +1,7 @@
 package io.pbft.replica.core;
 
 import io.pbft.protocol.Rights;
+import io.pbft.protocol.governance.Ownership;
 import io.pbft.protocol.message.Signed;
 import io.pbft.protocol.message.client.Request;
 import java.util.List;
@@ -30,5 +31,10 @@ public interface WrappedCore extends Core {
     @Override
     default Optional<Rights> mayRead(int client) {
         return delegate().mayRead(client);
+    }
+
+    @Override
+    default Ownership ownership() {
+        return delegate().ownership();
     }
 }

@@ -6,6 +6,7 @@ import io.pbft.protocol.Link;
 import io.pbft.protocol.MessageType;
 import io.pbft.protocol.Rights;
 import io.pbft.protocol.Verified;
+import io.pbft.protocol.governance.Ownership;
 import io.pbft.protocol.message.Batch;
 import io.pbft.protocol.message.BatchBody;
 import io.pbft.protocol.message.BatchFetch;
@@ -406,6 +407,11 @@ public final class Replica implements Core {
     @Override
     public Optional<Rights> mayRead(int client) {
         return readHandler.readPermissions(client);
+    }
+
+    @Override
+    public Ownership ownership() {
+        return state.registry.ownership();
     }
 
     @Override

@@ -185,7 +185,8 @@ public final class Execution {
                 digest,
                 calls,
                 state.clientTable.resultBudget(clients),
-                state.registry.revokedClients()));
+                state.registry.revokedClients(),
+                state.registry.ownership()));
     }
 
     /**

@@ -115,7 +115,8 @@ public final class ReadHandler {
                 state.agreedTimeMillis(),
                 request.fullResult(),
                 request.operation(),
-                state.registry.permissions(reader)));
+                state.registry.permissions(reader),
+                state.registry.ownership()));
     }
 
     /** Implements {@link io.pbft.replica.core.Core#mayRead}, consistently with {@link #onRead} and {@link #runQuery}. */

@@ -4,6 +4,7 @@ import io.pbft.checkpoint.StateView;
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.PublicKey;
 import io.pbft.protocol.ClusterConfig.ReplicaInfo;
+import io.pbft.protocol.governance.Action;
 import io.pbft.protocol.governance.Charter;
 import io.pbft.protocol.governance.EraConfig;
 import io.pbft.protocol.governance.Proposal;
@@ -173,6 +174,20 @@ public final class ReconfigurationState {
     Charter latestCharter() {
         Plan.Approved next = nextPlan();
         return next == null ? charter() : next.plan().charter();
+    }
+
+    /** Returns how often each name was expelled. The state retains the plans of all proposals. */
+    Map<String, Integer> expulsionCounts() {
+        TreeMap<String, Integer> counts = new TreeMap<>();
+        plansByEra.values().stream()
+                .flatMap(adopted -> adopted.approvedPlan().plan().proposal().stream())
+                .flatMap(approved -> approved.proposal().actions().stream())
+                .forEach(action -> {
+                    if (action instanceof Action.Expel expel) {
+                        counts.merge(expel.name(), 1, Integer::sum);
+                    }
+                });
+        return counts;
     }
 
     /** Returns the agreed configuration of this era, which must have a charter. */

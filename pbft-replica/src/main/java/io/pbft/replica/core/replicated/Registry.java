@@ -5,6 +5,7 @@ import io.pbft.crypto.Bytes;
 import io.pbft.crypto.PublicKey;
 import io.pbft.protocol.Administrators;
 import io.pbft.protocol.Rights;
+import io.pbft.protocol.governance.Ownership;
 import io.pbft.protocol.membership.AdminOperation;
 import io.pbft.protocol.membership.LearnerIds;
 import io.pbft.protocol.membership.RecoveryAgentIds;
@@ -72,11 +73,13 @@ public final class Registry {
     private final ClientActions clients;
     private final ProposalExecutor proposals;
     private final AdminExecutor executor;
+    private final OwnershipCache ownership;
 
     public Registry(Config config) {
         this.genesis = config.founders();
         this.activation = new RegistryActivation(genesis, config.parameters().window());
         this.reconfiguration = new ReconfigurationState(config);
+        this.ownership = new OwnershipCache(registrations, reconfiguration, history);
         this.renewals = new RenewalHistory(genesis.prunesRenewals());
         this.clients = new ClientActions(registrations, history, reconfiguration);
         this.proposals = new ProposalExecutor(genesis.clusterId(), registrations, history, reconfiguration, clients);
@@ -276,6 +279,11 @@ public final class Registry {
         return reconfiguration.charter().exists() ? registrations.revokedIds() : Collections.emptySortedSet();
     }
 
+    /** Returns the organizations and their clients, for the next batch and for queries until then. */
+    public Ownership ownership() {
+        return ownership.get();
+    }
+
     /**
      * Adds the entries that changed since the last checkpoint to {@code changes}, for the checkpoint at {@code seq}.
      */
@@ -297,6 +305,7 @@ public final class Registry {
 
     /** Replaces the registry with the contents of a checkpoint. Unrelated entries are skipped. */
     public void load(List<StateView.Entry> entries) {
+        ownership.invalidate();
         activation.load(entries);
         registrations.load(entries);
         renewals.load(entries);

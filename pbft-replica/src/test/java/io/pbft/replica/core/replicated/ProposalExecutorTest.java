@@ -20,6 +20,7 @@ import io.pbft.protocol.governance.ClientRecord;
 import io.pbft.protocol.governance.Descriptor;
 import io.pbft.protocol.governance.EraConfig;
 import io.pbft.protocol.governance.Genesis;
+import io.pbft.protocol.governance.Ownership;
 import io.pbft.protocol.governance.Proposal;
 import io.pbft.protocol.membership.AdminOperation;
 import io.pbft.protocol.membership.AdminResult;
@@ -97,10 +98,12 @@ class ProposalExecutorTest {
     }
 
     private void restart() {
+        Ownership cached = registry.ownership();
         Map<Bytes, Optional<Bytes>> changes = new TreeMap<>();
         registry.drainChanges(seq, changes);
         changes.forEach((key, value) -> state.compute(key, (same, before) -> value.orElse(null)));
         registry = load();
+        assertThat(registry.ownership()).as("ownership after a restart").isEqualTo(cached);
     }
 
     /** Returns the verdict, which is DONE if the operation was passed to the application. */
@@ -129,10 +132,12 @@ class ProposalExecutorTest {
     }
 
     private void crossBoundary() {
+        Ownership before = registry.ownership();
         seq = registry.reconfiguration().boundarySeq();
         cluster = cluster.next(new Link(
                 registry.reconfiguration().nextPlan(), new CheckpointCertificate(seq, Digest.ZERO, List.of())));
         registry = load();
+        assertThat(registry.ownership()).as("ownership in the next era").isEqualTo(before);
     }
 
     private void enact(Action... actions) {
@@ -275,6 +280,52 @@ class ProposalExecutorTest {
     }
 
     @Test
+    void organizationUnderAnExpelledNameIsDistinctForServices() {
+        List<String> founders = List.of("a", "b", "c", "d");
+        int client = 0;
+        for (String name : List.of("e", "e.2", "e.3")) {
+            enact(new Action.Admit("e", key(name), key(name + " operator")));
+            assertThat(submit(addClient("of-" + name, "e", 0))).isEqualTo(Verdict.DONE);
+            assertThat(registry.ownership())
+                    .isEqualTo(new Ownership(List.of("a", "b", "c", "d", name), Map.of(client++, name)));
+            assertThat(registry.ownership()).isSameAs(registry.ownership());
+
+            assertThat(submit(new Action.Expel("e"))).isEqualTo(Verdict.DONE);
+            assertThat(registry.ownership()).isEqualTo(new Ownership(founders, Map.of()));
+            crossBoundary();
+        }
+    }
+
+    @Test
+    void organizationIsListedOnlyOnceItsAdmissionIsAdopted() {
+        assertThat(submit(admission(), "abc")).isEqualTo(Verdict.DONE);
+        assertThat(registry.ownership().organizations()).containsExactly("a", "b", "c", "d");
+
+        assertThat(reportReady()).isEqualTo(Verdict.DONE);
+        assertThat(registry.ownership().organizations()).containsExactly("a", "b", "c", "d", "e");
+    }
+
+    @Test
+    void ownerFollowsProposalsAndReplacedStates() {
+        Map<Bytes, Bytes> empty = new TreeMap<>(state);
+        assertThat(submit(addClient("x", "c", 0))).isEqualTo(Verdict.DONE);
+        Registry diverged = registry;
+        state.clear();
+        state.putAll(empty);
+        registry = load();
+        assertThat(submit(addClient("x", "a", 0))).isEqualTo(Verdict.DONE);
+
+        diverged.load(state.entrySet().stream()
+                .map(entry -> new StateView.Entry(entry.getKey(), entry.getValue()))
+                .toList());
+        assertThat(diverged.ownership().owners()).isEqualTo(Map.of(0, "a"));
+        ClientRecord before = new ClientRecord(key("x"), "x", "a", Rights.ALL);
+        assertThat(submit(new Action.UpdateClient(0, before, new ClientRecord(key("x"), "x", "b", Rights.ALL))))
+                .isEqualTo(Verdict.DONE);
+        assertThat(registry.ownership().owners()).isEqualTo(Map.of(0, "b"));
+    }
+
+    @Test
     void operatorKeyCannotCollideWithThePlaceholderOfAnExpelledOrganization() {
         enact(new Action.Admit("e", key("e"), key("e operator")), new Action.Admit("f", key("f"), key("f operator")));
         Action expel = new Action.Expel("e");
@@ -353,11 +404,13 @@ class ProposalExecutorTest {
                 new AdminOperation.CancelTimers(new TimerCancellation(0, "", EXPIRY).approve(id, administrator)));
 
         assertThat(submit(new Action.SetThreshold(1))).isEqualTo(Verdict.STALE);
+        assertThat(registry.ownership()).isEqualTo(Ownership.NONE);
         assertThat(execute(
                         OPERATOR,
                         new AdminOperation.AdoptPlan(plan.withCharter(charter).approve(id, administrator))))
                 .isEqualTo(Verdict.DONE);
         direct.forEach(operation -> assertThat(execute(OPERATOR, operation)).isEqualTo(Verdict.PROPOSAL_REQUIRED));
+        assertThat(registry.ownership()).isEqualTo(new Ownership(List.of("a", "b", "c", "d"), Map.of()));
         crossBoundary();
         direct.forEach(operation -> assertThat(execute(OPERATOR, operation)).isEqualTo(Verdict.PROPOSAL_REQUIRED));
         assertThat(registry.activeKeys()).doesNotContainValue(key("administrator"));

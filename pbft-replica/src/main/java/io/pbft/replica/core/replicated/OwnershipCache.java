@@ -1,0 +1,61 @@
+package io.pbft.replica.core.replicated;
+
+import io.pbft.protocol.governance.Organization;
+import io.pbft.protocol.governance.Ownership;
+import io.pbft.protocol.membership.Registration;
+import java.util.List;
+import java.util.Map;
+import java.util.TreeMap;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Derives the {@link Ownership} that services see from the registry, once per configuration (rule: agreed
+ * organizations). It uses the charter of an adopted plan before that plan's era starts, so the result depends only on the
+ * state at a sequence number, and an organization disappears in the same batch as its clients. Not thread-safe.
+ */
+final class OwnershipCache {
+    private final Registrations registrations;
+    private final ReconfigurationState reconfiguration;
+    private final ConfigurationHistory history;
+    private @Nullable Ownership cached;
+    private long cachedConfiguration;
+
+    OwnershipCache(Registrations registrations, ReconfigurationState reconfiguration, ConfigurationHistory history) {
+        this.registrations = registrations;
+        this.reconfiguration = reconfiguration;
+        this.history = history;
+    }
+
+    Ownership get() {
+        // Every change to a registration and every plan that changes the charter has a configuration number of its own.
+        if (cached == null || cachedConfiguration != history.currentNumber()) {
+            cached = reconfiguration.latestCharter().exists() ? derive() : Ownership.NONE;
+            cachedConfiguration = history.currentNumber();
+        }
+        return cached;
+    }
+
+    /** Discards the result, because a replaced state may have different contents under the same configuration number. */
+    void invalidate() {
+        cached = null;
+    }
+
+    private Ownership derive() {
+        // A newcomer under the name of an expelled organization must not inherit its assets. No charter can contain a
+        // name with a dot.
+        Map<String, Integer> expulsions = reconfiguration.expulsionCounts();
+        Map<String, String> names = new TreeMap<>();
+        for (Organization organization : reconfiguration.latestCharter().organizations()) {
+            int earlier = expulsions.getOrDefault(organization.name(), 0);
+            names.put(organization.name(), organization.name() + (earlier == 0 ? "" : "." + (earlier + 1)));
+        }
+        Map<Integer, String> owners = new TreeMap<>();
+        for (Registration client : registrations.all()) {
+            String owner = names.get(client.owner());
+            if (owner != null && client.active()) {
+                owners.put(client.id(), owner);
+            }
+        }
+        return new Ownership(List.copyOf(names.values()), owners);
+    }
+}
