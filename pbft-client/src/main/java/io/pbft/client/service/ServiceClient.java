@@ -142,6 +142,8 @@ public final class ServiceClient<Q, R> {
     }
 
     private static WrongServiceException wrongServiceException(IllegalArgumentException cause) {
-        return new WrongServiceException("the cluster's reply is not a result of this service", cause);
+        return new WrongServiceException(
+                "the cluster's reply is not a result of this service, or needs a newer client: " + cause.getMessage(),
+                cause);
     }
 }

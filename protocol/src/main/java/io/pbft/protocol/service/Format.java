@@ -35,7 +35,38 @@ public interface Format<T> {
     }
 
     /**
-     * Returns a JSON format for a record or a sealed interface of records. Prefer it to {@link #json} for new services.
+     * Returns the JSON format for operations and stored values. It supports the components of {@link #canonicalJson},
+     * but no classes other than records and no customization with Jackson's annotations.
+     *
+     * <p>A later version of a service may add an {@link java.util.Optional} or {@code @Nullable} component. Such a
+     * component may be absent from the input and is omitted while it is empty, so existing values keep their bytes.
+     * Decoding rejects an unknown field, so that no version executes an operation of which it understands only a part.
+     * Its error messages name the field and are the same on every replica.
+     *
+     * <p>This format reads the output of {@code canonicalJson}. It also writes the same bytes if the existing optional
+     * components are annotated with Jackson's {@code @JsonInclude(ALWAYS)}. In a running cluster, switch to it with a
+     * new version of the service.
+     *
+     * @throws IllegalArgumentException naming a component that cannot be encoded and decoded
+     */
+    static <T> Format<T> strictJson(Class<T> type) {
+        return new EvolvingJsonFormat<>(type, false);
+    }
+
+    /**
+     * Returns the JSON format for results and events. It differs from {@link #strictJson} only in that decoding skips
+     * unknown fields, so a client keeps working after the service has added one. An unknown record of a sealed
+     * interface or an unknown enum constant still fails.
+     *
+     * @throws IllegalArgumentException naming a component that cannot be encoded and decoded
+     */
+    static <T> Format<T> tolerantJson(Class<T> type) {
+        return new EvolvingJsonFormat<>(type, true);
+    }
+
+    /**
+     * Returns a JSON format for a record or a sealed interface of records. These records can never gain a component,
+     * so prefer {@link #strictJson} and {@link #tolerantJson} for new services.
      *
      * <p>Components may be primitives, strings, enums, arrays, lists, sets, maps, {@link Bytes}, {@link
      * java.util.Optional}, the {@code java.time} types without a time zone, other records and sealed interfaces. The

@@ -2,6 +2,7 @@ package io.pbft.protocol.service;
 
 import com.fasterxml.jackson.annotation.JsonCreator;
 import com.fasterxml.jackson.annotation.JsonTypeInfo;
+import com.fasterxml.jackson.core.JsonFactory;
 import com.fasterxml.jackson.core.JsonProcessingException;
 import com.fasterxml.jackson.core.StreamWriteFeature;
 import com.fasterxml.jackson.databind.DeserializationFeature;
@@ -17,6 +18,7 @@ import io.pbft.crypto.Bytes;
 import java.io.IOException;
 import java.lang.reflect.Executable;
 import java.util.List;
+import java.util.Map;
 import java.util.stream.Stream;
 
 /**
@@ -36,7 +38,7 @@ final class JsonFormat<T> implements Format<T> {
     @JsonTypeInfo(use = JsonTypeInfo.Id.NAME, property = "type")
     private interface TypePropertyMixIn {}
 
-    private JsonFormat(Class<T> type, JsonMapper mapper, boolean canonical) {
+    JsonFormat(Class<T> type, JsonMapper mapper, boolean canonical) {
         this.typeName = type.getSimpleName();
         this.reader = mapper.readerFor(type);
         this.writer = mapper.writerFor(type);
@@ -45,13 +47,13 @@ final class JsonFormat<T> implements Format<T> {
 
     static <T> JsonFormat<T> legacyDialect(Class<T> type) {
         JsonFormat<T> format = uncheckedDialect(type);
-        JsonTypeCheck.checkLegacy(type, strictMapper().build());
+        JsonTypeCheck.checkLegacy(type, strictMapper(new JsonFactory()).build());
         return format;
     }
 
     static <T> JsonFormat<T> uncheckedDialect(Class<T> type) {
         requireReadable(type);
-        JsonMapper.Builder mapper = strictMapper()
+        JsonMapper.Builder mapper = strictMapper(new JsonFactory())
                 .enable(DeserializationFeature.FAIL_ON_NULL_CREATOR_PROPERTIES)
                 .addModule(OrderedSetSerializer.forUnstableSets());
         if (type.isSealed()) {
@@ -63,14 +65,21 @@ final class JsonFormat<T> implements Format<T> {
     }
 
     static <T> JsonFormat<T> canonicalDialect(Class<T> type) {
-        JsonMapper.Builder mapper = canonicalMapper();
-        JsonTypeCheck.checkCanonical(type, canonicalMapper().build())
-                .forEach((parent, subtypes) -> addSubtypes(mapper, parent, subtypes));
+        JsonMapper.Builder mapper = canonicalMapper(new JsonFactory());
+        addSealedTypes(mapper, type);
         return new JsonFormat<>(type, mapper.build(), true);
     }
 
-    private static JsonMapper.Builder strictMapper() {
-        return JsonMapper.builder()
+    /** Checks the type, then registers and returns the sealed types that it can reach, each with its subtypes. */
+    static Map<Class<?>, List<Class<?>>> addSealedTypes(JsonMapper.Builder mapper, Class<?> type) {
+        Map<Class<?>, List<Class<?>>> sealedTypes = JsonTypeCheck.checkCanonical(
+                type, canonicalMapper(new JsonFactory()).build());
+        sealedTypes.forEach((parent, subtypes) -> addSubtypes(mapper, parent, subtypes));
+        return sealedTypes;
+    }
+
+    private static JsonMapper.Builder strictMapper(JsonFactory factory) {
+        return JsonMapper.builder(factory)
                 .enable(DeserializationFeature.FAIL_ON_TRAILING_TOKENS)
                 .enable(DeserializationFeature.FAIL_ON_NULL_FOR_PRIMITIVES)
                 .enable(DeserializationFeature.FAIL_ON_MISSING_CREATOR_PROPERTIES)
@@ -79,8 +88,8 @@ final class JsonFormat<T> implements Format<T> {
                 .enable(SerializationFeature.ORDER_MAP_ENTRIES_BY_KEYS);
     }
 
-    private static JsonMapper.Builder canonicalMapper() {
-        return strictMapper()
+    static JsonMapper.Builder canonicalMapper(JsonFactory factory) {
+        return strictMapper(factory)
                 // Double.toString prints some values differently before and after JDK 19.
                 .enable(StreamWriteFeature.USE_FAST_DOUBLE_WRITER)
                 .accessorNaming(JsonRecords.componentsOnlyNaming())

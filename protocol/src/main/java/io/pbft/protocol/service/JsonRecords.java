@@ -1,5 +1,6 @@
 package io.pbft.protocol.service;
 
+import com.fasterxml.jackson.annotation.JsonInclude;
 import com.fasterxml.jackson.annotation.JsonSetter;
 import com.fasterxml.jackson.annotation.Nulls;
 import com.fasterxml.jackson.core.JsonGenerator;
@@ -60,6 +61,40 @@ final class JsonRecords {
                 context.addBeanSerializerModifier(new EncodingNullCheck());
             }
         };
+    }
+
+    /** Omits an optional component while it is empty, unless it is annotated with {@code @JsonInclude(ALWAYS)}. */
+    static SimpleModule omitEmptyComponents() {
+        return new SimpleModule("pbft-omit").setSerializerModifier(new BeanSerializerModifier() {
+            @Override
+            public List<BeanPropertyWriter> changeProperties(
+                    SerializationConfig config, BeanDescription bean, List<BeanPropertyWriter> properties) {
+                properties.replaceAll(property -> findComponent(bean.getBeanClass(), property.getName())
+                        .filter(component -> isOptional(component) && property.getAnnotation(JsonInclude.class) == null)
+                        .<BeanPropertyWriter>map(component -> new OmittingWriter(property))
+                        .orElse(property));
+                return properties;
+            }
+        });
+    }
+
+    private static final class OmittingWriter extends BeanPropertyWriter {
+        OmittingWriter(BeanPropertyWriter property) {
+            super(property);
+        }
+
+        @Override
+        public void serializeAsField(Object record, JsonGenerator out, SerializerProvider provider) throws Exception {
+            Object value = get(record);
+            if (value != null && !value.equals(Optional.empty())) {
+                super.serializeAsField(record, out, provider);
+            }
+        }
+    }
+
+    static boolean isOptional(RecordComponent component) {
+        return component.getType() == Optional.class
+                || (isNullable(component) && !component.getType().isPrimitive());
     }
 
     private static final class DecodingNullCheck extends NopAnnotationIntrospector {

@@ -57,6 +57,16 @@ final class JsonValues {
         return TEXT_TYPES.stream().anyMatch(text -> text.type() == type);
     }
 
+    /** Returns whether the text is a valid value of a type that {@linkplain #isEncodedAsString is a string}. */
+    static boolean parses(Class<?> type, String text) {
+        try {
+            return TEXT_TYPES.stream()
+                    .anyMatch(known -> known.type() == type && known.parse().apply(text) != null);
+        } catch (DateTimeException | ArithmeticException | IllegalArgumentException e) {
+            return false;
+        }
+    }
+
     static SimpleModule module() {
         SimpleModule module = new SimpleModule("pbft-values") {
             @Override

@@ -7,7 +7,7 @@ import java.util.regex.Pattern;
  * The definition of a service, shared by its state machine and its clients.
  *
  * <pre>{@code
- * Service<Move, Board> CHESS = Service.of(Format.json(Move.class), Format.json(Board.class));
+ * Service<Move, Board> CHESS = Service.of(Format.strictJson(Move.class), Format.tolerantJson(Board.class));
  * }</pre>
  *
  * @param <Q> the type of the operations
@@ -32,8 +32,16 @@ public final class Service<Q, R> {
         this.results = results;
     }
 
-    /** Defines an unnamed service. A cluster has at most one. */
+    /**
+     * Defines an unnamed service. A cluster has at most one.
+     *
+     * @throws IllegalArgumentException if the format of the operations is {@link Format#tolerantJson}
+     */
     public static <Q, R> Service<Q, R> of(Format<Q> operations, Format<R> results) {
+        if (operations instanceof EvolvingJsonFormat<Q> json && json.isTolerant()) {
+            throw new IllegalArgumentException("Cannot use Format.tolerantJson for operations, because the service"
+                    + " would ignore a misspelled or newer field. Use Format.strictJson.");
+        }
         return new Service<>("", operations, results);
     }
 

@@ -1,0 +1,111 @@
+package io.pbft.protocol.service;
+
+import com.fasterxml.jackson.core.JsonFactory;
+import com.fasterxml.jackson.core.JsonParser;
+import com.fasterxml.jackson.core.StreamReadConstraints;
+import com.fasterxml.jackson.core.StreamReadFeature;
+import com.fasterxml.jackson.databind.DeserializationFeature;
+import com.fasterxml.jackson.databind.JsonNode;
+import com.fasterxml.jackson.databind.json.JsonMapper;
+import io.pbft.crypto.Bytes;
+import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.nio.charset.StandardCharsets;
+import java.util.List;
+import java.util.Map;
+import java.util.regex.Pattern;
+
+/**
+ * The JSON dialect whose records may gain optional components. Thread-safe, and as unchangeable as {@link JsonFormat}.
+ *
+ * <p>This class and {@link JsonSchema} decide which input is valid and report the first fault. Jackson binds only input
+ * that has passed, so its coercions, default limits and order of checks do not reach replicated results.
+ */
+final class EvolvingJsonFormat<T> implements Format<T> {
+    private static final int DEPTH_MAX = 128;
+    private static final int NUMBER_CHARS_MAX = 500;
+
+    /** JDK versions disagree on the largest exponent of a BigDecimal. */
+    private static final Pattern LONG_EXPONENT = Pattern.compile("[eE][+-]?[0-9]{4}");
+
+    private static final String SYNTAX =
+            "one JSON value in UTF-8, with no repeated field, at most " + DEPTH_MAX + " levels, and numbers of at most "
+                    + NUMBER_CHARS_MAX + " characters whose exponent has at most 3 digits.";
+
+    private final String typeName;
+    private final boolean tolerant;
+    private final JsonMapper mapper;
+    private final JsonSchema schema;
+    private final JsonFormat<T> binding;
+
+    EvolvingJsonFormat(Class<T> type, boolean tolerant) {
+        // Jackson's table of field names rejects input with many hash collisions, and its hash has a random seed.
+        JsonFactory factory = JsonFactory.builder()
+                .disable(JsonFactory.Feature.CANONICALIZE_FIELD_NAMES)
+                .enable(StreamReadFeature.STRICT_DUPLICATE_DETECTION)
+                .streamReadConstraints(StreamReadConstraints.builder()
+                        .maxNestingDepth(DEPTH_MAX)
+                        .maxNumberLength(2 * NUMBER_CHARS_MAX)
+                        .maxNameLength(Integer.MAX_VALUE)
+                        .maxStringLength(Integer.MAX_VALUE)
+                        .build())
+                .build();
+        JsonMapper.Builder builder = JsonFormat.canonicalMapper(factory)
+                .disable(DeserializationFeature.FAIL_ON_MISSING_CREATOR_PROPERTIES)
+                .disable(DeserializationFeature.FAIL_ON_UNKNOWN_PROPERTIES)
+                .addModule(JsonRecords.omitEmptyComponents());
+        Map<Class<?>, List<Class<?>>> sealedTypes = JsonFormat.addSealedTypes(builder, type);
+        this.typeName = type.getSimpleName();
+        this.tolerant = tolerant;
+        this.mapper = builder.build();
+        this.schema = new JsonSchema(type, sealedTypes, tolerant);
+        this.binding = new JsonFormat<>(type, mapper, true);
+    }
+
+    boolean isTolerant() {
+        return tolerant;
+    }
+
+    @Override
+    public Bytes encode(T value) {
+        Bytes bytes = binding.encode(value);
+        try {
+            checkedText(bytes); // A value beyond the limits could be stored but never read.
+            return bytes;
+        } catch (IOException e) {
+            throw new IllegalArgumentException("Cannot encode " + typeName + ". The output must be " + SYNTAX, e);
+        }
+    }
+
+    @Override
+    public T decode(Bytes bytes) {
+        JsonNode tree;
+        try {
+            tree = mapper.readTree(checkedText(bytes));
+        } catch (IOException e) {
+            throw new IllegalArgumentException("Cannot decode " + typeName + ". The input must be " + SYNTAX, e);
+        }
+        schema.check(tree);
+        // The tree has rounded its numbers to doubles, so bind the original input.
+        return binding.decode(bytes);
+    }
+
+    /** Returns the text without a byte order mark, after checking its syntax and limits. */
+    private String checkedText(Bytes bytes) throws IOException {
+        String decoded = StandardCharsets.UTF_8
+                .newDecoder()
+                .decode(ByteBuffer.wrap(bytes.toByteArray()))
+                .toString();
+        String text = decoded.startsWith("\uFEFF") ? decoded.substring(1) : decoded;
+        try (JsonParser parser = mapper.createParser(text)) {
+            while (parser.nextToken() != null) {
+                if (parser.currentToken().isNumeric()
+                        && (parser.getTextLength() > NUMBER_CHARS_MAX
+                                || LONG_EXPONENT.matcher(parser.getText()).find())) {
+                    throw new IOException("A number is too long.");
+                }
+            }
+        }
+        return text;
+    }
+}
