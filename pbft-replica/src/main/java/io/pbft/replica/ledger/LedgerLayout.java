@@ -13,12 +13,12 @@ public final class LedgerLayout {
 
     public static final String HEAD = "head";
     public static final String GENESIS = "genesis.json";
+    public static final String PRUNED = "pruned";
 
     /** The configuration up to which the copier has verified and stored the transition proofs. */
-    static final String NEWEST_ERA = "newest-era.json";
+    public static final String NEWEST_ERA = "newest-era.json";
 
     static final String RANGES = "ranges";
-    static final String PRUNED = "pruned";
 
     /** The size of an index record without its hashes: the entry, and the offset and length of its body. */
     static final int RECORD_BYTES = LedgerEntry.BYTES + Long.BYTES + Integer.BYTES;

@@ -2,7 +2,6 @@ package io.pbft.replica.ledger;
 
 import io.pbft.checkpoint.io.Directories;
 import io.pbft.checkpoint.io.UninterruptibleFile;
-import io.pbft.crypto.Bytes;
 import io.pbft.protocol.ledger.LedgerHead;
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -12,6 +11,7 @@ import java.nio.file.StandardCopyOption;
 import java.nio.file.StandardOpenOption;
 import java.util.List;
 import java.util.Objects;
+import java.util.Optional;
 import java.util.concurrent.atomic.AtomicLong;
 
 /**
@@ -37,8 +37,6 @@ public final class LedgerPruner {
         }
     }
 
-    private record Range(long from, long to) {}
-
     private final Path dir;
     private final LedgerFiles files;
     private final List<LedgerReader> copies;
@@ -58,45 +56,52 @@ public final class LedgerPruner {
      * @throws LedgerException if the directory itself is not a valid ledger
      */
     public Result prune(long beforeSeq, LedgerVerifier.Progress progress) throws IOException, Refused {
-        LedgerReader own = new LedgerReader(LedgerSource.of(files));
         Path lockFile = dir.resolve("prune.lock");
-        // A refused run must not create the lock file, which would lock out the owner if a different user ran it.
-        Range verified = Files.exists(lockFile) ? null : verifiedRange(own, beforeSeq, progress);
         try (UninterruptibleFile lock =
                 UninterruptibleFile.open(lockFile, StandardOpenOption.CREATE, StandardOpenOption.WRITE)) {
-            if (!lock.tryLock()) {
+            if (!lock.tryLock() || lock.size() > 0) {
                 throw new Refused("another process is pruning " + dir);
             }
-            Range range = verified != null && verified.from() == LedgerReader.await(own.pruned())
-                    ? verified
-                    : verifiedRange(own, beforeSeq, progress);
-            return new Result(range.to(), range.from() == range.to() ? 0 : delete(range.from(), range.to()));
+            try {
+                return pruneLocked(beforeSeq, progress);
+            } finally {
+                // The file would lock out a different user. A process that has opened it already must not use it.
+                Files.delete(lockFile);
+                lock.write(ByteBuffer.allocate(1), 0);
+            }
         }
     }
 
-    /** Returns the entries to prune, after verifying that all copies have them. */
-    private Range verifiedRange(LedgerReader own, long beforeSeq, LedgerVerifier.Progress progress)
-            throws IOException, Refused {
+    /** Only the sequence number decides what is deleted. A wrong mark can at most cause more verification. */
+    private Result pruneLocked(long beforeSeq, LedgerVerifier.Progress progress) throws IOException, Refused {
+        LedgerReader own = new LedgerReader(LedgerSource.of(files));
         LedgerHead head = HeadFrames.tree(LedgerReader.await(own.head()));
-        long marked = LedgerReader.await(own.pruned());
-        long from = firstRemaining(marked);
-        long first = LedgerScan.firstEntry(own, head, from, entry -> entry.seq() >= beforeSeq);
-        long to = Math.max(marked, LedgerLayout.segmentOf(first) * LedgerLayout.SEGMENT_ENTRIES);
-        if (from < to) {
-            LedgerHead prefix =
-                    LedgerReader.await(own.verifiedFrontier(to, head)).head();
-            for (LedgerReader copy : copies) {
-                verifyCopy(copy, from, prefix, progress);
-            }
+        PruneMark marked = PruneMark.readOrDerive(files);
+        long from = firstRemaining(Math.min(marked.entries(), LedgerLayout.segmentEnd(head.size())), head);
+        PruneMark actual = new PruneMark(from, Math.min(from, marked.byOperator()));
+        if (!PruneMark.read(files).equals(Optional.of(actual))) {
+            mark(actual);
         }
-        return new Range(from, to);
+        long first = LedgerScan.firstEntry(own, head, from, entry -> entry.seq() >= beforeSeq);
+        long to = LedgerLayout.segmentOf(first) * LedgerLayout.SEGMENT_ENTRIES;
+        if (to <= from) {
+            return new Result(from, 0);
+        }
+        LedgerHead prefix = LedgerReader.await(own.verifiedFrontier(to, head)).head();
+        for (LedgerReader copy : copies) {
+            verifyCopy(copy, from, prefix, progress);
+        }
+        return new Result(to, delete(actual, to));
     }
 
     /** Returns the first entry whose body may still exist, because an earlier run may have been interrupted. */
-    private long firstRemaining(long marked) throws IOException {
+    private long firstRemaining(long marked, LedgerHead head) throws IOException {
         long first = marked;
-        while (first > 0 && (Files.exists(bodies(first - 1, "")) || Files.exists(bodies(first - 1, SET_ASIDE)))) {
-            first = LedgerLayout.segmentOf(first - 1) * LedgerLayout.SEGMENT_ENTRIES;
+        while (first > 0
+                && (first > head.size()
+                        || Files.exists(bodies(first - 1, ""))
+                        || Files.exists(bodies(first - 1, SET_ASIDE)))) {
+            first -= LedgerLayout.SEGMENT_ENTRIES;
             restore(first);
         }
         return first;
@@ -123,10 +128,10 @@ public final class LedgerPruner {
     }
 
     /** Sets each file aside before deleting it, which reveals a "copy" that is only another name for that file. */
-    private long delete(long from, long to) throws IOException, Refused {
+    private long delete(PruneMark before, long to) throws IOException, Refused {
         long freed = 0;
-        long next = from;
-        mark(to);
+        long next = before.entries();
+        mark(new PruneMark(to, to));
         try {
             for (; next < to; next += LedgerLayout.SEGMENT_ENTRIES) {
                 boolean exists = Files.exists(bodies(next, ""));
@@ -149,7 +154,7 @@ public final class LedgerPruner {
         } finally {
             if (next < to) {
                 restore(next);
-                mark(next);
+                mark(next == before.entries() ? before : new PruneMark(next, next));
             }
         }
         return freed;
@@ -162,10 +167,13 @@ public final class LedgerPruner {
         }
     }
 
-    private void mark(long entries) {
-        files.replace(
-                LedgerLayout.PRUNED,
-                Bytes.wrap(ByteBuffer.allocate(Long.BYTES).putLong(entries).array()));
+    private void mark(PruneMark mark) throws IOException {
+        if (mark.entries() == 0) {
+            Files.deleteIfExists(dir.resolve(LedgerLayout.PRUNED));
+            Directories.fsync(dir);
+        } else {
+            files.replace(LedgerLayout.PRUNED, mark.encode());
+        }
     }
 
     private Path bodies(long entry, String suffix) {

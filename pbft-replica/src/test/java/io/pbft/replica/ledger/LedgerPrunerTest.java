@@ -12,8 +12,11 @@ import java.util.List;
 import java.util.Optional;
 import java.util.function.Predicate;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /** Tests that pruning never deletes the last copy. */
 class LedgerPrunerTest {
@@ -52,8 +55,8 @@ class LedgerPrunerTest {
                 .isInstanceOf(LedgerPruner.Refused.class)
                 .hasMessageContaining(reason);
         assertThat(dir.resolve(FIRST_BODIES)).exists();
-        assertThat(new LedgerReader(LedgerSource.open(dir.toString())).pruned().join())
-                .isZero();
+        assertThat(dir.resolve("pruned")).doesNotExist();
+        assertThat(dir.resolve("prune.lock")).doesNotExist();
     }
 
     private static Bytes marker(long entries) {
@@ -92,7 +95,6 @@ class LedgerPrunerTest {
 
         copy.replace("pruned", marker(SEGMENT));
         assertRefused(LedgerSource.of(copy), "has pruned");
-        assertThat(dir.resolve("prune.lock")).doesNotExist();
     }
 
     @Test
@@ -112,6 +114,35 @@ class LedgerPrunerTest {
         new DiskLedgerFiles(dir).replace("pruned", marker(SEGMENT));
         Files.move(dir.resolve(FIRST_BODIES), dir.resolve(FIRST_BODIES + ".pruning"));
 
-        assertThat(prune(0, LedgerSource.of(copy)).freedBytes()).isEqualTo(copy.size(FIRST_BODIES));
+        assertThat(prune(SEGMENT + 1, LedgerSource.of(copy)).freedBytes()).isEqualTo(copy.size(FIRST_BODIES));
+    }
+
+    @Test
+    void markNeverDeletesEntriesThatTheOperatorKeeps() throws Exception {
+        new DiskLedgerFiles(dir).replace("pruned", marker(SEGMENT));
+
+        assertThat(prune(1, LedgerSource.of(copy))).isEqualTo(new LedgerPruner.Result(0, 0));
+
+        assertThat(dir.resolve(FIRST_BODIES)).exists();
+        assertThat(dir.resolve("pruned")).doesNotExist();
+    }
+
+    @ParameterizedTest
+    @ValueSource(booleans = {false, true})
+    @Tag("slow")
+    void flippedBitInTheMarkDeletesNothing(boolean withChecksum) throws Exception {
+        prune(Long.MAX_VALUE, LedgerSource.of(copy));
+        Bytes intact = withChecksum ? Bytes.wrap(Files.readAllBytes(dir.resolve("pruned"))) : marker(SEGMENT);
+        for (int bit = 0; bit < Long.SIZE; bit++) {
+            byte[] flipped = intact.toByteArray();
+            flipped[7 - bit / 8] ^= (byte) (1 << bit % 8);
+            Files.write(dir.resolve("pruned"), flipped);
+
+            LedgerPruner.Result result = prune(1, LedgerSource.of(copy));
+
+            assertThat(dir.resolve("bodies/0/1")).as("bit %d", bit).exists();
+            // Without a checksum, a mark of 0 looks like a copy that has lost its first segment.
+            assertThat(result.prunedEntries()).as("bit %d", bit).isEqualTo(bit == 12 && !withChecksum ? 0 : SEGMENT);
+        }
     }
 }
