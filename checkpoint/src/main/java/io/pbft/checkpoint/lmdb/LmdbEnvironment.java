@@ -37,6 +37,9 @@ public final class LmdbEnvironment implements AutoCloseable {
     public static final String DATA_FILE = "data.mdb";
     public static final String LOCK_FILE = "lock.mdb";
 
+    /** The mode rw-rw---- for new files. By default, every user could read the state. */
+    private static final int OWNER_AND_GROUP = 0b110_110_000;
+
     /** The size of the lock file for LMDB's default number of readers. */
     private static final int LOCK_FILE_BYTES = 8192;
 
@@ -99,7 +102,7 @@ public final class LmdbEnvironment implements AutoCloseable {
         Env<ByteBuffer> env = Env.create(new LmdbBufferProxy())
                 .setMapSize(mapBytes)
                 .setMaxDbs(databases)
-                .open(dir.toFile(), EnvFlags.MDB_NOTLS);
+                .open(dir.toFile(), OWNER_AND_GROUP, EnvFlags.MDB_NOTLS);
         return new LmdbEnvironment(dir, label, lock, env);
     }
 

@@ -13,6 +13,7 @@ import picocli.CommandLine.Command;
             ShowCommand.class,
             ProveCommand.class,
             BlameCommand.class,
+            AcknowledgeCommand.class,
             PruneCommand.class
         })
 public final class LedgerCommand extends CommandGroup {}

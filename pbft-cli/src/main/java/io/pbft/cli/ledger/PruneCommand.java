@@ -6,7 +6,11 @@ import io.pbft.cli.support.Failures;
 import io.pbft.cli.support.Json;
 import io.pbft.cli.support.ProgressReporter;
 import io.pbft.cli.text.TerminalText;
+import io.pbft.crypto.Ed25519;
+import io.pbft.protocol.ClusterConfig;
+import io.pbft.protocol.ConfigException;
 import io.pbft.replica.PlainText;
+import io.pbft.replica.ledger.LedgerLayout;
 import io.pbft.replica.ledger.LedgerPruner;
 import java.io.IOException;
 import java.io.PrintWriter;
@@ -83,6 +87,24 @@ final class PruneCommand implements Callable<Integer> {
                     + result.prunedEntries() + " entries are now pruned.");
         }
         out.flush();
+        if (result.freedBytes() > 0 && usesProactiveRecovery()) {
+            PrintWriter err = spec.commandLine().getErr();
+            err.println("Note: This cluster uses proactive recovery, which distrusts a replica's directory. If this"
+                    + " is a replica's ledger, restart its agent with: pbft recover run --pruned-entries "
+                    + result.prunedEntries() + ". Otherwise, a recovery can fetch these operations again.");
+        }
         return Exit.OK;
+    }
+
+    private boolean usesProactiveRecovery() {
+        try {
+            return ClusterConfig.read(dir.resolve(LedgerLayout.NEWEST_ERA), new Ed25519())
+                    .era()
+                    .recovery()
+                    .isEnabled();
+        } catch (ConfigException e) {
+            // The file exists only after era 0, which never has recovery.
+            return false;
+        }
     }
 }

@@ -2,30 +2,32 @@ package io.pbft.cli.observer;
 
 import com.fasterxml.jackson.databind.node.ArrayNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
+import io.pbft.cli.ledger.Conflicts;
 import io.pbft.cli.support.Json;
 import io.pbft.cli.text.TerminalText;
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Ed25519;
+import io.pbft.protocol.ClusterConfig;
 import io.pbft.protocol.message.CheckpointCertificate;
 import io.pbft.replica.ledger.HeadFrames;
 import io.pbft.replica.ledger.LedgerCopier;
 import io.pbft.replica.ledger.LedgerDirectory;
 import io.pbft.replica.ledger.LedgerException;
+import io.pbft.replica.ledger.LedgerFollower;
 import io.pbft.replica.ledger.LedgerReader;
-import io.pbft.replica.ledger.LedgerScrubber;
 import io.pbft.replica.ledger.LedgerSource;
 import io.pbft.replica.ledger.proof.LedgerProof;
 import io.pbft.replica.ledger.replay.LedgerReplay;
-import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.concurrent.CancellationException;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicLong;
+import java.util.stream.Stream;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -42,29 +44,82 @@ final class Observer implements AutoCloseable {
 
     private static final int POLLS_PER_WARNING = 240;
 
+    private final ClusterConfig genesis;
     private final LedgerDirectory directory;
+    private final Conflicts conflicts;
     private final LedgerReplay replay;
     private final List<LedgerSource> otherCopies;
     private final Optional<VoterSources> voters;
     private final ExecutorService copierExecutor = Executors.newSingleThreadExecutor();
     private final LedgerCopier copier;
+    private final LedgerFollower follower;
     private final Thread copyThread = new Thread(this::copy, "observer-copy");
     private final Thread replayThread = new Thread(this::replay, "observer-replay");
     private final CompletableFuture<Void> ended = new CompletableFuture<>();
-    private volatile Optional<String> sourceFailure = Optional.empty();
+    private final AtomicLong corruptions = new AtomicLong();
+    private volatile List<Conflicts.Conflict> openConflicts = List.of();
+    private volatile long replayedEntries;
     private volatile Optional<String> replayFailure = Optional.empty();
 
     /** Takes ownership of the replay and of the connections. The directory must have a genesis. */
     Observer(
+            ClusterConfig genesis,
             LedgerDirectory directory,
+            Conflicts conflicts,
             LedgerReplay replay,
             List<LedgerSource> otherCopies,
             Optional<VoterSources> voters) {
+        this.genesis = genesis;
         this.directory = directory;
+        this.conflicts = conflicts;
         this.replay = replay;
         this.otherCopies = otherCopies;
         this.voters = voters;
         this.copier = new LedgerCopier(directory, Ed25519.accelerated(), copierExecutor);
+        this.follower = new LedgerFollower(directory, copier, new FollowerHost());
+        this.replayedEntries = replay.nextEntry();
+        readConflicts();
+    }
+
+    private final class FollowerHost implements LedgerFollower.Host {
+        @Override
+        public <T> T await(CompletableFuture<T> future) {
+            while (!future.isDone()) {
+                if (ended.isDone()) {
+                    throw new CancellationException("the observer was stopped");
+                }
+                voters.ifPresent(VoterSources::expire);
+                future.handle((result, failure) -> true)
+                        .completeOnTimeout(false, POLL_MILLIS, TimeUnit.MILLISECONDS)
+                        .join();
+            }
+            return LedgerReader.await(future);
+        }
+
+        @Override
+        public void onConflict(CheckpointCertificate own, CheckpointCertificate other, boolean retiredKeys) {
+            conflicts.save(own, other, retiredKeys);
+            readConflicts();
+        }
+
+        @Override
+        public void onCorruption(RuntimeException cause) {
+            corruptions.incrementAndGet();
+            LOG.warn("Repairing corrupt data: {}", cause.getMessage());
+        }
+    }
+
+    private void readConflicts() {
+        List<Conflicts.Conflict> open = conflicts.open();
+        open.stream()
+                .filter(conflict -> !openConflicts.contains(conflict))
+                .forEach(conflict -> LOG.error(
+                        "{}. Investigate {} with pbft ledger blame, and then run pbft ledger acknowledge",
+                        conflict.byRetiredKeys()
+                                ? "Retired keys signed a different history, so they have leaked or their era has forked"
+                                : "The history has forked",
+                        conflict.file()));
+        openConflicts = open;
     }
 
     /** Starts both threads. The result fails if the copy cannot be written. Completing it stops the observer. */
@@ -76,25 +131,22 @@ final class Observer implements AutoCloseable {
 
     private void copy() {
         try {
-            LedgerScrubber scrubber = new LedgerScrubber(
-                    directory, copier, problem -> LOG.warn("Fetching corrupt data again: {}", problem.getMessage()));
-            boolean scrubbing = true;
             long idlePolls = 0;
             while (!ended.isDone()) {
-                boolean progress = copyStep();
+                boolean progress = follower.step(
+                        otherCopies, voters.map(VoterSources::sources).orElse(List.of()));
                 idlePolls = progress ? 0 : idlePolls + 1;
-                sourceFailure = copier.lastFailure();
+                readConflicts();
                 copier.config().ifPresent(era -> voters.ifPresent(each -> each.moveTo(era)));
                 if (progress) {
                     continue;
                 }
                 if (idlePolls % POLLS_PER_WARNING == POLLS_PER_SEARCH) {
-                    sourceFailure.ifPresent(text -> LOG.warn("Cannot copy from {}", TerminalText.escapeLine(text)));
+                    follower.sourceFailure().ifPresent(text -> LOG.warn("Cannot copy from {}", TerminalText.escapeLine(text)));
                 }
                 if (idlePolls % POLLS_PER_SEARCH == 0) {
                     voters.ifPresent(VoterSources::findRenewedKeys);
                 }
-                scrubbing = scrubbing && scrubber.step();
                 Thread.sleep(POLL_MILLIS);
             }
         } catch (InterruptedException | RuntimeException | Error e) {
@@ -102,26 +154,18 @@ final class Observer implements AutoCloseable {
         }
     }
 
-    private boolean copyStep() throws InterruptedException {
-        List<LedgerSource> sources = new ArrayList<>(otherCopies);
-        voters.ifPresent(each -> sources.addAll(each.sources()));
-        CountDownLatch done = new CountDownLatch(1);
-        CompletableFuture<Boolean> step = copier.follow(sources).whenComplete((progress, failure) -> done.countDown());
-        while (!done.await(POLL_MILLIS, TimeUnit.MILLISECONDS)) {
-            if (ended.isDone()) {
-                return false;
-            }
-            voters.ifPresent(VoterSources::expire);
-        }
-        return LedgerReader.await(step);
-    }
-
     private void replay() {
         try {
             long triedSeq = -1;
+            Optional<String> loggedProblem = Optional.empty();
             while (!ended.isDone()) {
                 Optional<CheckpointCertificate> head = directory.head();
-                if (head.isPresent() && head.get().seq() > triedSeq && hasEntriesUpTo(head.get())) {
+                Optional<String> problem = pruningProblem();
+                if (problem.isPresent() && !problem.equals(loggedProblem)) {
+                    LOG.warn("The observer keeps the ledger, but cannot serve keys, because {}", problem.get());
+                }
+                loggedProblem = problem;
+                if (head.isPresent() && problem.isEmpty() && head.get().seq() > triedSeq && hasEntriesUpTo(head.get())) {
                     triedSeq = head.get().seq();
                     advanceTo(head.get());
                 }
@@ -146,7 +190,7 @@ final class Observer implements AutoCloseable {
         long first = replay.nextEntry();
         boolean catchingUp = replay.reproducedHead().isEmpty();
         try {
-            replay.advanceTo(head, record -> {});
+            replay.advanceTo(head, record -> replayedEntries = record.index() + 1);
             if (catchingUp) {
                 LOG.info("Replayed from entry {} up to sequence number {}", first, replay.executedSeq());
             }
@@ -155,11 +199,28 @@ final class Observer implements AutoCloseable {
         }
     }
 
+    private Optional<String> pruningProblem() {
+        long next = replayedEntries;
+        return directory.prunedAtOrAfter(next).stream()
+                .mapToObj(end -> "the replay is at entry " + next + ", and operations before entry " + end
+                        + " were pruned. Restart the observer with a later backup as --backup, or with a complete copy"
+                        + " as --from")
+                .findFirst();
+    }
+
+    private Stream<String> conflictFiles(boolean byRetiredKeys) {
+        return openConflicts.stream()
+                .filter(conflict -> conflict.byRetiredKeys() == byRetiredKeys)
+                .map(conflict -> conflict.file().toString());
+    }
+
     /** Returns the reason why keys cannot be read, if there is one. */
     Optional<String> keyReadProblem() {
-        return replayFailure
-                .map(reason -> "the replay has stopped: " + reason)
-                .or(() -> copier.conflict().map(file -> "the history has forked; see " + file))
+        return conflictFiles(false)
+                .findFirst()
+                .map(file -> "the history has forked; see " + file)
+                .or(() -> replayFailure.map(reason -> "the replay has stopped: " + reason))
+                .or(this::pruningProblem)
                 .or(() -> replay.reproducedHead().isPresent()
                         ? Optional.empty()
                         : Optional.of("the replay has not reached a certified head yet. Retry later"));
@@ -171,7 +232,9 @@ final class Observer implements AutoCloseable {
 
     /** Describes the newest head and the progress of both threads. */
     ObjectNode status() {
-        ObjectNode status = Json.object();
+        ObjectNode status = Json.object().put("clusterId", genesis.clusterId().toHex());
+        ArrayNode organizations = status.putArray("organizations");
+        copier.config().orElse(genesis).charter().organizations().forEach(each -> organizations.add(each.name()));
         directory.head().ifPresent(head -> {
             ObjectNode fields = status.putObject("head")
                     .put("seq", head.seq())
@@ -181,12 +244,34 @@ final class Observer implements AutoCloseable {
                     .put("stateRoot", head.state().toHex());
             ArrayNode signers = fields.putArray("replicas");
             head.proof().forEach(vote -> signers.add(vote.statement().signer().index()));
+            lastEntryTime(head)
+                    .ifPresent(millis -> fields.put("timeMillis", millis)
+                            .put("ageSeconds", Math.max(0, System.currentTimeMillis() - millis) / 1_000));
+            status.put("unreplayedEntries", Math.max(0, HeadFrames.tree(head).size() - replayedEntries));
         });
-        status.put("missingEntries", directory.gaps().count());
+        status.put("missingEntries", directory.missingEntries())
+                .put("prunedEntries", directory.pruned())
+                .put("lagSeconds", TimeUnit.NANOSECONDS.toSeconds(follower.lagNanos()))
+                .put("corruptions", corruptions.get());
+        conflictFiles(false).forEach(status.putArray("forks")::add);
+        conflictFiles(true).forEach(status.putArray("retiredKeyConflicts")::add);
+        follower.pollFailures().forEach(status.putArray("failingSources")::add);
         replay.reproducedHead().ifPresent(head -> status.put("replayedSeq", head.seq()));
         keyReadProblem().ifPresent(problem -> status.put("keyReadProblem", problem));
-        sourceFailure.ifPresent(failure -> status.put("sourceFailure", failure));
+        follower.sourceFailure().ifPresent(failure -> status.put("sourceFailure", failure));
         return status;
+    }
+
+    /** Returns the agreed time of a head's last entry, because a head has no time of its own. */
+    private Optional<Long> lastEntryTime(CheckpointCertificate head) {
+        long size = HeadFrames.tree(head).size();
+        return size == 0
+                ? Optional.empty()
+                : new LedgerReader(directory.source())
+                        .records(size - 1, size)
+                        .thenApply(last -> Optional.of(last.get(0).entry().timeMillis()))
+                        .exceptionally(failure -> Optional.empty())
+                        .join();
     }
 
     /** Stops the threads without interrupting them, because an interrupt closes the files that they use. */

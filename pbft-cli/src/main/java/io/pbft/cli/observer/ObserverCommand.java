@@ -1,10 +1,12 @@
 package io.pbft.cli.observer;
 
 import io.pbft.checkpoint.io.DirectoryLock;
+import io.pbft.cli.ledger.Conflicts;
 import io.pbft.cli.ledger.LedgerOptions;
 import io.pbft.cli.ledger.ReplayOptions;
 import io.pbft.cli.support.CliException;
 import io.pbft.cli.support.Exit;
+import io.pbft.cli.support.Failures;
 import io.pbft.cli.support.HostPort;
 import io.pbft.cli.support.ShutdownSignal;
 import io.pbft.crypto.Bytes;
@@ -26,10 +28,14 @@ import java.net.InetSocketAddress;
 import java.nio.channels.UnresolvedAddressException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.nio.file.attribute.PosixFilePermission;
+import java.nio.file.attribute.PosixFilePermissions;
 import java.util.List;
 import java.util.Optional;
+import java.util.Set;
 import java.util.concurrent.Callable;
 import java.util.concurrent.CompletableFuture;
+import java.util.stream.Stream;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import picocli.CommandLine.Command;
@@ -116,7 +122,7 @@ public final class ObserverCommand implements Callable<Integer> {
         Optional<Bytes> privateKey = keyFile.map(KeyFiles::readPrivate);
         List<LedgerSource> otherCopies =
                 locations.stream().map(LedgerOptions::open).toList();
-        LedgerFiles files = new DiskLedgerFiles(data.resolve("ledger"));
+        LedgerFiles files = DiskLedgerFiles.unreadableForOthers(data.resolve("ledger"));
         try (DirectoryLock lock = DirectoryLock.acquire(createDataDirectory(), "the observer's directory");
                 LedgerDirectory directory = new LedgerDirectory(files)) {
             directory.putGenesis(Bytes.utf8(genesis.toJson()));
@@ -124,15 +130,35 @@ public final class ObserverCommand implements Callable<Integer> {
             // The backup needs no signatures, because the observer serves a state only if a head certifies it.
             LedgerReplay replay = replayOptions.open(directory.source(), genesis, data.resolve("replay"), backup -> {});
             Optional<VoterSources> voters = privateKey.map(key -> new VoterSources(peers, client.orElseThrow(), key));
-            return serve(new Observer(directory, replay, otherCopies, voters), address, files);
+            Stream.of("ledger", "replay").map(data::resolve).forEach(ObserverCommand::closeToOthers);
+            Conflicts conflicts = new Conflicts(data.resolve("ledger"));
+            return serve(new Observer(genesis, directory, conflicts, replay, otherCopies, voters), address, files);
         }
     }
 
     private Path createDataDirectory() {
         try {
-            return Files.createDirectories(data);
+            if (!Files.isDirectory(data)) {
+                Files.createDirectories(data.toAbsolutePath().resolveSibling("."));
+                Files.createDirectory(
+                        data, PosixFilePermissions.asFileAttribute(PosixFilePermissions.fromString("rwx------")));
+            }
         } catch (IOException e) {
             throw CliException.usage("--data: cannot create " + data + ". Specify a writable directory", e);
+        }
+        return data;
+    }
+
+    /** Protects the files of release 0.4.0 too. The group keeps its access, so that a web server can publish the copy. */
+    private static void closeToOthers(Path path) {
+        try {
+            Set<PosixFilePermission> permissions = Files.getPosixFilePermissions(path);
+            if (permissions.removeAll(PosixFilePermissions.fromString("------rwx"))) {
+                Files.setPosixFilePermissions(path, permissions);
+            }
+        } catch (IOException e) {
+            // A mounted volume may belong to a different user.
+            LOG.warn("Cannot remove the permissions of other users from {}: {}", path, Failures.describeFileError(e));
         }
     }
 

@@ -20,6 +20,7 @@ import java.io.InputStream;
 import java.net.InetSocketAddress;
 import java.nio.charset.StandardCharsets;
 import java.time.Duration;
+import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.TreeMap;
@@ -157,10 +158,11 @@ final class ObserverEndpoint implements AutoCloseable {
         }
         String path = exchange.getRequestURI().getRawPath();
         String name = path.equals("/") ? "page.html" : path.substring(1);
-        String method = name.equals("receipt") || name.equals("proof/inclusion") ? "POST" : "GET";
-        if (!exchange.getRequestMethod().equals(method)) {
-            exchange.getResponseHeaders().set("Allow", method);
-            throw new RequestException(405, "this route requires " + method);
+        List<String> methods =
+                name.equals("receipt") || name.equals("proof/inclusion") ? List.of("POST") : List.of("GET", "HEAD");
+        if (!methods.contains(exchange.getRequestMethod())) {
+            exchange.getResponseHeaders().set("Allow", String.join(", ", methods));
+            throw new RequestException(405, "this route requires " + methods.get(0));
         }
         if (LedgerLayout.isFileName(name)) {
             sendFile(exchange, name);
@@ -170,6 +172,9 @@ final class ObserverEndpoint implements AutoCloseable {
             }
         } else if (name.equals("status")) {
             sendJson(exchange, observer.status());
+        } else if (name.equals("metrics")) {
+            byte[] metrics = ObserverMetrics.scrape(observer.status()).getBytes(StandardCharsets.UTF_8);
+            send(exchange, 200, "text/plain; version=0.0.4; charset=utf-8", metrics);
         } else {
             lookUp(exchange, name);
         }
@@ -217,8 +222,9 @@ final class ObserverEndpoint implements AutoCloseable {
             throw new RequestException(400, "fromEra must be the number of an era");
         }
         exchange.getResponseHeaders().set("Content-Type", BINARY);
-        exchange.sendResponseHeaders(200, 0);
-        new LedgerProver(this::read).write(proof, Long.parseLong(fromEra), exchange.getResponseBody());
+        if (sendHeaders(exchange, 200, 0)) {
+            new LedgerProver(this::read).write(proof, Long.parseLong(fromEra), exchange.getResponseBody());
+        }
     }
 
     private void sendFile(HttpExchange exchange, String name) throws IOException {
@@ -244,7 +250,10 @@ final class ObserverEndpoint implements AutoCloseable {
         if (partial) {
             exchange.getResponseHeaders().set("Content-Range", "bytes " + start + "-" + (end - 1) + "/" + size);
         }
-        exchange.sendResponseHeaders(partial ? 206 : 200, end - start);
+        exchange.getResponseHeaders().set("Accept-Ranges", "bytes");
+        if (!sendHeaders(exchange, partial ? 206 : 200, end - start)) {
+            return;
+        }
         for (long offset = start; !chunk.isEmpty(); ) {
             exchange.getResponseBody().write(chunk.toByteArray());
             offset += chunk.size();
@@ -265,13 +274,21 @@ final class ObserverEndpoint implements AutoCloseable {
     }
 
     private static void send(HttpExchange exchange, int status, String type, byte[] body) throws IOException {
-        boolean headersOnly = exchange.getRequestMethod().equals("HEAD");
         exchange.getResponseHeaders().set("Content-Type", type);
-        exchange.sendResponseHeaders(status, headersOnly ? -1 : body.length);
-        if (!headersOnly) {
+        if (sendHeaders(exchange, status, body.length)) {
             exchange.getResponseBody().write(body);
             exchange.getResponseBody().flush();
         }
+    }
+
+    /** Returns whether the body must follow, which it must not after HEAD. A length of 0 is unknown. */
+    private static boolean sendHeaders(HttpExchange exchange, int status, long length) throws IOException {
+        boolean headersOnly = exchange.getRequestMethod().equals("HEAD");
+        if (headersOnly && length > 0) {
+            exchange.getResponseHeaders().set("Content-Length", Long.toString(length));
+        }
+        exchange.sendResponseHeaders(status, headersOnly ? -1 : length);
+        return !headersOnly;
     }
 
     @Override

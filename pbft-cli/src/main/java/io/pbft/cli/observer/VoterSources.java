@@ -3,6 +3,7 @@ package io.pbft.cli.observer;
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Ed25519;
 import io.pbft.crypto.PublicKey;
+import io.pbft.protocol.Administrators;
 import io.pbft.protocol.ClusterConfig;
 import io.pbft.protocol.NodeId;
 import io.pbft.replica.ledger.LedgerFrames;
@@ -27,6 +28,7 @@ import java.util.TreeMap;
 final class VoterSources implements AutoCloseable {
     private final NodeId self;
     private final Bytes privateKey;
+    private final Administrators trustedAdministrators;
     private ClusterConfig cluster;
     private Transport transport;
     private volatile Map<NodeId, RemoteLedgerSource> sources = Map.of();
@@ -34,6 +36,7 @@ final class VoterSources implements AutoCloseable {
     VoterSources(ClusterConfig cluster, int client, Bytes privateKey) {
         this.self = NodeId.client(client);
         this.privateKey = privateKey;
+        this.trustedAdministrators = cluster.administrators();
         this.cluster = cluster;
         this.transport = connect();
     }
@@ -89,8 +92,16 @@ final class VoterSources implements AutoCloseable {
     void findRenewedKeys() {
         if (transport.lastUnknownKey().isPresent()) {
             ProofSearch search = new ProofSearch(self, privateKey, Bytes.EMPTY, 0, ProofSearch.TIMEOUT);
-            moveTo(search.run(cluster, cluster.replicas(), proofs -> true));
+            moveTo(search.run(searchStart(), cluster.replicas(), proofs -> true));
         }
+    }
+
+    /**
+     * Returns the newest era with the administrators of the operator's file. A faulty source may have omitted a key change
+     * from the proofs so far, and the replicas send only the changes after the configuration that a search starts from.
+     */
+    ClusterConfig searchStart() {
+        return cluster.charter().exists() ? cluster : cluster.with(trustedAdministrators);
     }
 
     /** Fails the reads of replicas that have stopped responding. Thread-safe. */

@@ -1,6 +1,10 @@
 package io.pbft.cli.recover;
 
+import io.pbft.replica.ledger.DiskLedgerFiles;
+import io.pbft.replica.ledger.LedgerLayout;
+import io.pbft.replica.ledger.PruneMark;
 import io.pbft.replica.ledger.VoterLedger;
+import io.pbft.replica.server.DurableFile;
 import io.pbft.replica.server.ReplicaFolder;
 import java.io.IOException;
 import java.nio.file.FileVisitResult;
@@ -55,6 +59,20 @@ final class LedgerCarryOver {
                 return FileVisitResult.CONTINUE;
             }
         });
+    }
+
+    /**
+     * Marks the entries that the operator has pruned. The number comes from the agent's command line, because an intruder
+     * who could forge it would erase one copy after the other, and no recovery would restore them.
+     */
+    static void markPruned(ReplicaFolder replica, long prunedEntries, PosixFileAttributes owner) throws IOException {
+        long entries = PruneMark.limit(new DiskLedgerFiles(replica.ledger()), 0, prunedEntries);
+        if (entries > 0) {
+            createDirectories(replica.ledger(), owner);
+            Path file = replica.ledger().resolve(LedgerLayout.PRUNED);
+            DurableFile.write(file, new PruneMark(entries, entries).encode().toByteArray());
+            Files.setOwner(file, owner.owner());
+        }
     }
 
     private static void createDirectories(Path directory, PosixFileAttributes owner) throws IOException {

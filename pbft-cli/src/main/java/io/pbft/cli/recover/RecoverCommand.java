@@ -13,6 +13,7 @@ import io.pbft.cli.support.LogSetup;
 import io.pbft.crypto.KeyFiles;
 import io.pbft.crypto.PublicKey;
 import io.pbft.protocol.ClusterConfig;
+import io.pbft.replica.ledger.LedgerLayout;
 import io.pbft.replica.server.DirectoryMarkers;
 import io.pbft.replica.server.ReplicaFolder;
 import java.io.IOException;
@@ -141,6 +142,7 @@ public final class RecoverCommand extends CommandGroup {
     public static final class Run implements Callable<Integer> {
         private static final Logger LOG = LoggerFactory.getLogger(RecoverCommand.class);
         private static final long RETRY_MILLIS = 2_000;
+        private static final long PRUNED_ENTRIES_MAX = 1L << 40;
 
         @Mixin
         private AgentOptions agentOptions;
@@ -174,13 +176,27 @@ public final class RecoverCommand extends CommandGroup {
                         + " long (${DEFAULT-VALUE}).")
         private int giveUpSeconds;
 
+        @Option(
+                names = "--pruned-entries",
+                paramLabel = "N",
+                description = "Do not fetch the first N entries of the ledger again after a recovery. Pass the number"
+                        + " that 'pbft ledger prune' printed (default: 0).")
+        private long prunedEntries;
+
         @Override
         public Integer call() throws InterruptedException {
             // The agent opens short connections all the time, and each would log two lines.
             LogSetup.limitToWarnings("io.pbft.transport");
             CliException.checkRange("--give-up-seconds", giveUpSeconds, 1, 3_600);
             AgentDirectory agentDirectory = agentOptions.agentDirectory();
-            ReplicaDirectoryRebuilder data = agentOptions.replicaDirectory();
+            if (prunedEntries < 0
+                    || prunedEntries > PRUNED_ENTRIES_MAX
+                    || prunedEntries % LedgerLayout.SEGMENT_ENTRIES != 0) {
+                throw CliException.usage("--pruned-entries: " + prunedEntries + " is not a number of whole segments."
+                        + " Pass the number of entries that 'pbft ledger prune' printed, not a sequence number");
+            }
+            ReplicaDirectoryRebuilder data =
+                    new ReplicaDirectoryRebuilder(agentOptions.replicaDirectory().path(), agentOptions.id, prunedEntries);
             if (!Files.isDirectory(data.path())) {
                 throw CliException.usage("--dir: there is no directory " + data.path());
             }

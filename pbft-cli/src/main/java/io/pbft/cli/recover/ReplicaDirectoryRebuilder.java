@@ -28,11 +28,17 @@ import org.slf4j.LoggerFactory;
 /**
  * Rebuilds the cluster directory of a stopped replica. An intruder may have written anything there, so this class never
  * reads a file's content or follows a symbolic link. The caller ensures that no process of the replica is running.
+ *
+ * @param prunedEntries the number of ledger entries that the operator has pruned
  */
-record ReplicaDirectoryRebuilder(Path path, int id) {
+record ReplicaDirectoryRebuilder(Path path, int id, long prunedEntries) {
     private static final Logger LOG = LoggerFactory.getLogger(ReplicaDirectoryRebuilder.class);
     private static final String QUARANTINE_PREFIX = "quarantine-";
     private static final String CONFIG_FILE_NAME = "cluster.json";
+
+    ReplicaDirectoryRebuilder(Path path, int id) {
+        this(path, id, 0);
+    }
 
     private ReplicaFolder replica() {
         return ReplicaFolder.of(path, id);
@@ -82,8 +88,9 @@ record ReplicaDirectoryRebuilder(Path path, int id) {
         Files.createDirectory(
                 replica.path(), PosixFilePermissions.asFileAttribute(PosixFilePermissions.fromString("rwx------")));
         proofs.copyTo(replica.path(), cluster.era().number());
-        LedgerCarryOver.move(
-                ReplicaFolder.of(quarantine, id), replica, Files.readAttributes(path, PosixFileAttributes.class));
+        PosixFileAttributes owner = Files.readAttributes(path, PosixFileAttributes.class);
+        LedgerCarryOver.move(ReplicaFolder.of(quarantine, id), replica, owner);
+        LedgerCarryOver.markPruned(replica, prunedEntries, owner);
         replica.keepFirstCluster(first);
         // The new key has never signed anything, so an empty journal is a complete record of its votes.
         replica.markNew();

@@ -55,7 +55,7 @@ import java.util.stream.IntStream;
 import java.util.stream.Stream;
 
 /** Writes a deterministic ledger with real signatures and a real state tree, without running a cluster. */
-final class ExampleLedger {
+public final class ExampleLedger {
     static final Ed25519 SCHEME = new Ed25519();
     static final Bytes DONE = new KvResult.Done().encode();
     static final String SYSTEM_KEY = "system";
@@ -65,8 +65,8 @@ final class ExampleLedger {
     private static final ProtocolParameters WITH_LEDGER =
             ProtocolParameters.builder().ledger(1).build();
 
-    final ClusterConfig genesis;
-    final LedgerDirectory directory;
+    public final ClusterConfig genesis;
+    public final LedgerDirectory directory;
     final LedgerProver prover;
     final MemoryStateStore store = new MemoryStateStore(new MemoryStateStore.Disk());
 
@@ -84,12 +84,12 @@ final class ExampleLedger {
     private LedgerFrontier frontier = LedgerFrontier.EMPTY;
     private long seq;
 
-    ExampleLedger() {
+    public ExampleLedger() {
         this(new MemoryLedgerFiles());
     }
 
     /** Creates a cluster of four replicas and one administrator. */
-    ExampleLedger(LedgerFiles files) {
+    public ExampleLedger(LedgerFiles files) {
         this(
                 files,
                 new ClusterConfig(
@@ -134,7 +134,7 @@ final class ExampleLedger {
     }
 
     /** Executes one batch that puts each key and the following value. */
-    ExampleLedger put(String... keysAndValues) {
+    public ExampleLedger put(String... keysAndValues) {
         seq++;
         int first = leaves.size();
         for (int i = 0; i < keysAndValues.length; i += 2) {
@@ -163,7 +163,7 @@ final class ExampleLedger {
     }
 
     /** Orders null requests up to {@code checkpointSeq}, and certifies that checkpoint. */
-    ExampleLedger checkpoint(long checkpointSeq) {
+    public ExampleLedger checkpoint(long checkpointSeq) {
         certify(checkpointSeq, Optional.empty());
         return this;
     }
@@ -245,7 +245,11 @@ final class ExampleLedger {
     }
 
     Bytes proveInclusion(int operation) {
-        return file(prover.inclusion(leaves.get(operation), operations.get(operation), DONE));
+        return file(inclusion(prover, operation));
+    }
+
+    public LedgerProof.Inclusion inclusion(LedgerProver copy, int operation) {
+        return copy.inclusion(leaves.get(operation), operations.get(operation), DONE);
     }
 
     Bytes proveConsistency(CheckpointCertificate older) {

@@ -2,6 +2,9 @@ package io.pbft.cli.recover;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.pbft.cli.CommandRun;
+import io.pbft.replica.ledger.DiskLedgerFiles;
+import io.pbft.replica.ledger.LedgerDirectory;
 import io.pbft.replica.server.ReplicaFolder;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -36,7 +39,31 @@ class LedgerCarryOverTest {
         try (Stream<Path> moved = Files.walk(to.ledger())) {
             assertThat(moved.filter(file -> !Files.isDirectory(file))
                             .map(file -> to.ledger().relativize(file).toString()))
-                    .containsExactlyInAnyOrder("bodies/0/0", "ranges.untrusted");
+                    .containsExactlyInAnyOrder("bodies/0/0", "ranges.untrusted", "pruned.untrusted");
         }
+    }
+
+    @Test
+    void agentMarksOnlyEntriesWithoutBodiesAsPruned() throws IOException {
+        ReplicaFolder replica = new ReplicaFolder(dir);
+        PosixFileAttributes owner = Files.readAttributes(dir, PosixFileAttributes.class);
+        Files.writeString(
+                Files.createDirectories(replica.ledger().resolve("bodies/0")).resolve("2"), "bodies");
+
+        for (int segments = 0; segments < 4; segments++) {
+            LedgerCarryOver.markPruned(replica, segments * 4_096L, owner);
+
+            assertThat(new LedgerDirectory(new DiskLedgerFiles(replica.ledger())).pruned())
+                    .isEqualTo(Math.min(segments, 2) * 4_096L);
+        }
+    }
+
+    @Test
+    void agentRejectsASequenceNumberAsThePrunedEntries() {
+        CommandRun run = CommandRun.of(
+                "recover", "run", "--dir", dir.resolve("data"), "--id=0", "--agent-dir", dir.resolve("agent"),
+                "--stop=true", "--start=true", "--pruned-entries=5000000");
+
+        assertThat(run.err()).contains("not a sequence number");
     }
 }

@@ -11,6 +11,8 @@ import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
 import java.nio.file.StandardOpenOption;
+import java.nio.file.attribute.FileAttribute;
+import java.nio.file.attribute.PosixFilePermissions;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -26,9 +28,21 @@ public final class DiskLedgerFiles implements LedgerFiles {
     /** The directory entries that are known to be durable, for the most recently synced files. */
     private final Set<Path> durableNames = ConcurrentHashMap.newKeySet();
 
+    private final boolean forOthers;
+
     /** Uses {@code root}, which is created with the first write. */
     public DiskLedgerFiles(Path root) {
+        this(root, true);
+    }
+
+    private DiskLedgerFiles(Path root, boolean forOthers) {
         this.root = root.toAbsolutePath();
+        this.forOthers = forOthers;
+    }
+
+    /** Returns a directory whose new files only their owner and group can read, whatever the umask is. */
+    public static DiskLedgerFiles unreadableForOthers(Path root) {
+        return new DiskLedgerFiles(root, false);
     }
 
     @Override
@@ -102,12 +116,21 @@ public final class DiskLedgerFiles implements LedgerFiles {
         }
     }
 
-    private static UninterruptibleFile openForWriting(Path path) throws IOException {
+    private UninterruptibleFile openForWriting(Path path) throws IOException {
         Path parent = Objects.requireNonNull(path.getParent());
         if (!Files.isDirectory(parent)) {
-            Files.createDirectories(parent);
+            Files.createDirectories(parent, permissions("rwxr-x---"));
+        }
+        if (!forOthers && Files.notExists(path)) {
+            Files.createFile(path, permissions("rw-r-----"));
         }
         return UninterruptibleFile.open(path, StandardOpenOption.CREATE, StandardOpenOption.WRITE);
+    }
+
+    private FileAttribute<?>[] permissions(String mode) {
+        return forOthers
+                ? new FileAttribute<?>[0]
+                : new FileAttribute<?>[] {PosixFilePermissions.asFileAttribute(PosixFilePermissions.fromString(mode))};
     }
 
     /** Makes the directory entries of a file and of its parents durable. */

@@ -34,6 +34,11 @@ public final class HeadFrames {
         return Era.of(new StableProof(certificate));
     }
 
+    /** Returns whether two certificates name the same state and ledger at one sequence number, with any signers. */
+    public static boolean certifySame(CheckpointCertificate a, CheckpointCertificate b) {
+        return a.seq() == b.seq() && a.state().equals(b.state()) && a.ledger().equals(b.ledger());
+    }
+
     public static Bytes encode(CheckpointCertificate certificate) {
         return Bytes.wrap(Codec.encode(new StableProof(certificate)));
     }

@@ -22,8 +22,6 @@ import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.Executor;
-import java.util.concurrent.TimeUnit;
-import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.Function;
 import java.util.function.LongSupplier;
@@ -45,9 +43,6 @@ public final class LedgerCopier {
     private static final int CONFIG_BYTES_MAX = 16 << 20;
     private static final CompletableFuture<Boolean> NO_PROGRESS = CompletableFuture.completedFuture(false);
 
-    /** A source that needs longer for one step loses its preference, so that it cannot set the pace of the copier. */
-    private static final long SLOW_STEP_NANOS = TimeUnit.SECONDS.toNanos(1);
-
     private final LedgerDirectory directory;
     private final SignatureScheme scheme;
     private final Executor executor;
@@ -60,9 +55,8 @@ public final class LedgerCopier {
     /** The era of the head that was copied last. */
     private volatile @Nullable ClusterConfig headsEra;
 
-    private final AtomicInteger preferredSource = new AtomicInteger();
+    private final SourceRotation rotation;
     private volatile Optional<String> lastFailure = Optional.empty();
-    private volatile Optional<String> conflict = Optional.empty();
 
     /** The repair that the next step tries with each source. The scrubber requests it again if it fails. */
     private final AtomicReference<@Nullable Function<LedgerReader, CompletableFuture<Boolean>>> repair =
@@ -75,6 +69,7 @@ public final class LedgerCopier {
 
     LedgerCopier(LedgerDirectory directory, SignatureScheme scheme, Executor executor, LongSupplier nanoClock) {
         this.nanoClock = nanoClock;
+        this.rotation = new SourceRotation(nanoClock);
         this.directory = directory;
         this.scheme = scheme;
         this.executor = executor;
@@ -86,17 +81,12 @@ public final class LedgerCopier {
         return lastFailure;
     }
 
-    /** Returns the file that proves a fork, if a source has offered a head that contradicts this copy. */
-    public Optional<String> conflict() {
-        return conflict;
-    }
-
     /** Returns the newest era that this copy can prove, once a step has run. */
     public Optional<ClusterConfig> config() {
         return Optional.ofNullable(config);
     }
 
-    /** Runs one step for a voter, which learns heads from the protocol: copies missing entries or transition proofs. */
+    /** Runs one step that copies missing entries or transition proofs up to the newest head. */
     public CompletableFuture<Boolean> fillGap(List<LedgerSource> sources) {
         lastFailure = Optional.empty();
         long era = HeadFrames.era(directory.inventory().newestHead());
@@ -106,8 +96,13 @@ public final class LedgerCopier {
                         : localOrAny(sources, source -> copyEras(source, known.get(), era)));
         Function<LedgerReader, CompletableFuture<Boolean>> requested = repair.getAndSet(null);
         return orElse(
-                requested == null ? eras : eras.thenCompose(progress -> any(sources, 0, requested)),
-                () -> copyEntries(sources));
+                requested == null ? eras : eras.thenCompose(progress -> any(sources, requested)),
+                () -> copyEntries(sources, directory::gaps, true));
+    }
+
+    /** Runs one step that copies the index and the heads of pruned entries, which searches and comparisons need. */
+    CompletableFuture<Boolean> fillIndex(List<LedgerSource> sources) {
+        return copyEntries(sources, directory::indexGaps, false);
     }
 
     /** Makes the next step fetch the transition proof that follows an era again. */
@@ -149,17 +144,6 @@ public final class LedgerCopier {
     }
 
     /**
-     * Runs one step for an observer, whose directory must have a genesis. It looks for a newer head only if it cannot
-     * fill a gap, so that it publishes heads even while the cluster is busy.
-     */
-    public CompletableFuture<Boolean> follow(List<LedgerSource> sources) {
-        return orElse(
-                fillGap(sources),
-                () -> loadConfig()
-                        .thenCompose(known -> any(sources, 0, source -> copyHead(source, known.orElseThrow()))));
-    }
-
-    /**
      * Copies the genesis for a replica that joined later. No signature covers the genesis, so it is accepted only if
      * {@code needed} sources, which should be f + 1, have the same one. Completes with true if the copy has a genesis.
      */
@@ -196,7 +180,7 @@ public final class LedgerCopier {
     }
 
     /** Copies the next few transition proofs. It keeps the valid ones even if a later one is missing. */
-    private CompletableFuture<Boolean> copyEras(LedgerReader source, ClusterConfig known, long untilEra) {
+    CompletableFuture<Boolean> copyEras(LedgerReader source, ClusterConfig known, long untilEra) {
         return source.nextEras(known, scheme, untilEra, (next, proof) -> {
                     if (!source.equals(local)) {
                         directory.putEra(next.era().number(), proof);
@@ -263,52 +247,19 @@ public final class LedgerCopier {
                 }));
     }
 
-    private CompletableFuture<Boolean> copyHead(LedgerReader source, ClusterConfig known) {
-        return source.head().thenCompose(head -> {
-            long era = HeadFrames.era(head);
-            if (era > known.era().number()) {
-                return copyEras(source, known, era);
-            }
-            CheckpointCertificate own = directory.inventory().newestHead();
-            if (era < known.era().number() || head.equals(own)) {
-                return NO_PROGRESS;
-            }
-            HeadFrames.verify(head, known, scheme, LedgerLayout.HEAD, 0);
-            if (head.seq() < own.seq()) {
-                return NO_PROGRESS;
-            }
-            return source.continues(own, head).thenApply(continues -> {
-                if (!continues || (head.seq() == own.seq() && !head.state().equals(own.state()))) {
-                    throw saveConflict(own, head);
-                }
-                directory.certify(head);
-                return head.seq() > own.seq();
-            });
-        });
-    }
-
-    /** Keeps the first pair of conflicting heads. One pair per local head bounds the space that a source can take. */
-    private LedgerException saveConflict(CheckpointCertificate own, CheckpointCertificate other) {
-        if (conflict.isEmpty()) {
-            String name = "conflicts/" + own.seq();
-            directory.putFile(name + ".ours", HeadFrames.encode(own));
-            directory.putFile(name + ".theirs", HeadFrames.encode(other));
-            conflict = Optional.of(local + "/" + name + ".theirs");
-        }
-        return new LedgerException(
-                LedgerLayout.HEAD,
-                "the certified head at sequence number " + other.seq() + " contradicts the one at " + own.seq()
-                        + ", so the history has forked; see " + conflict.orElseThrow());
-    }
-
-    private CompletableFuture<Boolean> copyEntries(List<LedgerSource> sources) {
+    private CompletableFuture<Boolean> copyEntries(
+            List<LedgerSource> sources, Function<Inventory, EntryRanges> missing, boolean withBodies) {
         Inventory known = directory.inventory();
-        EntryRanges gaps = directory.gaps(known);
-        return gaps.isEmpty() ? NO_PROGRESS : localOrAny(sources, source -> copyEntries(source, known, gaps));
+        EntryRanges gaps = missing.apply(known);
+        return gaps.isEmpty()
+                ? NO_PROGRESS
+                : localOrAny(sources, source -> copyEntries(source, known, gaps, withBodies));
     }
 
-    private CompletableFuture<Boolean> copyEntries(LedgerReader source, Inventory known, EntryRanges gaps) {
-        CompletableFuture<Long> pruned = source.pruned();
+    private CompletableFuture<Boolean> copyEntries(
+            LedgerReader source, Inventory known, EntryRanges gaps, boolean withBodies) {
+        CompletableFuture<Long> pruned =
+                withBodies && !source.equals(local) ? source.pruned() : CompletableFuture.completedFuture(0L);
         CompletableFuture<Bytes> ranges = source.file(LedgerLayout.RANGES, LedgerSource.READ_BYTES_MAX);
         return CompletableFuture.allOf(pruned, ranges).thenCompose(done -> {
             EntryRanges offered = source.equals(local)
@@ -321,10 +272,10 @@ public final class LedgerCopier {
                 long start = offered.containing(gap.to() - 1)
                         .map(range -> Math.max(range.from(), Math.max(pruned.join(), gap.from())))
                         .orElse(gap.to());
-                if (start < gap.to()) {
+                if (start < gap.to() && (withBodies || start < directory.pruned())) {
                     step = orElse(
                             tolerate(source, step),
-                            () -> copyRange(source, start, directory.trustedTree(known, gap.to())));
+                            () -> copyRange(source, start, directory.trustedTree(known, gap.to()), withBodies));
                 }
             }
             return step;
@@ -332,29 +283,41 @@ public final class LedgerCopier {
     }
 
     /** Copies one group of entries from {@code from} on, and proves it against the root at the end of the gap. */
-    private CompletableFuture<Boolean> copyRange(LedgerReader source, long from, LedgerHead gapEnd) {
+    private CompletableFuture<Boolean> copyRange(
+            LedgerReader source, long from, LedgerHead gapEnd, boolean withBodies) {
         long to = Math.min(gapEnd.size(), LedgerLayout.segmentEnd(from));
         CompletableFuture<List<CheckpointCertificate>> heads = source.equals(local)
                 ? CompletableFuture.completedFuture(List.of())
                 : source.heads(LedgerLayout.segmentOf(from));
         return source.provenRecords(from, to, gapEnd).thenCompose(proven -> {
+            if (!withBodies) {
+                return store(heads, proven.before(), proven.records(), List.of());
+            }
             List<IndexRecord> group = LedgerReader.firstGroup(proven.records());
             return source.storedBodies(group).thenCompose(bodies -> {
                 List<IndexRecord> valid = group.subList(0, countValid(group, bodies));
                 long bytes = valid.stream().mapToLong(IndexRecord::length).sum();
-                if (from + valid.size() < to && bytes < LedgerSource.READ_BYTES_MAX && !source.equals(local)) {
+                if (from + valid.size() < to && bytes < LedgerSource.READ_BYTES_MAX) {
                     // A source must not hold on to the copier by supplying only a few entries per step.
-                    preferredSource.incrementAndGet();
+                    rotation.yieldTurn();
                 }
-                return heads.thenCompose(offered -> verifiedHeads(offered, proven.before(), valid))
-                        .exceptionally(failure -> List.of())
-                        .thenApply(verified -> {
-                            directory.addHeads(verified);
-                            directory.store(proven.before(), valid, bodies.subList(0, valid.size()));
-                            return true;
-                        });
+                return store(heads, proven.before(), valid, bodies.subList(0, valid.size()));
             });
         });
+    }
+
+    private CompletableFuture<Boolean> store(
+            CompletableFuture<List<CheckpointCertificate>> heads,
+            LedgerFrontier before,
+            List<IndexRecord> records,
+            List<Bytes> bodies) {
+        return heads.thenCompose(offered -> verifiedHeads(offered, before, records))
+                .exceptionally(failure -> List.of())
+                .thenApply(verified -> {
+                    directory.addHeads(verified);
+                    directory.store(before, records, bodies);
+                    return true;
+                });
     }
 
     /** Selects the valid heads that end with one of these entries. They serve only as evidence after a fork. */
@@ -385,6 +348,16 @@ public final class LedgerCopier {
         return era == null ? CompletableFuture.completedFuture(verified) : era.handle((last, failure) -> verified);
     }
 
+    /** Returns the configuration of an era whose transition proof is stored. */
+    CompletableFuture<ClusterConfig> era(long number) {
+        return eraNotAfter(number)
+                .thenCompose(earlier -> local.newestEra(earlier, scheme, number))
+                .thenApply(reached -> {
+                    headsEra = reached.equals(config) ? headsEra : reached;
+                    return reached;
+                });
+    }
+
     /** Returns the closest known configuration from which the transition proofs lead to an era. */
     private CompletableFuture<ClusterConfig> eraNotAfter(long era) {
         return Stream.of(config, headsEra)
@@ -401,6 +374,10 @@ public final class LedgerCopier {
 
     SignatureScheme scheme() {
         return scheme;
+    }
+
+    LongSupplier nanoClock() {
+        return nanoClock;
     }
 
     /** Counts the leading bodies that match their entries, because the next one may be intact only elsewhere. */
@@ -420,25 +397,24 @@ public final class LedgerCopier {
 
     private CompletableFuture<Boolean> localOrAny(
             List<LedgerSource> sources, Function<LedgerReader, CompletableFuture<Boolean>> step) {
-        return orElse(tolerate(local, step.apply(local)), () -> any(sources, 0, step));
+        return orElse(tolerate(local, step.apply(local)), () -> any(sources, step));
     }
 
-    /** Tries each source once, until one makes progress. The next step starts with that source, unless it was slow. */
+    /** Tries each source once, until one makes progress. */
     private CompletableFuture<Boolean> any(
-            List<LedgerSource> sources, int tried, Function<LedgerReader, CompletableFuture<Boolean>> step) {
-        if (tried == sources.size()) {
-            return NO_PROGRESS;
+            List<LedgerSource> sources, Function<LedgerReader, CompletableFuture<Boolean>> step) {
+        CompletableFuture<Boolean> result = NO_PROGRESS;
+        for (LedgerSource source : rotation.order(sources)) {
+            result = orElse(result, () -> {
+                LedgerReader reader = reader(source);
+                rotation.startAttempt();
+                return tolerate(reader, step.apply(reader)).thenApply(progress -> {
+                    rotation.endAttempt(source, progress);
+                    return progress;
+                });
+            });
         }
-        int position = preferredSource.get();
-        LedgerReader source = reader(sources.get(Math.floorMod(position, sources.size())));
-        long startNanos = nanoClock.getAsLong();
-        return tolerate(source, step.apply(source)).thenCompose(progress -> {
-            if (!progress || nanoClock.getAsLong() - startNanos > SLOW_STEP_NANOS) {
-                // The step may have advanced the preference already, and a second advance would skip a source.
-                preferredSource.set(position + 1);
-            }
-            return progress ? CompletableFuture.completedFuture(true) : any(sources, tried + 1, step);
-        });
+        return result;
     }
 
     /** Turns the failure of a source into a step without progress. */
@@ -468,7 +444,7 @@ public final class LedgerCopier {
     }
 
     /** Returns a reader that continues on the executor, and whose failures differ from those of local writes. */
-    private LedgerReader reader(LedgerSource source) {
+    LedgerReader reader(LedgerSource source) {
         return new LedgerReader(new LedgerSource() {
             @Override
             public CompletableFuture<Bytes> read(String file, long offset, int length) {

@@ -14,6 +14,7 @@ import io.pbft.protocol.wire.WireWriter;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
+import java.util.OptionalLong;
 import java.util.Set;
 import java.util.TreeSet;
 import org.jspecify.annotations.Nullable;
@@ -178,28 +179,68 @@ public final class LedgerDirectory implements AutoCloseable {
                 .missingBelow(HeadFrames.tree(known.newestHead()).size());
     }
 
-    /**
-     * Stops reporting the gaps below an entry. Only leading segments without any confirmed entry are marked as pruned,
-     * because readers ignore the bodies below that mark, and the peers may have relied on this copy when they pruned.
-     */
+    /** Returns the unconfirmed ranges that start with pruned entries. Each ends at a trusted root. */
+    EntryRanges indexGaps(Inventory known) {
+        long pruned = pruned();
+        return new EntryRanges(known.confirmed().missingBelow(HeadFrames.tree(known.newestHead()).size()).ranges().stream()
+                .filter(gap -> gap.from() < pruned)
+                .toList());
+    }
+
+    /** Returns the number of entries in {@link #gaps}, and of pruned entries whose index records this copy lacks. */
+    public long missingEntries() {
+        Inventory known = inventory();
+        return gaps(known).count()
+                + indexGaps(known).without(pruned(), Long.MAX_VALUE).count();
+    }
+
+    /** Returns the end of the pruned or given-up entries, if {@code entry} or a later one is among them. */
+    public OptionalLong prunedAtOrAfter(long entry) {
+        long pruned = pruned();
+        long end = Math.max(pruned, givenUpBelow);
+        boolean lacking = entry < pruned
+                || !inventory().confirmed().with(0, entry).missingBelow(end).isEmpty();
+        return lacking ? OptionalLong.of(end) : OptionalLong.empty();
+    }
+
+    /** Stops reporting the gaps below an entry, and marks the leading segments without bodies as pruned. */
     void giveUpGapsBelow(long entry) {
         givenUpBelow = entry;
-        long marked = pruned();
-        long firstHeld = inventory().confirmed().without(0, marked).ranges().stream()
-                .mapToLong(EntryRanges.Range::from)
-                .findFirst()
-                .orElse(entry);
-        long next = LedgerLayout.segmentOf(Math.min(entry, firstHeld)) * LedgerLayout.SEGMENT_ENTRIES;
-        if (next > marked) {
-            WireWriter out = new WireWriter();
-            out.i64(next);
-            putFile(LedgerLayout.PRUNED, out.toBytes());
+        PruneMark mark = PruneMark.readOrDerive(files);
+        long next = PruneMark.limit(files, mark.entries(), entry);
+        if (next > mark.entries()) {
+            putFile(LedgerLayout.PRUNED, new PruneMark(next, mark.byOperator()).encode());
+        }
+    }
+
+    /** Returns the end of the entries that were given up, also before a restart, or 0 if there are none. */
+    long givenUpBelow() {
+        PruneMark mark = PruneMark.readOrDerive(files);
+        return Math.max(givenUpBelow, mark.entries() > mark.byOperator() ? mark.entries() : 0);
+    }
+
+    /** Undoes {@link #giveUpGapsBelow}. */
+    void reopenGaps() {
+        givenUpBelow = 0;
+        PruneMark mark = PruneMark.readOrDerive(files);
+        if (mark.entries() > mark.byOperator()) {
+            discard(mark.byOperator(), mark.entries());
+            putFile(LedgerLayout.PRUNED, new PruneMark(mark.byOperator(), mark.byOperator()).encode());
         }
     }
 
     /** Reads the number of pruned entries, which a different process may change at any time. */
-    long pruned() {
-        return LedgerReader.decodePruned(files.readOrEmpty(LedgerLayout.PRUNED, 0, Long.BYTES));
+    public long pruned() {
+        return PruneMark.readOrDerive(files).entries();
+    }
+
+    /** Writes the file {@code pruned} again if it is corrupt, and returns whether it was. */
+    boolean repairPruneMark() {
+        boolean corrupt = PruneMark.read(files).isEmpty();
+        if (corrupt) {
+            putFile(LedgerLayout.PRUNED, PruneMark.readOrDerive(files).encode());
+        }
+        return corrupt;
     }
 
     public LedgerSource source() {
@@ -263,17 +304,23 @@ public final class LedgerDirectory implements AutoCloseable {
         sync();
     }
 
-    /** Stores consecutive entries that were verified against a certified root, with the frontier before them. */
+    /**
+     * Stores consecutive entries that were verified against a certified root, with the frontier before them.
+     *
+     * @param bodies one body for each record, or none if the entries are pruned
+     */
     void store(LedgerFrontier before, List<IndexRecord> records, List<Bytes> bodies) {
         LedgerFrontier next = before;
-        for (int i = 0; i < bodies.size(); i++) {
+        for (int i = 0; i < records.size(); i++) {
             // Each entry takes the monitor separately, so that a voter's appends wait only briefly.
             synchronized (this) {
                 inventory = inventory.withStored(firstAppended, frontier.size());
                 if (i == 0) {
                     writeFrontier(before);
                 }
-                next = write(next, records.get(i).entry(), List.of(bodies.get(i)));
+                next = bodies.isEmpty()
+                        ? writeRecord(next, records.get(i))
+                        : write(next, records.get(i).entry(), List.of(bodies.get(i)));
                 inventory = inventory.withConfirmed(next.size() - 1, next.size());
             }
         }
@@ -336,13 +383,18 @@ public final class LedgerDirectory implements AutoCloseable {
                 current.bodiesBytes += part.size();
             }
         }
-        WireWriter record = new WireWriter();
-        new IndexRecord(index, entry, offset, length).put(record);
-        LedgerFrontier after = new Subtree(0, index).appendTo(before, entry.leafHash(), record::digest);
-        files.write(current.indexFile, position, record.toBytes());
-        current.indexBytes = Math.max(current.indexBytes, position + record.size());
-        unsyncedFiles.add(current.indexFile);
+        current.indexBytes = Math.max(current.indexBytes, position + LedgerLayout.recordBytes(index));
         unsyncedFiles.add(current.bodiesFile);
+        return writeRecord(before, new IndexRecord(index, entry, offset, length));
+    }
+
+    private LedgerFrontier writeRecord(LedgerFrontier before, IndexRecord record) {
+        WireWriter out = new WireWriter();
+        record.put(out);
+        LedgerFrontier after = new Subtree(0, record.index()).appendTo(before, record.entry().leafHash(), out::digest);
+        String file = LedgerLayout.indexFile(record.index());
+        files.write(file, LedgerLayout.recordOffset(record.index()), out.toBytes());
+        unsyncedFiles.add(file);
         return after;
     }
 

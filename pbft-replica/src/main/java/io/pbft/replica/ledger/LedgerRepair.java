@@ -11,6 +11,7 @@ import java.util.Comparator;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
+import java.util.concurrent.TimeUnit;
 import java.util.stream.Stream;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -21,6 +22,12 @@ import org.slf4j.LoggerFactory;
  */
 final class LedgerRepair {
     private static final Logger LOG = LoggerFactory.getLogger(LedgerRepair.class);
+
+    /** Exists after a proactive recovery if the old directory claimed to be pruned. Its content is ignored. */
+    static final String UNTRUSTED_PRUNED = "pruned.untrusted";
+
+    /** The longest wait for silent peers to confirm that claim. */
+    private static final long CONFIRMATION_NANOS = TimeUnit.MINUTES.toNanos(1);
 
     private final Config config;
     private final VoterLedger.Environment environment;
@@ -33,6 +40,11 @@ final class LedgerRepair {
     private volatile List<Succession> successions = List.of();
 
     private long corruptions;
+
+    /** The end of the entries that the old directory claimed to have pruned, or -1 once that claim is settled. */
+    private long claimedPruned = -1;
+
+    private final long startNanos;
 
     LedgerRepair(
             Config config,
@@ -52,6 +64,10 @@ final class LedgerRepair {
         scrubber.skipTo(Math.floorMod(
                 environment.nanoClock().getAsLong(),
                 directory.inventory().confirmed().end() + 1));
+        this.startNanos = environment.nanoClock().getAsLong();
+        if (environment.files().size(UNTRUSTED_PRUNED) > 0) {
+            claimedPruned = PruneMark.endOfIndexOnlySegments(environment.files(), directory.pruned());
+        }
     }
 
     /** Thread-safe. */
@@ -61,6 +77,9 @@ final class LedgerRepair {
 
     /** Copies some missing data, and completes with whether it did. */
     CompletableFuture<Boolean> fill() {
+        if (claimedPruned >= 0) {
+            return prunedByPeers().thenApplyAsync(this::settleClaim, environment.executor());
+        }
         environment.genesis().ifPresent(directory::putGenesis);
         storeTransitionProof(config.era().number());
         copier.config().ifPresent(known -> storeTransitionProof(known.era().number() + 1));
@@ -70,7 +89,9 @@ final class LedgerRepair {
         return copier.fillGap(sources)
                 .thenCompose(progress -> progress
                         ? CompletableFuture.completedFuture(true)
-                        : copier.copyGenesis(peers, config.quorum().weak()).thenCompose(stored -> adoptPruning()))
+                        : copier.copyGenesis(peers, config.quorum().weak()).thenCompose(stored -> adoptPruning())
+                                .thenCompose(adopted ->
+                                        adopted ? CompletableFuture.completedFuture(true) : copier.fillIndex(peers)))
                 .exceptionally(this::discardCorruptConfiguration);
     }
 
@@ -105,15 +126,10 @@ final class LedgerRepair {
         if (gaps.isEmpty()) {
             return CompletableFuture.completedFuture(false);
         }
-        return LedgerReader.all(peers.stream()
-                        .map(peer -> new LedgerReader(peer).pruned().exceptionally(failure -> 0L))
-                        .toList())
+        return prunedByPeers()
                 .thenApplyAsync(
                         claims -> {
-                            long pruned = claims.stream()
-                                    .sorted(Comparator.reverseOrder())
-                                    .toList()
-                                    .get(config.quorum().faulty());
+                            long pruned = claims.get(config.quorum().faulty());
                             if (pruned <= gaps.ranges().get(0).from()) {
                                 return false;
                             }
@@ -121,6 +137,35 @@ final class LedgerRepair {
                             return true;
                         },
                         environment.executor());
+    }
+
+    /** Returns the number of entries that each peer has pruned, in descending order, with -1 for a silent peer. */
+    private CompletableFuture<List<Long>> prunedByPeers() {
+        return LedgerReader.all(peers.stream()
+                        .map(peer -> new LedgerReader(peer).pruned().exceptionally(failure -> -1L))
+                        .toList())
+                .thenApply(claims ->
+                        claims.stream().sorted(Comparator.reverseOrder()).toList());
+    }
+
+    /** Accepts the claim of the old directory as far as f + 1 peers confirm it. Returns false while it waits for them. */
+    private boolean settleClaim(List<Long> claims) {
+        long confirmed = claims.isEmpty() ? 0 : claims.get(config.quorum().faulty());
+        directory.giveUpGapsBelow(Math.max(0, Math.min(claimedPruned, confirmed)));
+        if (claimedPruned > directory.pruned()) {
+            if (claims.contains(-1L) && environment.nanoClock().getAsLong() - startNanos < CONFIRMATION_NANOS) {
+                return false;
+            }
+            LOG.warn(
+                    "replica {}: fetching the ledger's operations before entry {} again, because neither the recovery"
+                            + " agent nor f + 1 peers confirm that they were pruned. If you pruned them, pass the"
+                            + " number that pbft ledger prune printed to pbft recover run --pruned-entries",
+                    config.self(),
+                    claimedPruned);
+        }
+        claimedPruned = -1;
+        directory.putFile(UNTRUSTED_PRUNED, Bytes.EMPTY);
+        return true;
     }
 
     private boolean discardCorruptConfiguration(Throwable failure) {

@@ -63,20 +63,30 @@ public final class LedgerScan {
 
     /**
      * Finds the first entry from {@code from} on that satisfies a monotonic condition, or returns the size of the tree.
-     * Each probe is verified, so that a source cannot hide entries by shifting the result.
+     * Each probe is verified, so that a source cannot hide entries by shifting the result. The search continues after a
+     * record that fails, such as a pruned one that the copy never had, and fails only if the result depends on it.
      */
     public static long firstEntry(
             LedgerReader reader, LedgerHead trusted, long from, Predicate<LedgerEntry> condition) {
         long low = from;
         long high = trusted.size();
+        LedgerException beforeLow = null;
         while (low < high) {
             long middle = (low + high) >>> 1;
-            List<IndexRecord> probe = LedgerReader.await(reader.verifiedRecords(middle, middle + 1, trusted));
-            if (condition.test(probe.get(0).entry())) {
-                high = middle;
-            } else {
-                low = middle + 1;
+            try {
+                List<IndexRecord> probe = LedgerReader.await(reader.verifiedRecords(middle, middle + 1, trusted));
+                if (condition.test(probe.get(0).entry())) {
+                    high = middle;
+                    continue;
+                }
+                beforeLow = null;
+            } catch (LedgerException e) {
+                beforeLow = e;
             }
+            low = middle + 1;
+        }
+        if (beforeLow != null) {
+            throw beforeLow;
         }
         return high;
     }

@@ -33,6 +33,9 @@ public final class LedgerScrubber {
 
     /** Verifies the next 8 MiB or so, and a few signatures. Returns false once everything has been verified. */
     public boolean step() {
+        if (directory.repairPruneMark()) {
+            onCorruption.accept(new LedgerException(LedgerLayout.PRUNED, "the number of pruned entries is corrupt"));
+        }
         entriesChecked |= !verifyNextEntries();
         certificatesChecked |= !certificates.step();
         return !entriesChecked || !certificatesChecked;
@@ -40,10 +43,9 @@ public final class LedgerScrubber {
 
     private boolean verifyNextEntries() {
         Inventory known = directory.inventory();
-        long start = Math.max(next, directory.pruned());
         for (EntryRanges.Range range : known.confirmed().ranges()) {
-            if (start < range.to()) {
-                verify(Math.max(start, range.from()), directory.trustedTree(known, range.to()));
+            if (next < range.to()) {
+                verify(Math.max(next, range.from()), directory.trustedTree(known, range.to()));
                 return true;
             }
         }
@@ -61,6 +63,9 @@ public final class LedgerScrubber {
             next = HeadFrames.tree(directory.inventory().newestHead()).size();
             directory.discard(from, next);
             onCorruption.accept(e);
+            return;
+        }
+        if (from < directory.pruned()) {
             return;
         }
         next = from + group.size();

@@ -113,11 +113,14 @@ public final class VoterLedger implements LedgerSink {
 
     /**
      * Returns the name under which proactive recovery retains a file, or empty if it must not. An intruder may have written
-     * any file, so no record of what the replica has verified or pruned is retained.
+     * any file, so the records of what the replica has verified and pruned are retained only as hints.
      */
     public static Optional<String> nameAfterRecovery(String file) {
         if (file.equals(LedgerLayout.RANGES) || file.equals(UNTRUSTED_RANGES)) {
             return Optional.of(UNTRUSTED_RANGES);
+        }
+        if (file.equals(LedgerLayout.PRUNED) || file.equals(LedgerRepair.UNTRUSTED_PRUNED)) {
+            return Optional.of(LedgerRepair.UNTRUSTED_PRUNED);
         }
         return Optional.of(file).filter(name -> name.contains("/") && LedgerLayout.isFileName(name));
     }

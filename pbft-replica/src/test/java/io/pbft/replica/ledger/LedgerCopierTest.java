@@ -50,10 +50,10 @@ class LedgerCopierTest {
     @Tag("slow")
     void observerCopiesErasEntriesAndHeadsAndThenFollows() {
         history.execute(LedgerLayout.SEGMENT_ENTRIES, "d").checkpoint();
-        run(copier::follow, complete(history));
+        new TestFollower(directory).follow(complete(history));
         history.execute(2, "e").reconfigure().execute(1, "f").checkpoint();
 
-        run(new LedgerCopier(directory, SignedHistory.SCHEME, Runnable::run)::follow, complete(history));
+        new TestFollower(directory).follow(complete(history));
 
         assertComplete();
         LedgerReader reader = new LedgerReader(directory.source());
@@ -73,11 +73,11 @@ class LedgerCopierTest {
         ProofResponse genuine = history.eras.get(1);
         faulty.putEra(
                 2, new ProofResponse(genuine.proofs(), genuine.adminKeyChanges().subList(1, 2)));
-        run(copier::follow, faulty.source());
+        new TestFollower(directory).follow(faulty.source());
         assertComplete();
         history.reconfigure(0).reconfigure(1).execute(1, "d").checkpoint();
 
-        run(copier::follow, complete(history));
+        new TestFollower(directory).follow(complete(history));
 
         assertComplete();
         assertThat(new LedgerReader(directory.source())
@@ -123,14 +123,13 @@ class LedgerCopierTest {
                         return Bytes.wrap(bytes);
                     });
             LedgerDirectory copy = history.open(new MemoryLedgerFiles());
-            LedgerCopier follower = new LedgerCopier(copy, SignedHistory.SCHEME, Runnable::run);
 
-            run(follower::follow, lying, correct);
+            TestFollower follower = new TestFollower(copy).follow(lying, correct);
 
             assertThat(history.read(copy.source())).isEqualTo(history.bodies);
             assertThat(history.heads)
                     .containsAll(new LedgerReader(copy.source()).heads(0).join());
-            assertThat(follower.conflict()).isEmpty();
+            assertThat(follower.forks).isEmpty();
         }
     }
 
@@ -158,12 +157,13 @@ class LedgerCopierTest {
             return correct.read(file, offset, length);
         };
         LedgerCopier timed = new LedgerCopier(directory, SignedHistory.SCHEME, Runnable::run, nanos::get);
+        directory.certify(history.head());
 
         int slowSteps = 0;
         while (!directory.head().equals(Optional.of(history.head()))
                 || !directory.gaps().isEmpty()) {
             long before = nanos.get();
-            assertThat(timed.follow(List.of(dripping, correct)).join()).isTrue();
+            assertThat(timed.fillGap(List.of(dripping, correct)).join()).isTrue();
             slowSteps += nanos.get() > before ? 1 : 0;
         }
 
@@ -172,40 +172,41 @@ class LedgerCopierTest {
     }
 
     @Test
-    void forkedHeadIsKeptAsEvidenceAndNotFollowed() {
-        SignedHistory fork = new SignedHistory()
-                .execute(5, "a")
-                .checkpoint()
-                .execute(6, "b")
-                .reconfigure()
-                .execute(12, "other")
-                .checkpoint();
-        run(copier::follow, complete(history));
+    void deadSourceDoesNotGetEveryOtherTurnIfTheCorrectOneIsSlow() {
+        AtomicLong nanos = new AtomicLong();
+        AtomicInteger timeouts = new AtomicInteger();
+        MemoryLedgerFiles source = new MemoryLedgerFiles();
+        LedgerSource slow = (file, offset, length) -> {
+            nanos.addAndGet(file.equals("ranges") ? 2 * SourceRotation.SLOW_NANOS : 0);
+            return LedgerSource.of(source).read(file, offset, length);
+        };
+        LedgerSource dead = (file, offset, length) -> {
+            if (file.equals("ranges")) {
+                timeouts.incrementAndGet();
+                nanos.addAndGet(RemoteLedgerSource.TIMEOUT_NANOS);
+            }
+            return CompletableFuture.failedFuture(new StorageFailure("no response"));
+        };
+        history.write(source);
+        history.write(files);
+        LedgerDirectory copy = history.open(files);
+        LedgerCopier timed = new LedgerCopier(copy, SignedHistory.SCHEME, Runnable::run, nanos::get);
 
-        run(copier::follow, complete(fork));
+        for (int step = 0; step < 20; step++) {
+            files.replace("index/0/0", Bytes.EMPTY);
+            copy.discard(0, 20);
+            assertThat(timed.fillGap(List.of(dead, slow)).join()).isTrue();
+        }
 
-        assertComplete();
-        String evidence = "conflicts/" + history.head().seq() + ".theirs";
-        assertThat(copier.conflict().orElseThrow()).endsWith(evidence);
-        assertThat(files.read(evidence, 0, 10_000)).isEqualTo(HeadFrames.encode(fork.head()));
-    }
-
-    @Test
-    void headWithABatchThatTheOwnHeadOmitsIsAFork() {
-        run(copier::follow, complete(new SignedHistory().execute(5, "a").skip(3).checkpoint()));
-
-        run(copier::follow, complete(history));
-
-        assertThat(copier.conflict()).isPresent();
+        assertThat(timeouts).hasValue(1);
     }
 
     @Test
     void prunedEntriesAreNoGap() {
-        directory.resume(history.frontier(20));
-        directory.certify(history.head());
-        files.replace("pruned", Bytes.wrap(ByteBuffer.allocate(8).putLong(16).array()));
+        directory.certify(PrunedSourcesTest.HISTORY.head());
+        files.replace("pruned", Bytes.wrap(ByteBuffer.allocate(8).putLong(4_096).array()));
 
-        assertThat(directory.gaps().ranges()).containsExactly(new EntryRanges.Range(16, 20));
+        assertThat(directory.gaps().ranges()).containsExactly(new EntryRanges.Range(4_096, 4_101));
     }
 
     @Test
@@ -258,7 +259,7 @@ class LedgerCopierTest {
                         .join())
                 .isTrue();
 
-        run(joining::follow, complete(history));
+        new TestFollower(joined).follow(complete(history));
         assertThat(joined.head()).contains(history.head());
     }
 }

@@ -56,6 +56,7 @@ final class SignedHistory {
     private final List<Succession> successions = new ArrayList<>();
     private ClusterConfig config;
     private long seq;
+    private int replacedReplica;
 
     SignedHistory() {
         genesis = new ClusterConfig(
@@ -126,6 +127,12 @@ final class SignedHistory {
         return reconfigure(0);
     }
 
+    /** Makes the following eras replace the key of a different replica. */
+    SignedHistory replacingKeyOf(int replica) {
+        replacedReplica = replica;
+        return this;
+    }
+
     /** Replaces the initial key of an administrator, with the approval of administrator 0. */
     SignedHistory rotateAdministrator(int index) {
         Signer next = signer("next key of administrator " + index);
@@ -142,7 +149,7 @@ final class SignedHistory {
     SignedHistory reconfigure(int administrator) {
         long era = config.era().number() + 1;
         List<ClusterConfig.ReplicaInfo> replicas = new ArrayList<>(config.replicas());
-        replicas.set(0, replica(0, era));
+        replicas.set(replacedReplica, replica(replacedReplica, era));
         Plan plan = new Plan(era, replicas, config.parameters(), 0, Long.MAX_VALUE);
         sign(Optional.of(plan.digest()));
         Link link = new Link(plan.approve(genesis.clusterId(), List.of(administrators[administrator])), head());

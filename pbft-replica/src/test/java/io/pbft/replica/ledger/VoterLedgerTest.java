@@ -161,7 +161,7 @@ class VoterLedgerTest {
         runSeconds(25);
 
         assertThat(voter.status().corruptions())
-                .isEqualTo(unreadable.contains("/") && !unreadable.startsWith("eras") ? 1 : 0);
+                .isEqualTo(unreadable.startsWith("eras") || unreadable.endsWith(".json") ? 0 : 1);
         assertComplete(voter);
     }
 
@@ -215,9 +215,7 @@ class VoterLedgerTest {
         history.write(intruded)
                 .certify(new SignedHistory().execute(9, "forged").checkpoint().head());
         prune(intruded, 5);
-        for (String file : intruded.names()) {
-            VoterLedger.nameAfterRecovery(file).ifPresent(name -> files.replace(name, intruded.read(file, 0, 1 << 20)));
-        }
+        carryOver(intruded);
 
         VoterLedger voter = start(0, files);
         assertThat(voter.status().entries()).isZero();
@@ -226,6 +224,63 @@ class VoterLedgerTest {
 
         assertComplete(voter);
         assertThat(files.size(LedgerLayout.PRUNED)).isZero();
+    }
+
+    private void carryOver(MemoryLedgerFiles old) {
+        for (String file : old.names()) {
+            VoterLedger.nameAfterRecovery(file)
+                    .ifPresent(name -> files.replace(name, old.read(file, 0, Integer.MAX_VALUE)));
+        }
+    }
+
+    /** Recovers a pruned replica 0, while its first peer has the whole ledger. */
+    private VoterLedger recoverPruned() {
+        carryOver(PrunedSourcesTest.prunedCopy());
+        MemoryLedgerFiles complete = new MemoryLedgerFiles();
+        PrunedSourcesTest.HISTORY.write(complete);
+        start(1, complete);
+        VoterLedger voter = start(0, files);
+        voter.certify(PrunedSourcesTest.HISTORY.head());
+        return voter;
+    }
+
+    @Test
+    void recoveryLeavesEntriesPrunedThatMoreThanFPeersHavePrunedAndRepairsTheirIndex() {
+        VoterLedger voter = recoverPruned();
+        Bytes index = files.read(LedgerLayout.indexFile(0), 0, 1 << 20);
+        files.write(LedgerLayout.indexFile(0), 10, Bytes.utf8("forged"));
+        start(2, PrunedSourcesTest.prunedCopy());
+        runSeconds(2);
+        start(3, PrunedSourcesTest.prunedCopy());
+        runSeconds(2);
+
+        assertThat(voter.status().hasGaps()).isFalse();
+        assertThat(files.size(LedgerLayout.bodiesFile(0))).isZero();
+        assertThat(new LedgerReader(LedgerSource.of(files)).pruned()).isCompletedWithValue(4_096L);
+        assertThat(files.read(LedgerLayout.indexFile(0), 0, 1 << 20)).isEqualTo(index);
+    }
+
+    @Test
+    void recoveryRestoresEntriesThatAnIntruderPrunedEvenIfAPeerAgreesAndAnotherIsSilent() {
+        VoterLedger voter = recoverPruned();
+        start(2, PrunedSourcesTest.prunedCopy());
+        runSeconds(2);
+        assertThat(voter.status().hasGaps()).isTrue();
+
+        runSeconds(62);
+
+        assertThat(voter.status().hasGaps()).isFalse();
+        assertThat(PrunedSourcesTest.HISTORY.read(LedgerSource.of(files))).isEqualTo(PrunedSourcesTest.HISTORY.bodies);
+    }
+
+    @Test
+    void recoveryLeavesEntriesPrunedThatTheAgentConfirms() {
+        files.replace(LedgerLayout.PRUNED, new PruneMark(4_096, 4_096).encode());
+        VoterLedger voter = recoverPruned();
+        runSeconds(2);
+
+        assertThat(voter.status().hasGaps()).isFalse();
+        assertThat(files.size(LedgerLayout.bodiesFile(0))).isZero();
     }
 
     @Test
@@ -238,7 +293,8 @@ class VoterLedgerTest {
             prune(pruned, LedgerLayout.SEGMENT_ENTRIES);
             runSeconds(2);
             assertThat(voter.status().missingEntries()).isEqualTo(peer == 1 ? 5 : 0);
-            assertThat(files.size(LedgerLayout.PRUNED)).isEqualTo(peer == 1 ? 0 : Long.BYTES);
+            assertThat(new LedgerReader(LedgerSource.of(files)).pruned().join())
+                    .isEqualTo(peer == 1 ? 0 : LedgerLayout.SEGMENT_ENTRIES);
         }
     }
 

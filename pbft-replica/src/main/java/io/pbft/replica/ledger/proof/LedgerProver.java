@@ -15,6 +15,7 @@ import io.pbft.protocol.message.CheckpointCertificate;
 import io.pbft.protocol.proof.EraProofChain.ProofResponse;
 import io.pbft.replica.ledger.HeadFrames;
 import io.pbft.replica.ledger.IndexRecord;
+import io.pbft.replica.ledger.LedgerException;
 import io.pbft.replica.ledger.LedgerReader;
 import io.pbft.replica.ledger.LedgerSource;
 import io.pbft.replica.ledger.Subtree;
@@ -52,6 +53,11 @@ public final class LedgerProver {
                 "the ledger ends at sequence number " + head.seq() + ", before " + leaf.seq()
                         + ". Retry after the next checkpoint");
         IndexRecord record = findEntry(leaf.seq(), HeadFrames.tree(head).size());
+        long pruned = await(reader.pruned());
+        require(
+                record.index() >= pruned,
+                "this copy has pruned the operations before entry " + pruned + ", and the receipt belongs to entry "
+                        + record.index() + ". Use a complete copy");
         List<ReplyLeaf> leaves = await(reader.bodies(List.of(record))).get(0).leaves();
         int index = leaves.indexOf(leaf);
         require(index >= 0, "entry " + record.index() + " does not contain the receipt's outcome");
@@ -62,20 +68,30 @@ public final class LedgerProver {
                 head, leaf, operation, result, index, outcomes.path(index), entryPath(record.index(), head));
     }
 
+    /** Continues after a missing record, because a copy may never have had the entries that its sources pruned. */
     private IndexRecord findEntry(long seq, long size) {
         long low = 0;
         long high = size;
+        LedgerException beforeLow = null;
         while (low < high) {
-            IndexRecord middle = record((low + high) >>> 1);
+            IndexRecord middle;
+            try {
+                middle = record((low + high) >>> 1);
+            } catch (LedgerException e) {
+                beforeLow = e;
+                low = ((low + high) >>> 1) + 1;
+                continue;
+            }
             if (middle.entry().seq() == seq) {
                 return middle;
             } else if (middle.entry().seq() < seq) {
+                beforeLow = null;
                 low = middle.index() + 1;
             } else {
                 high = middle.index();
             }
         }
-        throw new ProofException("the ledger has no entry for sequence number " + seq);
+        throw beforeLow != null ? beforeLow : new ProofException("the ledger has no entry for sequence number " + seq);
     }
 
     /** Proves that the copy's newest head extends {@code older}. */
