@@ -214,3 +214,39 @@ tests:
       - expr: 'count by (alertname, cluster) (ALERTS{alertstate="firing"})'
         eval_time: 9m
         exp_samples: [{labels: '{alertname="PbftTargetsMissing", cluster="two"}', value: 1}]
+  - name: each fault of an observer raises its alert
+    interval: 1m
+    input_series:
+      - {series: 'up{job="pbft", instance="a"}', values: '1x22'}
+      - {series: 'pbft_observer_forks{job="pbft-observer", instance="o"}', values: '0x2 1x20'}
+      - {series: 'pbft_observer_retired_key_conflicts{job="pbft-observer", instance="o"}', values: '0x2 1x20'}
+      - {series: 'up{job="pbft-observer", instance="o"}', values: '1x2 0x20'}
+      - {series: 'pbft_observer_lag_seconds{job="pbft-observer", instance="o"}', values: '0+60x22'}
+      - {series: 'pbft_observer_failing_sources{job="pbft-observer", instance="o"}', values: '0x2 1x20'}
+      - {series: 'pbft_observer_serves_keys{job="pbft-observer", instance="o"}', values: '1x2 0x20'}
+      - {series: 'pbft_observer_corruptions{job="pbft-observer", instance="o"}', values: '0x2 1x20'}
+      - {series: 'pbft_observer_unreplayed_entries{job="pbft-observer", instance="p"}', values: '0+5000x22'}
+    promql_expr_test:
+      - {expr: 'count(ALERTS) or vector(0)', eval_time: 2m, exp_samples: [{labels: '{}', value: 0}]}
+      - expr: 'count by (alertname) (ALERTS{alertstate="firing"})'
+        eval_time: 20m
+        exp_samples:
+          - {labels: '{alertname="PbftObserverFork"}', value: 1}
+          - {labels: '{alertname="PbftObserverRetiredKeys"}', value: 1}
+          - {labels: '{alertname="PbftObserverDown"}', value: 1}
+          - {labels: '{alertname="PbftObserverLags"}', value: 1}
+          - {labels: '{alertname="PbftObserverSourceFails"}', value: 1}
+          - {labels: '{alertname="PbftObserverReplayLags"}', value: 2}
+          - {labels: '{alertname="PbftObserverDamaged"}', value: 1}
+  - name: neither a short outage nor a replica raises the alerts of an observer
+    interval: 1m
+    input_series:
+      - {series: 'up{job="pbft", instance="a"}', values: '1x22'}
+      - {series: 'pbft_observer_lag_seconds{job="pbft-observer", instance="o"}', values: '0+60x4 0x17'}
+      - {series: 'pbft_observer_failing_sources{job="pbft-observer", instance="o"}', values: '1x9 0x12'}
+      - {series: 'pbft_observer_serves_keys{job="pbft-observer", instance="o"}', values: '0x9 1x12'}
+      - {series: 'pbft_observer_forks{job="pbft", instance="a"}', values: '1x22'}
+    promql_expr_test:
+      - expr: 'count(max_over_time(ALERTS{alertstate="firing"}[20m])) or vector(0)'
+        eval_time: 20m
+        exp_samples: [{labels: '{}', value: 0}]

@@ -113,3 +113,55 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} has proof that a peer signed conflicting messages."
           todo: "Run pbft verify --config D/cluster.json D/replica-I/evidence/FILE and replace the replica that it names."
+  # Scrape the --http address of each observer in a job named "pbft-observer". The rules name that job, so that a replica
+  # cannot raise these alerts.
+  - name: pbft-observer
+    rules:
+      - alert: PbftObserverFork
+        expr: max without (alertname, severity) (pbft_observer_forks{job="pbft-observer"} > 0)
+        labels: {severity: page}
+        annotations:
+          summary: "{{ $labels.instance }} has two certified heads that contradict each other."
+          todo: "Run pbft ledger blame with the file that its page names. End the report with pbft ledger acknowledge."
+      - alert: PbftObserverRetiredKeys
+        expr: max without (alertname, severity) (pbft_observer_retired_key_conflicts{job="pbft-observer"} > 0)
+        labels: {severity: ticket}
+        annotations:
+          summary: "{{ $labels.instance }} has a different history that retired keys signed. They have leaked, or their era has forked."
+          todo: "Run pbft ledger blame with the file that its page names, check that source, and run pbft ledger acknowledge."
+      - alert: PbftObserverDown
+        expr: max without (alertname, severity) (up{job="pbft-observer"} == 0)
+        for: 2m
+        labels: {severity: ticket}
+        annotations:
+          summary: "Prometheus cannot scrape the observer {{ $labels.instance }}, so forks go unnoticed."
+          todo: "Check the machine and the observer's log, and restart the observer if it has stopped."
+      - alert: PbftObserverLags
+        expr: max without (alertname, severity) (pbft_observer_lag_seconds{job="pbft-observer"} > 300)
+        for: 1m
+        labels: {severity: ticket}
+        annotations:
+          summary: "{{ $labels.instance }} has not had a current and complete copy for more than 5 minutes."
+          todo: "Open its page to see the missing entries and the failing sources."
+      - alert: PbftObserverSourceFails
+        expr: max without (alertname, severity) (pbft_observer_failing_sources{job="pbft-observer"} > 0)
+        for: 15m
+        labels: {severity: ticket}
+        annotations:
+          summary: "{{ $labels.instance }} cannot compare one of its sources with its copy."
+          todo: "Open its page to see the source and the reason."
+      - alert: PbftObserverReplayLags
+        expr: >-
+          max without (alertname, severity)
+          (pbft_observer_serves_keys{job="pbft-observer"} == 0 or pbft_observer_unreplayed_entries{job="pbft-observer"} > 10000)
+        for: 15m
+        labels: {severity: ticket}
+        annotations:
+          summary: "{{ $labels.instance }} serves no keys, or outdated ones."
+          todo: "Open its page to see the reason and the progress of the replay."
+      - alert: PbftObserverDamaged
+        expr: max without (alertname, severity) (pbft_observer_corruptions{job="pbft-observer"} > 0)
+        labels: {severity: ticket}
+        annotations:
+          summary: "{{ $labels.instance }} found corrupt data on its disk, and fetches it again."
+          todo: "Check the disk and the file that its log names. A restart resets the count."

@@ -142,7 +142,8 @@ final class Observer implements AutoCloseable {
                     continue;
                 }
                 if (idlePolls % POLLS_PER_WARNING == POLLS_PER_SEARCH) {
-                    follower.sourceFailure().ifPresent(text -> LOG.warn("Cannot copy from {}", TerminalText.escapeLine(text)));
+                    follower.sourceFailure()
+                            .ifPresent(text -> LOG.warn("Cannot copy from {}", TerminalText.escapeLine(text)));
                 }
                 if (idlePolls % POLLS_PER_SEARCH == 0) {
                     voters.ifPresent(VoterSources::findRenewedKeys);
@@ -165,7 +166,10 @@ final class Observer implements AutoCloseable {
                     LOG.warn("The observer keeps the ledger, but cannot serve keys, because {}", problem.get());
                 }
                 loggedProblem = problem;
-                if (head.isPresent() && problem.isEmpty() && head.get().seq() > triedSeq && hasEntriesUpTo(head.get())) {
+                if (head.isPresent()
+                        && problem.isEmpty()
+                        && head.get().seq() > triedSeq
+                        && hasEntriesUpTo(head.get())) {
                     triedSeq = head.get().seq();
                     advanceTo(head.get());
                 }

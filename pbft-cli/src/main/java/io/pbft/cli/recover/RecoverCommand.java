@@ -195,8 +195,8 @@ public final class RecoverCommand extends CommandGroup {
                 throw CliException.usage("--pruned-entries: " + prunedEntries + " is not a number of whole segments."
                         + " Pass the number of entries that 'pbft ledger prune' printed, not a sequence number");
             }
-            ReplicaDirectoryRebuilder data =
-                    new ReplicaDirectoryRebuilder(agentOptions.replicaDirectory().path(), agentOptions.id, prunedEntries);
+            ReplicaDirectoryRebuilder data = new ReplicaDirectoryRebuilder(
+                    agentOptions.replicaDirectory().path(), agentOptions.id, prunedEntries);
             if (!Files.isDirectory(data.path())) {
                 throw CliException.usage("--dir: there is no directory " + data.path());
             }

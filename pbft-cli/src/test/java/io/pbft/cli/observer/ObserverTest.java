@@ -106,7 +106,8 @@ class ObserverTest {
     @Test
     @Tag("slow")
     void forkIsReportedAcrossRestartsUntilItIsAcknowledged() throws IOException {
-        LedgerSource ours = source.put("k", "1").put("k", "2").checkpoint(8).directory.source();
+        LedgerSource ours =
+                source.put("k", "1").put("k", "2").checkpoint(8).directory.source();
         ExampleLedger branch = new ExampleLedger().put("k", "other").checkpoint(4);
         AtomicInteger polls = new AtomicInteger();
         LedgerSource theirs = (file, offset, length) -> {
@@ -123,7 +124,14 @@ class ObserverTest {
         }
         Path genesis = data.resolve("ledger/genesis.json");
         CommandRun blame = CommandRun.of(
-                "ledger", "blame", evidence, data.resolve("ledger"), "--genesis", genesis, "--out", data.resolve("out"));
+                "ledger",
+                "blame",
+                evidence,
+                data.resolve("ledger"),
+                "--genesis",
+                genesis,
+                "--out",
+                data.resolve("out"));
         assertThat(blame.out()).as(blame.err()).contains("has forked");
 
         try (Running running = new Running(ours, theirs)) {
@@ -145,7 +153,8 @@ class ObserverTest {
 
     @Test
     void observerAnswersHeadAndKeepsItsFilesFromOtherUsers() throws IOException {
-        try (Running running = new Running(source.put("k", "1").checkpoint(4).directory.source())) {
+        try (Running running =
+                new Running(source.put("k", "1").checkpoint(4).directory.source())) {
             running.awaitCopy();
             for (String path : List.of("/", "/head", "/index/0/0", "/status", "/metrics", "/pruned")) {
                 HttpResponse<String> head = running.send("HEAD", path);
@@ -154,7 +163,8 @@ class ObserverTest {
             }
             assertThat(running.send("HEAD", "/head").headers().firstValueAsLong("Content-Length"))
                     .hasValue(Files.size(data.resolve("ledger/head")));
-            assertThat(running.send("PUT", "/head").headers().firstValue("Allow")).contains("GET, HEAD");
+            assertThat(running.send("PUT", "/head").headers().firstValue("Allow"))
+                    .contains("GET, HEAD");
             assertThat(running.status().get("clusterId").asText())
                     .isEqualTo(source.genesis.clusterId().toHex());
             assertThat(running.status().at("/head/timeMillis").asLong()).isEqualTo(1_700_000_001_000L);

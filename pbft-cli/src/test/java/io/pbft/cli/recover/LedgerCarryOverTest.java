@@ -61,8 +61,16 @@ class LedgerCarryOverTest {
     @Test
     void agentRejectsASequenceNumberAsThePrunedEntries() {
         CommandRun run = CommandRun.of(
-                "recover", "run", "--dir", dir.resolve("data"), "--id=0", "--agent-dir", dir.resolve("agent"),
-                "--stop=true", "--start=true", "--pruned-entries=5000000");
+                "recover",
+                "run",
+                "--dir",
+                dir.resolve("data"),
+                "--id=0",
+                "--agent-dir",
+                dir.resolve("agent"),
+                "--stop=true",
+                "--start=true",
+                "--pruned-entries=5000000");
 
         assertThat(run.err()).contains("not a sequence number");
     }

@@ -48,7 +48,8 @@ final class HeadComparison {
     }
 
     private ClusterConfig signersOf(CheckpointCertificate certificate) {
-        return host.await(copier.era(Math.min(HeadFrames.era(certificate), provenEra().era().number())));
+        return host.await(copier.era(
+                Math.min(HeadFrames.era(certificate), provenEra().era().number())));
     }
 
     private void verify(CheckpointCertificate certificate) {

@@ -182,9 +182,14 @@ public final class LedgerDirectory implements AutoCloseable {
     /** Returns the unconfirmed ranges that start with pruned entries. Each ends at a trusted root. */
     EntryRanges indexGaps(Inventory known) {
         long pruned = pruned();
-        return new EntryRanges(known.confirmed().missingBelow(HeadFrames.tree(known.newestHead()).size()).ranges().stream()
-                .filter(gap -> gap.from() < pruned)
-                .toList());
+        return new EntryRanges(
+                known
+                        .confirmed()
+                        .missingBelow(HeadFrames.tree(known.newestHead()).size())
+                        .ranges()
+                        .stream()
+                        .filter(gap -> gap.from() < pruned)
+                        .toList());
     }
 
     /** Returns the number of entries in {@link #gaps}, and of pruned entries whose index records this copy lacks. */
@@ -391,7 +396,8 @@ public final class LedgerDirectory implements AutoCloseable {
     private LedgerFrontier writeRecord(LedgerFrontier before, IndexRecord record) {
         WireWriter out = new WireWriter();
         record.put(out);
-        LedgerFrontier after = new Subtree(0, record.index()).appendTo(before, record.entry().leafHash(), out::digest);
+        LedgerFrontier after =
+                new Subtree(0, record.index()).appendTo(before, record.entry().leafHash(), out::digest);
         String file = LedgerLayout.indexFile(record.index());
         files.write(file, LedgerLayout.recordOffset(record.index()), out.toBytes());
         unsyncedFiles.add(file);

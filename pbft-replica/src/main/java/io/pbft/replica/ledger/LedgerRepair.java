@@ -89,7 +89,8 @@ final class LedgerRepair {
         return copier.fillGap(sources)
                 .thenCompose(progress -> progress
                         ? CompletableFuture.completedFuture(true)
-                        : copier.copyGenesis(peers, config.quorum().weak()).thenCompose(stored -> adoptPruning())
+                        : copier.copyGenesis(peers, config.quorum().weak())
+                                .thenCompose(stored -> adoptPruning())
                                 .thenCompose(adopted ->
                                         adopted ? CompletableFuture.completedFuture(true) : copier.fillIndex(peers)))
                 .exceptionally(this::discardCorruptConfiguration);

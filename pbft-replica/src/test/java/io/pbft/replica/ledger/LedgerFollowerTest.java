@@ -171,7 +171,9 @@ class LedgerFollowerTest {
         LedgerSource onlyHead = (file, offset, length) ->
                 complete.read(file.equals(LedgerLayout.HEAD) ? file : "missing", offset, length);
         observer.nanos.addAndGet(5);
-        assertThat(observer.follow(LedgerSource.of(new MemoryLedgerFiles())).follower.lagNanos())
+        assertThat(observer.follow(LedgerSource.of(new MemoryLedgerFiles()))
+                        .follower
+                        .lagNanos())
                 .isEqualTo(5);
         observer.nanos.addAndGet(5);
         assertThat(observer.follow(onlyHead).follower.lagNanos()).isEqualTo(10);
