@@ -69,7 +69,8 @@ final class CallDispatcher {
 
     private final CallQueue heartbeats = new CallQueue(Mode.ORDERED, 1);
     private final CallQueue uploads = new CallQueue(Mode.ORDERED, 1);
-    private final List<CallQueue> callQueues = List.of(renewals, heartbeats, writes, reads, historyReads, uploads);
+    private final CallQueue probes = new CallQueue(Mode.FAST, 1);
+    private final List<CallQueue> callQueues = List.of(renewals, heartbeats, probes, writes, reads, historyReads, uploads);
     private long lastCommandId;
     private long nowMillis;
 
@@ -115,14 +116,24 @@ final class CallDispatcher {
     }
 
     /** Sends a heartbeat, which never waits behind other writes. */
-    void heartbeat(Callback<Result> callback) {
-        heartbeats.add(CallCodec.encode(new Call.Heartbeat(frontEndId, nowMillis)), callback);
+    void heartbeat(long clockMillis, Callback<Result> callback) {
+        heartbeats.add(CallCodec.encode(new Call.Heartbeat(frontEndId, clockMillis)), callback);
+    }
+
+    /** Reads the first page of the leases, which never waits behind other reads. */
+    void probe(Callback<Result> callback) {
+        probes.add(CallCodec.encode(new Call.ListLeases(0)), callback);
+    }
+
+    /** Returns whether a write other than a heartbeat or a renewal is queued or in flight. */
+    boolean hasWrites() {
+        return writes.commandsInFlight + uploads.commandsInFlight > 0 || !writes.queue.isEmpty() || !uploads.queue.isEmpty();
     }
 
     /**
      * Sends the calls that are due.
      *
-     * @param registered whether the cluster has executed a heartbeat, without which it rejects uploads
+     * @param registered whether the cluster has executed a recent heartbeat, without which it rejects uploads
      */
     void flush(boolean registered) {
         for (CallQueue lane : callQueues) {

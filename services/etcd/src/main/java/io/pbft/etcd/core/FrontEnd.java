@@ -87,7 +87,10 @@ public final class FrontEnd {
     /** Ends a round, and sends the commands and watch responses that are due. */
     public void flush() {
         watches.flush();
-        dispatcher.flush(heartbeats.isRegistered());
+        if (dispatcher.hasWrites()) {
+            heartbeats.onWrite();
+        }
+        dispatcher.flush(heartbeats.mayUpload());
     }
 
     /** Returns a time at which the driver must tick and flush, unless it has passed. It may precede the next regular tick. */
@@ -175,7 +178,7 @@ public final class FrontEnd {
         return headers.forRevision(headers.latestRevision());
     }
 
-    /** Returns whether the cluster has recently executed a heartbeat. */
+    /** Returns whether the cluster has recently executed a heartbeat, or answered a probe of an idle front end. */
     public boolean hasLeader() {
         return heartbeats.hasLeader();
     }

@@ -62,6 +62,9 @@ final class LocalCluster {
     long nowMillis;
     int commands;
 
+    /** The commands that a ledger would record. */
+    int orderedCommands;
+
     LocalCluster() {
         this(new EtcdMachine(), settings(1, 16 << 20, 1 << 20));
     }
@@ -105,6 +108,7 @@ final class LocalCluster {
     Bytes execute(SentCommand command) {
         assertThat(command.command().size()).isLessThan(Limits.OPERATION_BYTES_MAX - 64);
         commands++;
+        orderedCommands += command.mode() == Effects.Mode.ORDERED ? 1 : 0;
         Operation operation =
                 Operation.of(command.command()).withSeq(commands).withTimeMillis(nowMillis + agreedOffsetMillis);
         AccessCounter counter = new AccessCounter();

@@ -176,6 +176,8 @@ class WorkLimitTest {
                         Operation.of(command(1, new Call.Heartbeat(9, 0))).withSeq(1_000_000),
                         counter.wrap(cluster.state));
         assertThat(counter.scanCount).isZero();
+        // Without a lease, the front end would stop its heartbeats, and with them the clock.
+        cluster.state.apply(new EtcdMachine(), Operation.of(command(1, new Call.GrantLease(1, 1_000))));
         cluster.advance(59_000);
         assertThat(cluster.state.scan(utf8("s"), Bytes.EMPTY, 10)).hasSize(2);
         cluster.advance(2_000);

@@ -1,6 +1,7 @@
 package io.pbft.zookeeper.core;
 
 import io.pbft.crypto.Bytes;
+import io.pbft.replica.frontend.SessionClock;
 import io.pbft.zookeeper.core.Connection.Request;
 import io.pbft.zookeeper.mirror.TreeMirror;
 import io.pbft.zookeeper.tree.ChangeNotice;
@@ -59,6 +60,7 @@ public final class FrontEnd {
     private enum RequestKind {
         WRITES,
         HEARTBEAT,
+        PROBE,
         PAGE,
         SYNC
     }
@@ -158,6 +160,10 @@ public final class FrontEnd {
                     feed.start();
                 }
             }
+            case PROBE -> {
+                lease.onProbeEnded(true);
+                feed.observeZxid(TreeResult.Page.decode(result).zxid());
+            }
             case PAGE -> {
                 if (!feed.onPage(TreeResult.Page.decode(result))) {
                     reload(nowMillis);
@@ -206,6 +212,7 @@ public final class FrontEnd {
                 }
             }
             case HEARTBEAT -> lease.onHeartbeatFailed();
+            case PROBE -> lease.onProbeEnded(false);
             case PAGE -> feed.onQueryFailed();
             case SYNC -> {
                 if (clients != null) {
@@ -218,9 +225,11 @@ public final class FrontEnd {
     /** Runs the timers. Call it every few milliseconds. */
     public void tick(long nowMillis) {
         updateGate(nowMillis);
-        if (lease.isHeartbeatDue(nowMillis)) {
-            lease.onHeartbeatSent(nowMillis);
-            submit(RequestKind.HEARTBEAT, new TreeRequest.Beat(settings.frontEndId(), nowMillis));
+        if (lease.isHeartbeatDue(nowMillis) && !isIdle()) {
+            submit(RequestKind.HEARTBEAT, new TreeRequest.Beat(settings.frontEndId(), lease.onHeartbeatSent(nowMillis)));
+        } else if (lease.isProbeDue(nowMillis) && isIdle()) {
+            lease.onProbeSent(nowMillis);
+            readZxid(new PendingRequest(RequestKind.PROBE, List.of()));
         }
         long pause = feed.hasQueryFailed() ? RETRY_MILLIS : POLL_MILLIS;
         if (((frontEndCount > 1 && !subscribed) || feed.hasQueryFailed()) && nowMillis - polledMillis >= pause) {
@@ -235,6 +244,16 @@ public final class FrontEnd {
             timeoutsCheckedMillis = nowMillis;
             abortOverdueConnections(nowMillis);
         }
+    }
+
+    /** Returns whether no front end has a session, no node is due to expire, and no client is asking for a session. */
+    private boolean isIdle() {
+        return clients != null
+                && !clients.mirror().needsClock()
+                // Only the clock evicts stopped front ends, whose records would otherwise use up the limit.
+                && frontEndCount <= SessionClock.FRONT_ENDS_MAX / 2
+                && writes.size() == 0
+                && connections.values().stream().allMatch(connection -> connection.traffic.packetsReceived == 0);
     }
 
     /** Bypasses the gate, so that connections without a session cannot accumulate during an outage. */
@@ -274,8 +293,7 @@ public final class FrontEnd {
         clients.completeSyncs();
         List<Request> syncs = clients.takeSyncs();
         if (!syncs.isEmpty()) {
-            long requestId = trackInFlight(new PendingRequest(RequestKind.SYNC, syncs));
-            effects.read(requestId, new TreeRequest.Log(Long.MAX_VALUE, 0).encode(), true);
+            readZxid(new PendingRequest(RequestKind.SYNC, syncs));
         }
         writes.nextOperation().ifPresent(next -> submit(RequestKind.WRITES, next));
     }
@@ -345,6 +363,10 @@ public final class FrontEnd {
         return feed.deliveredZxid();
     }
 
+    private void readZxid(PendingRequest pending) {
+        effects.read(trackInFlight(pending), new TreeRequest.Log(Long.MAX_VALUE, 0).encode(), true);
+    }
+
     private void query(TreeRequest request) {
         effects.read(trackInFlight(new PendingRequest(RequestKind.PAGE, List.of())), request.encode(), false);
     }
@@ -362,7 +384,7 @@ public final class FrontEnd {
     public String fourLetterResponse(String word, ProcessInfo process, long nowMillis) {
         updateGate(nowMillis);
         return new FourLetterWords(
-                        gate.isOpen() ? clients : null,
+                        gate.isOpen() || lease.isClusterAvailable(nowMillis) ? clients : null,
                         connections.values(),
                         traffic,
                         process,

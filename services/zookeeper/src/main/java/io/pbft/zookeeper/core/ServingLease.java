@@ -7,6 +7,9 @@ package io.pbft.zookeeper.core;
  * mirror contains all earlier writes. The replicas add the same two seconds to each session timeout. A client therefore
  * stops receiving replies before its session can expire, and never reads data that is more than two seconds stale. Not
  * thread-safe.
+ *
+ * <p>Every heartbeat adds to the ledger, so an idle front end sends <i>probes</i> instead, which are unordered reads. A
+ * probe shows that the cluster is available, but grants no lease. The next client therefore waits for a heartbeat.
  */
 final class ServingLease {
     private static final long DURATION_MILLIS = 2_000;
@@ -21,14 +24,49 @@ final class ServingLease {
     private long pendingExpiryMillis = Long.MIN_VALUE / 2;
     private long expiryMillis = Long.MIN_VALUE / 2;
 
+    private boolean probeInFlight;
+    private long probeSentMillis = Long.MIN_VALUE / 2;
+    private long availableUntilMillis = Long.MIN_VALUE / 2;
+
+    /** The front end's clock in its last heartbeat, and whether it has sent a probe since. */
+    private long clockMillis;
+
+    private boolean wasIdle = true;
+
     /** Returns whether a heartbeat should be sent. At most one is in flight. */
     boolean isHeartbeatDue(long nowMillis) {
         return !heartbeatInFlight && nowMillis - heartbeatSentMillis >= HEARTBEAT_MILLIS;
     }
 
-    void onHeartbeatSent(long nowMillis) {
+    /** Returns the clock for the heartbeat. It omits idle time, so that a faulty primary cannot make up for that time. */
+    long onHeartbeatSent(long nowMillis) {
+        clockMillis += wasIdle ? 0 : nowMillis - heartbeatSentMillis;
+        wasIdle = false;
         heartbeatInFlight = true;
         heartbeatSentMillis = nowMillis;
+        return clockMillis;
+    }
+
+    boolean isProbeDue(long nowMillis) {
+        return !probeInFlight && nowMillis - Math.max(probeSentMillis, heartbeatSentMillis) >= HEARTBEAT_MILLIS;
+    }
+
+    void onProbeSent(long nowMillis) {
+        wasIdle = true;
+        probeInFlight = true;
+        probeSentMillis = nowMillis;
+    }
+
+    void onProbeEnded(boolean answered) {
+        probeInFlight = false;
+        if (answered) {
+            availableUntilMillis = probeSentMillis + DURATION_MILLIS;
+        }
+    }
+
+    /** Returns whether a probe has recently succeeded. */
+    boolean isClusterAvailable(long nowMillis) {
+        return nowMillis < availableUntilMillis;
     }
 
     /** Records that the replicas executed the heartbeat when the tree was at {@code zxid}. */

@@ -56,6 +56,9 @@ public final class TreeMirror {
     private long pathChars;
     private long dataBytes;
 
+    /** The number of container and TTL nodes that will expire without any further write. */
+    private int expiringCount;
+
     /** Creates a mirror from the entries of a consistent state, which must be sorted by key. */
     public TreeMirror(Collection<StateView.Entry> entries) {
         for (Bytes kind : PREFIXES_IN_APPLY_ORDER) {
@@ -122,7 +125,9 @@ public final class TreeMirror {
     private void put(String path, Node node) {
         TreeNode created = new TreeNode(node);
         TreeNode before = nodes.put(path, created);
+        expiringCount += countIfExpiring(node);
         if (before != null) {
+            expiringCount -= countIfExpiring(before.node);
             created.data = before.data;
             created.children = before.children;
             removeEphemeral(path, before.node);
@@ -152,12 +157,22 @@ public final class TreeMirror {
             return;
         }
         pathChars -= path.length();
+        expiringCount -= countIfExpiring(removed.node);
         dataBytes -= size(removed.data);
         TreeNode parent = nodes.get(Paths.parent(path));
         if (parent != null && parent.children != null) {
             parent.children.remove(lastPathComponent(path));
         }
         removeEphemeral(path, removed.node);
+    }
+
+    private static int countIfExpiring(Node node) {
+        return node.isExpired(Long.MAX_VALUE) ? 1 : 0;
+    }
+
+    /** Returns whether a session or a node is waiting for the session clock. */
+    public boolean needsClock() {
+        return expiringCount > 0 || !sessions.isEmpty();
     }
 
     private void removeEphemeral(String path, Node node) {

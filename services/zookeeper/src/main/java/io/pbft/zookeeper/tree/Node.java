@@ -141,7 +141,7 @@ public record Node(
      * Returns whether the node has no children and is either a container that once had some, or a TTL node that has
      * expired.
      */
-    boolean isExpired(long timeMillis) {
+    public boolean isExpired(long timeMillis) {
         if (childCount > 0 || owner >= 0) {
             return false;
         }

@@ -58,7 +58,8 @@ class EventFeedTest {
 
         @Override
         public void read(long requestId, Bytes operation, boolean upToDate) {
-            reads++;
+            // The probes of an idle front end read no events.
+            reads += upToDate ? 0 : 1;
             answers.add(() -> frontEnd.onResponse(requestId, tree.query(0, operation), now));
         }
 
@@ -109,7 +110,7 @@ class EventFeedTest {
     }
 
     @Test
-    void nextHeartbeatRecoversMissedNotification() {
+    void nextProbeRecoversMissedNotification() {
         begin(true);
         ChangeNotice notice = writeAtOtherFrontEnd();
         advance(2);

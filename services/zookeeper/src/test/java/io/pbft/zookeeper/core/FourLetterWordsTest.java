@@ -34,6 +34,7 @@ class FourLetterWordsTest {
         driver.advance(100);
         assertThat(driver.word("isro")).isEqualTo("rw");
 
+        driver.openSession();
         driver.delayWrites = true;
         driver.advance(3_000);
         assertThat(driver.word("ruok")).isEqualTo("imok");

@@ -28,6 +28,9 @@ final class FrontEndDriver implements Effects {
     boolean delayWrites;
     boolean delayReads;
 
+    /** The operations that a ledger would record. */
+    int orderedOperations;
+
     private final TreeMap<Long, ArrayDeque<JuteReader>> frames = new TreeMap<>();
     private final ArrayDeque<Runnable> writes = new ArrayDeque<>();
     private final ArrayDeque<Runnable> reads = new ArrayDeque<>();
@@ -126,6 +129,7 @@ final class FrontEndDriver implements Effects {
 
     @Override
     public void submit(long requestId, Bytes operation) {
+        orderedOperations++;
         writes.add(() -> {
             tree.timeMillis = now;
             frontEnd.onResponse(requestId, tree.apply(0, operation), now);
