@@ -6,6 +6,7 @@ import io.pbft.cli.text.TerminalText;
 import io.pbft.crypto.SignatureScheme;
 import io.pbft.protocol.ClusterConfig;
 import io.pbft.protocol.message.CheckpointCertificate;
+import io.pbft.replica.ledger.GenesisCheck;
 import io.pbft.replica.ledger.HeadAudit;
 import io.pbft.replica.ledger.LedgerException;
 import io.pbft.replica.ledger.LedgerReader;
@@ -41,7 +42,7 @@ public final class LedgerOptions {
 
     public static LedgerSource open(String location) {
         try {
-            return LedgerSource.open(location);
+            return LedgerSource.open(location, url -> new LedgerCredentials(System.getenv()).authorization(url));
         } catch (IllegalArgumentException e) {
             throw CliException.usage("cannot open the ledger: " + e.getMessage(), e);
         }
@@ -53,7 +54,7 @@ public final class LedgerOptions {
             return work.call();
         } catch (LedgerException e) {
             throw CliException.failed(
-                    "cannot use this copy of the ledger: " + TerminalText.escapeLine("" + e.problem()));
+                    "cannot use this copy of the ledger: " + TerminalText.escapeLine("" + e.problem()) + ". " + Verdict.advice(e.problem().cause()));
         } catch (UncheckedIOException e) {
             throw CliException.unreachable(TerminalText.escapeLine("" + e.getMessage()), e);
         }
@@ -74,7 +75,7 @@ public final class LedgerOptions {
     /** Verifies the copy's newest head, and that it extends {@code --head}. */
     LedgerReader.VerifiedHead verifiedHead(LedgerReader reader, ClusterConfig genesis, SignatureScheme scheme) {
         Optional<CheckpointCertificate> known = knownHead();
-        LedgerReader.VerifiedHead head = LedgerReader.await(reader.verifiedHead(genesis, scheme));
+        LedgerReader.VerifiedHead head = GenesisCheck.verifiedHead(reader, genesis, scheme);
         known.ifPresent(older -> HeadAudit.checkExtends(reader, genesis, scheme, head.certificate(), older));
         return head;
     }

@@ -1,13 +1,14 @@
 package io.pbft.replica.ledger;
 
-import io.pbft.crypto.Bytes;
 import io.pbft.crypto.SignatureScheme;
 import io.pbft.protocol.ClusterConfig;
 import io.pbft.protocol.ledger.LedgerFrontier;
 import io.pbft.protocol.ledger.LedgerHead;
 import io.pbft.protocol.message.CheckpointCertificate;
+import io.pbft.replica.ledger.LedgerException.Cause;
 import java.util.ArrayDeque;
 import java.util.Deque;
+import java.util.Optional;
 import java.util.function.Consumer;
 
 /**
@@ -16,7 +17,7 @@ import java.util.function.Consumer;
  */
 public final class HeadAudit {
     /** The name of the auditor's head in a problem. */
-    private static final String KNOWN_HEAD = "--head";
+    static final String KNOWN_HEAD = "--head";
 
     private record Transition(ClusterConfig next, CheckpointCertificate boundary) {}
 
@@ -27,9 +28,7 @@ public final class HeadAudit {
 
     private ClusterConfig era;
     private final Deque<Transition> transitions = new ArrayDeque<>();
-    private final Deque<HeadFrames.StoredHead> stored = new ArrayDeque<>();
-    private String file = "";
-    private int malformedFrom = -1;
+    private final long firstEra;
     private long lastSeq;
 
     /** The size of the last tree that matched a head, and whether a later tree has not. */
@@ -38,6 +37,9 @@ public final class HeadAudit {
     private boolean differs;
 
     private long matchedSeq;
+
+    /** The newest stored head that matched. */
+    private Optional<LedgerReader.VerifiedHead> matchedStored = Optional.empty();
 
     /** Creates an audit that runs each independent check through {@code report}. */
     HeadAudit(
@@ -48,6 +50,7 @@ public final class HeadAudit {
             Consumer<Runnable> report) {
         this.reader = reader;
         this.era = genesis;
+        this.firstEra = genesis.era().number();
         this.scheme = scheme;
         this.newest = newest;
         this.report = report;
@@ -64,6 +67,26 @@ public final class HeadAudit {
             SignatureScheme scheme,
             CheckpointCertificate newest,
             CheckpointCertificate known) {
+        checkExtends(reader, genesis, scheme, newest, known, KNOWN_HEAD);
+    }
+
+    static void checkExtends(
+            LedgerReader reader,
+            ClusterConfig genesis,
+            SignatureScheme scheme,
+            CheckpointCertificate newest,
+            CheckpointCertificate known,
+            String name) {
+        long knownEra = HeadFrames.era(known);
+        ClusterConfig signers = null;
+        if (knownEra >= genesis.era().number() && knownEra <= HeadFrames.era(newest)) {
+            signers = LedgerReader.await(reader.newestEra(genesis, scheme, knownEra));
+            try {
+                HeadFrames.verify(known, signers, scheme, name, 0);
+            } catch (LedgerException e) {
+                throw e.because(Cause.WRONG_HEAD);
+            }
+        }
         long size = HeadFrames.tree(newest).size();
         long knownSize = HeadFrames.tree(known).size();
         if (size < knownSize) {
@@ -72,7 +95,7 @@ public final class HeadAudit {
                     -1,
                     "the copy is truncated or outdated: its head is at sequence number " + newest.seq()
                             + ", and it lacks " + new EntryRanges.Range(size, knownSize) + " of the head at "
-                            + known.seq());
+                            + known.seq()).because(Cause.OUTDATED);
         }
         // Retired keys can sign a continuation of an earlier era. Even without entries, it would replace a saved head.
         if ((size > knownSize && newest.seq() <= known.seq())
@@ -84,10 +107,7 @@ public final class HeadAudit {
                     newest.seq(),
                     "the head continues the given head, but precedes it in era or sequence number, so it is forged");
         }
-        long knownEra = HeadFrames.era(known);
-        if (knownEra >= genesis.era().number() && knownEra <= HeadFrames.era(newest)) {
-            ClusterConfig signers = LedgerReader.await(reader.newestEra(genesis, scheme, knownEra));
-            HeadFrames.verify(known, signers, scheme, KNOWN_HEAD, 0);
+        if (signers != null) {
             long end = knownEra == HeadFrames.era(newest)
                     ? Math.max(known.seq(), newest.seq())
                     : LedgerReader.await(reader.newestEra(signers, scheme, knownEra + 1))
@@ -97,7 +117,7 @@ public final class HeadAudit {
             if (known.seq() > end
                     || known.boundary().filter(boundary -> boundary.seq() < end).isPresent()) {
                 throw new LedgerException(
-                        KNOWN_HEAD,
+                        name,
                         0,
                         knownSize,
                         known.seq(),
@@ -107,31 +127,52 @@ public final class HeadAudit {
         if (!LedgerReader.await(reader.continues(known, newest))
                 || (known.seq() == newest.seq() && !known.state().equals(newest.state()))) {
             throw new LedgerException(
-                    KNOWN_HEAD, 0, knownSize, known.seq(), "the copy has a different history at or before this entry");
+                    name, 0, knownSize, known.seq(), "the copy has a different history at or before this entry");
         }
     }
 
-    void startSegment(LedgerFrontier frontier, Bytes heads) {
-        file = LedgerLayout.headsFile(frontier.size());
-        stored.clear();
-        stored.addAll(HeadFrames.decodeAll(heads));
-        int end = stored.isEmpty() ? 0 : stored.getLast().end();
-        malformedFrom = end < heads.size() ? end : -1;
+    /** Returns the sequence number after which the ledger starts, which is 0 unless it was enabled in a later era. */
+    public static long ledgerStart(
+            LedgerReader reader, ClusterConfig genesis, SignatureScheme scheme, CheckpointCertificate head) {
+        ClusterConfig first = genesis;
+        while (!first.parameters().hasLedger() && first.era().number() < HeadFrames.era(head)) {
+            first = LedgerReader.await(
+                    reader.newestEra(first, scheme, first.era().number() + 1));
+        }
+        return first.era().base().seq();
+    }
+
+    /** Skips the stored heads before {@code frontier}, if the audit starts within their segment. */
+    void startSegment(LedgerFrontier frontier, StoredHeads stored) {
+        while (frontier.size() % LedgerLayout.SEGMENT_ENTRIES > 0
+                && stored.hasNext()
+                && HeadFrames.tree(stored.peek().certificate()).size() <= frontier.size()) {
+            stored.next();
+        }
         if (frontier.size() == 0) {
-            onEntry(frontier);
+            onEntry(frontier, stored);
         }
     }
 
     /** Checks the heads that have the size of {@code frontier}. */
-    void onEntry(LedgerFrontier frontier) {
-        while (!stored.isEmpty()
-                && lastSeq < newest.seq()
-                && HeadFrames.tree(stored.element().certificate()).size() <= frontier.size()) {
-            HeadFrames.StoredHead head = stored.remove();
+    void onEntry(LedgerFrontier frontier, StoredHeads stored) {
+        while (lastSeq < newest.seq()
+                && stored.hasNext()
+                && HeadFrames.tree(stored.peek().certificate()).size() <= frontier.size()) {
+            HeadFrames.StoredHead head = stored.next();
             report.accept(() -> checkStored(head, frontier));
         }
         crossBoundaries(frontier, HeadFrames.era(newest));
         compare(newest, frontier, LedgerLayout.HEAD);
+    }
+
+    /** Returns the size of the largest tree that matched a signed root. */
+    long matchedSize() {
+        return matched;
+    }
+
+    Optional<LedgerReader.VerifiedHead> matchedStoredHead() {
+        return matchedStored;
     }
 
     /** Returns the highest sequence number of a head that matched. All further entries must come after it. */
@@ -140,15 +181,21 @@ public final class HeadAudit {
     }
 
     /** Reports the rest of the file, unless it follows the newest head, where a live copy may be appending. */
-    void endSegment() {
-        if (lastSeq < newest.seq() && (!stored.isEmpty() || malformedFrom >= 0)) {
-            int offset = stored.isEmpty() ? malformedFrom : stored.element().offset();
-            throw new LedgerException(file, offset, -1, -1, "the head is malformed or in the wrong place");
+    void endSegment(StoredHeads stored) {
+        if (lastSeq < newest.seq()) {
+            stored.remainder().ifPresent(fault -> {
+                throw fault;
+            });
         }
     }
 
     private void checkStored(HeadFrames.StoredHead stored, LedgerFrontier frontier) {
         CheckpointCertificate head = stored.certificate();
+        String file = LedgerLayout.headsFile(Math.max(0, frontier.size() - 1));
+        if (HeadFrames.era(head) < firstEra && head.seq() <= era.era().base().seq()) {
+            // The audit continues from a later era, whose keys cannot verify this head.
+            return;
+        }
         if (head.seq() <= lastSeq || HeadFrames.tree(head).size() != frontier.size()) {
             throw new LedgerException(file, stored.offset(), -1, head.seq(), "the head is out of order");
         }
@@ -156,6 +203,9 @@ public final class HeadAudit {
         HeadFrames.verify(head, era, scheme, file, stored.offset());
         lastSeq = head.seq();
         compare(head, frontier, file);
+        if (!differs) {
+            matchedStored = Optional.of(new LedgerReader.VerifiedHead(era, head));
+        }
     }
 
     /** Enters the eras up to {@code untilEra} that begin with or before the entry after {@code frontier}. */

@@ -4,39 +4,75 @@ import io.pbft.crypto.Bytes;
 import io.pbft.transport.NameResolver;
 import java.io.IOException;
 import java.io.UncheckedIOException;
+import java.net.ConnectException;
 import java.net.Proxy;
 import java.net.ProxySelector;
 import java.net.URI;
+import java.net.URISyntaxException;
 import java.net.http.HttpClient;
+import java.net.http.HttpConnectTimeoutException;
 import java.net.http.HttpRequest;
 import java.net.http.HttpResponse;
-import java.nio.ByteBuffer;
 import java.time.Duration;
+import java.util.ArrayDeque;
+import java.util.ArrayList;
+import java.util.Deque;
 import java.util.List;
 import java.util.Objects;
+import java.util.Optional;
+import java.util.Set;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.CompletionStage;
-import java.util.concurrent.Flow;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
+import java.util.function.Function;
+import java.util.regex.Pattern;
+import javax.net.ssl.SSLHandshakeException;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Reads a ledger from an observer or a static file server with range requests. It follows no redirects, and it bounds
- * the size and the total time of each response. Thread-safe.
+ * Reads a ledger from an observer or a static file server with range requests. It repeats a request after a temporary
+ * error, and bounds the size and the total time of each read. It follows no redirects, so an untrusted copy can direct
+ * neither requests nor credentials to a different server. Thread-safe.
  */
 final class HttpLedgerSource implements LedgerSource {
+    /** The time for one request. */
     static final Duration TIMEOUT = Duration.ofSeconds(30);
 
+    /** A read ends after this many timeouts, even if its bytes keep arriving. */
+    private static final int TIMEOUTS_PER_READ = 4;
+
+    static final int ATTEMPTS_MAX = 8;
+
+    /** The first pause between two attempts, as a fraction of the timeout. It doubles with each attempt. */
+    private static final int FIRST_PAUSE_DIVISOR = 300;
+
+    /** The limit for the reads that share the link. Further reads wait, and their time does not run yet. */
+    static final int ACTIVE_BYTES_MAX = 8 << 20;
+
+    /** The size that each read counts at least, which limits the number of connections. */
+    private static final int READ_BYTES_MIN = 256 << 10;
+
+    private static final Set<Integer> TEMPORARY_STATUSES = Set.of(408, 429, 500, 502, 503, 504);
+
+    /** A bucket that forbids listing answers 403 for a missing file. No audit passes because one of these is absent. */
+    private static final Pattern OPTIONAL_FILES = Pattern.compile("pruned|ranges|genesis\\.json|heads/.*");
+
     private final URI base;
+    private final Optional<String> authorization;
     private final Duration timeout;
     private final HttpClient client;
 
-    HttpLedgerSource(String url, Duration timeout) {
-        this.base = URI.create(url.endsWith("/") ? url : url + "/");
-        if (base.getHost() == null || base.getUserInfo() != null || base.getQuery() != null) {
-            throw new IllegalArgumentException("a ledger URL needs a host, and cannot have a user name or a query");
-        }
+    /** The monitor of this queue also guards {@link #activeBytes}. */
+    private final Deque<Read> waiting = new ArrayDeque<>();
+
+    private int activeBytes;
+
+    /** Until the server has responded once, a failure to connect means a wrong address, and is not retried. */
+    private volatile boolean hasResponded;
+
+    HttpLedgerSource(String url, Function<URI, Optional<String>> authorizations, Duration timeout) {
+        this.base = parse(url.endsWith("/") ? url : url + "/");
+        this.authorization = authorizations.apply(base);
         this.timeout = timeout;
         this.client = HttpClient.newBuilder()
                 .version(HttpClient.Version.HTTP_1_1)
@@ -45,107 +81,195 @@ final class HttpLedgerSource implements LedgerSource {
                 .build();
     }
 
+    /** The error does not quote the URL, because it may contain a password. */
+    private static URI parse(String url) {
+        String rule = "a ledger URL needs a host, and cannot have a user name or a query. Supply a password or token in"
+                + " PBFT_LEDGER_CREDENTIALS_FILE";
+        try {
+            URI uri = new URI(url);
+            if (uri.getHost() == null || uri.getUserInfo() != null || uri.getQuery() != null) {
+                throw new IllegalArgumentException(rule);
+            }
+            return uri;
+        } catch (URISyntaxException e) {
+            throw new IllegalArgumentException(rule);
+        }
+    }
+
     @Override
     public CompletableFuture<Bytes> read(String file, long offset, int length) {
-        URI uri = base.resolve(file);
-        return lookUpHost(uri).thenCompose(done -> request(uri, offset, length));
+        Read read = new Read(file, offset, length);
+        synchronized (waiting) {
+            waiting.add(read);
+        }
+        startWaitingReads();
+        return read.result;
+    }
+
+    private void startWaitingReads() {
+        List<Read> started = new ArrayList<>();
+        synchronized (waiting) {
+            while (!waiting.isEmpty() && activeBytes + waiting.element().countedBytes() <= ACTIVE_BYTES_MAX) {
+                activeBytes += waiting.element().countedBytes();
+                started.add(waiting.remove());
+            }
+        }
+        started.forEach(Read::start);
     }
 
     /**
-     * Fails if the name server is silent, because the HTTP client would block one more thread for every read. The client
-     * finds any other outcome in the JVM's cache.
+     * Completes with false if the name server is silent, because the HTTP client would block one more thread for every
+     * read. The client finds any other outcome in the JVM's cache.
      */
-    private static CompletableFuture<Void> lookUpHost(URI uri) {
+    private static CompletableFuture<Boolean> lookUpHost(URI uri) {
         ProxySelector proxies = ProxySelector.getDefault();
         if (proxies != null && proxies.select(uri).stream().anyMatch(proxy -> proxy.type() == Proxy.Type.HTTP)) {
-            return CompletableFuture.completedFuture(null);
+            return CompletableFuture.completedFuture(true);
         }
-        return NameResolver.SYSTEM.resolve(uri.getHost()).handle((found, failure) -> {
-            if (failure != null && failure.getCause() instanceof TimeoutException) {
-                throw unreadable(uri, "the name server does not respond");
-            }
-            return null;
-        });
+        return NameResolver.SYSTEM
+                .resolve(uri.getHost())
+                .handle((found, failure) -> failure == null || !(failure.getCause() instanceof TimeoutException));
     }
 
-    private CompletableFuture<Bytes> request(URI uri, long offset, int length) {
-        HttpRequest request = HttpRequest.newBuilder(uri)
-                .header("Range", "bytes=" + offset + "-" + (offset + length - 1))
-                .header("Cache-Control", "no-cache")
-                .build();
-        CompletableFuture<HttpResponse<Bytes>> exchange = client.sendAsync(request, info -> new BoundedBody(length));
-        // The client's own request timeout ends with the headers, so it would not detect a stalled body.
-        return exchange.copy()
-                .orTimeout(timeout.toMillis(), TimeUnit.MILLISECONDS)
-                .handle((response, failure) -> {
-                    if (failure != null) {
-                        exchange.cancel(true);
-                        throw unreadable(
-                                uri,
-                                failure instanceof TimeoutException
-                                        ? "no complete response within " + timeout.toSeconds() + " s"
-                                        : String.valueOf(failure.getCause()));
-                    }
-                    int status = response.statusCode();
-                    if (status == 404 || status == 416) {
-                        return Bytes.EMPTY;
-                    }
-                    if (status == 206 || (status == 200 && offset == 0)) {
-                        return response.body();
-                    }
-                    throw unreadable(
-                            uri,
-                            status == 200 ? "the server does not support range requests" : "HTTP status " + status);
-                });
-    }
+    /** The attempts to read one range. They run one at a time. */
+    private final class Read {
+        private final CompletableFuture<Bytes> result = new CompletableFuture<>();
+        private final String file;
+        private final URI uri;
+        private final long offset;
+        private final int length;
 
-    private static UncheckedIOException unreadable(URI uri, String reason) {
-        String message = "cannot read " + uri + ": " + reason;
-        return new UncheckedIOException(message, new IOException(message));
-    }
+        /** The start of the range, from responses that broke off. */
+        private Bytes received = Bytes.EMPTY;
 
-    /** Collects the start of a response, and closes the connection if the response is longer. */
-    private static final class BoundedBody implements HttpResponse.BodySubscriber<Bytes> {
-        private final CompletableFuture<Bytes> body = new CompletableFuture<>();
-        private final ByteBuffer received;
-        private Flow.@Nullable Subscription subscription;
+        private int attempts;
+        private boolean hasStalled;
+        private long deadlineNanos;
 
-        BoundedBody(int length) {
-            this.received = ByteBuffer.allocate(length);
+        Read(String file, long offset, int length) {
+            this.file = file;
+            this.uri = base.resolve(file);
+            this.offset = offset;
+            this.length = length;
         }
 
-        @Override
-        public void onSubscribe(Flow.Subscription started) {
-            subscription = started;
-            started.request(Long.MAX_VALUE);
+        int countedBytes() {
+            return Math.max(READ_BYTES_MIN, length);
         }
 
-        @Override
-        public void onNext(List<ByteBuffer> parts) {
-            for (ByteBuffer part : parts) {
-                if (part.remaining() > received.remaining()) {
-                    received.put(part.slice(part.position(), received.remaining()));
-                    onComplete();
-                    Objects.requireNonNull(subscription).cancel();
-                    return;
+        void start() {
+            deadlineNanos = System.nanoTime() + TIMEOUTS_PER_READ * timeout.toNanos();
+            failOnError(lookUpHost(uri).thenAccept(responded -> {
+                if (!responded) {
+                    throw unreadable("the name server does not respond");
                 }
-                received.put(part);
+                attempt();
+            }));
+        }
+
+        private void attempt() {
+            attempts++;
+            HttpRequest.Builder request = HttpRequest.newBuilder(uri)
+                    .header("Range", "bytes=" + (offset + received.size()) + "-" + (offset + length - 1))
+                    .header("Cache-Control", "no-cache");
+            authorization.ifPresent(value -> request.header("Authorization", value));
+            RangeResponse response = new RangeResponse(length - received.size());
+            CompletableFuture<HttpResponse<Void>> exchange = client.sendAsync(request.build(), response);
+            // The client's own request timeout ends with the headers, so it would not detect a stalled body.
+            failOnError(exchange.copy()
+                    .orTimeout(Math.min(timeout.toNanos(), deadlineNanos - System.nanoTime()), TimeUnit.NANOSECONDS)
+                    .handle((done, failure) -> {
+                        exchange.cancel(true);
+                        onResponse(response, failure);
+                        return true;
+                    }));
+        }
+
+        private void onResponse(RangeResponse response, @Nullable Throwable failure) {
+            int status = response.status();
+            if (status > 0) {
+                hasResponded = true;
+            }
+            if (failure != null && status < 300) {
+                onInterruption(response, Objects.requireNonNullElse(failure.getCause(), failure));
+            } else if (status == 200 && response.isWebPage()) {
+                throw unreadable("the server sent a web page, such as a login form, instead of the file");
+            } else if (status == 200 && offset + received.size() > 0) {
+                throw unreadable("the server does not support range requests");
+            } else if (status == 200 || status == 206) {
+                complete(received.isEmpty() ? response.body() : received.concat(response.body()));
+            } else if (status == 404
+                    || status == 416
+                    || (status == 403 && OPTIONAL_FILES.matcher(file).matches())) {
+                complete(received);
+            } else if (TEMPORARY_STATUSES.contains(status)) {
+                retry(response.describe(authorization), response.retryAfter());
+            } else {
+                throw unreadable(response.describe(authorization));
             }
         }
 
-        @Override
-        public void onError(Throwable failure) {
-            body.completeExceptionally(failure);
+        private void onInterruption(RangeResponse response, Throwable cause) {
+            boolean timedOut = cause instanceof TimeoutException;
+            String reason = timedOut
+                    ? "no complete response within " + timeout.toSeconds() + " s"
+                    : RangeResponse.printable(cause.toString(), authorization);
+            boolean unconnected = cause instanceof ConnectException
+                    || cause instanceof HttpConnectTimeoutException
+                    || cause instanceof SSLHandshakeException;
+            Bytes part = response.body();
+            // A shorter part is discarded, because the next response may come from a newer version of the file "head".
+            if (response.status() == 206 && part.size() > HeadFrames.BYTES_MAX) {
+                received = received.concat(part);
+            } else if ((unconnected && !hasResponded) || (timedOut && hasStalled)) {
+                throw unreadable(reason);
+            } else {
+                hasStalled |= timedOut;
+            }
+            if (received.size() == length) {
+                complete(received);
+            } else {
+                retry(reason, Duration.ZERO);
+            }
         }
 
-        @Override
-        public void onComplete() {
-            body.complete(Bytes.wrap(received.array()).view(0, received.position()));
+        private void retry(String reason, Duration requestedPause) {
+            long pauseNanos =
+                    Math.max(requestedPause.toNanos(), (timeout.toNanos() / FIRST_PAUSE_DIVISOR) << (attempts - 1));
+            if (attempts == ATTEMPTS_MAX || pauseNanos >= deadlineNanos - System.nanoTime()) {
+                throw unreadable(reason + " (attempt " + attempts
+                        + (requestedPause.isZero() ? ")" : ", Retry-After " + requestedPause.toSeconds() + " s)"));
+            }
+            failOnError(CompletableFuture.runAsync(
+                    this::attempt, CompletableFuture.delayedExecutor(pauseNanos, TimeUnit.NANOSECONDS, Runnable::run)));
         }
 
-        @Override
-        public CompletionStage<Bytes> getBody() {
-            return body;
+        private UncheckedIOException unreadable(String reason) {
+            String message = "cannot read " + uri + ": " + reason;
+            return new UncheckedIOException(message, new IOException(message));
+        }
+
+        private void complete(Bytes content) {
+            synchronized (waiting) {
+                activeBytes -= countedBytes();
+            }
+            startWaitingReads();
+            result.complete(content);
+        }
+
+        /** The waiting reads fail too, because they would otherwise repeat the same attempts a few at a time. */
+        private void failOnError(CompletableFuture<?> step) {
+            CompletableFuture<?> unused = step.whenComplete((done, failure) -> {
+                if (failure != null) {
+                    List<Read> failed = new ArrayList<>(List.of(this));
+                    synchronized (waiting) {
+                        activeBytes -= countedBytes();
+                        failed.addAll(waiting);
+                        waiting.clear();
+                    }
+                    failed.forEach(read -> read.result.completeExceptionally(failure));
+                }
+            });
         }
     }
 

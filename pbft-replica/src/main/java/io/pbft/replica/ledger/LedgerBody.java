@@ -74,7 +74,7 @@ public record LedgerBody(Batch batch, List<ReplyLeaf> leaves) {
     static LedgerBody decode(IndexRecord record, Bytes stored) {
         LedgerEntry entry = record.entry();
         if (stored.size() < record.length()) {
-            throw record.invalidBody("the body is missing or truncated");
+            throw record.invalidBody("the body is missing or truncated").because(LedgerException.Cause.MISSING);
         }
         int batchBytes = stored.size() - entry.outcomeCount() * LEAF_BYTES;
         if (batchBytes < 0 || !Digest.of(stored.view(0, batchBytes)).equals(entry.batch())) {

@@ -12,6 +12,7 @@ import io.pbft.protocol.message.CheckpointCertificate;
 import io.pbft.protocol.proof.EraProofChain;
 import io.pbft.protocol.proof.EraProofChain.ProofResponse;
 import io.pbft.protocol.wire.WireReader;
+import io.pbft.replica.ledger.LedgerException.Cause;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
@@ -76,11 +77,10 @@ public final class LedgerReader {
     public CompletableFuture<CheckpointCertificate> head() {
         return range(LedgerLayout.HEAD, 0, HeadFrames.BYTES_MAX)
                 .thenApply(frame -> HeadFrames.decode(frame)
-                        .orElseThrow(() -> new LedgerException(
-                                LedgerLayout.HEAD,
-                                frame.isEmpty()
-                                        ? "the head is missing, so this is not a ledger or nothing is certified yet"
-                                        : "the head is malformed")));
+                        .orElseThrow(() -> frame.isEmpty()
+                                ? new LedgerException(LedgerLayout.HEAD,
+                                        "the head is missing, so this is not a ledger or nothing is certified yet").because(Cause.MISSING)
+                                : new LedgerException(LedgerLayout.HEAD, "the head is malformed")));
     }
 
     /** Reads the newest head, and verifies it with the transition proofs that lead from {@code known} to its era. */
@@ -94,14 +94,7 @@ public final class LedgerReader {
 
     /** Reads the heads that the copy has kept for a segment, without verifying them. */
     public CompletableFuture<List<CheckpointCertificate>> heads(long segment) {
-        return headsFile(segment * LedgerLayout.SEGMENT_ENTRIES)
-                .thenApply(file -> HeadFrames.decodeAll(file).stream()
-                        .map(HeadFrames.StoredHead::certificate)
-                        .toList());
-    }
-
-    CompletableFuture<Bytes> headsFile(long entry) {
-        return file(LedgerLayout.headsFile(entry), HeadLog.FILE_BYTES_MAX);
+        return new StoredHeads(this, segment * LedgerLayout.SEGMENT_ENTRIES).toList();
     }
 
     /** Reads the proof that leads to an era, without verifying it. */
@@ -115,7 +108,7 @@ public final class LedgerReader {
             } catch (MalformedMessage e) {
                 throw new LedgerException(name, "the transition proof is malformed: " + e.getMessage());
             }
-            throw new LedgerException(name, "the transition proof of era " + era + " is missing or malformed");
+            throw new LedgerException(name, "the transition proof of era " + era + " is missing or malformed").because(frame.isEmpty() ? Cause.MISSING : Cause.ALTERED);
         });
     }
 
@@ -188,8 +181,9 @@ public final class LedgerReader {
             long entry = subtree.end() - 1;
             reads.add(range(LedgerLayout.indexFile(entry), LedgerLayout.hashOffset(subtree), Digest.SIZE)
                     .thenApply(hash -> {
-                        if (hash.size() < Digest.SIZE) {
-                            throw LedgerException.inIndex(entry, -1, "the record is missing or truncated");
+                        // A hole in the file reads as zeros.
+                        if (hash.size() < Digest.SIZE || Digest.ZERO.isAt(hash, 0)) {
+                            throw LedgerException.missingRecord(entry);
                         }
                         return Digest.copyOf(hash, 0);
                     }));
@@ -312,7 +306,7 @@ public final class LedgerReader {
         int end = start + LedgerLayout.recordBytes(index);
         // A hole in the file reads as sequence number 0, which no entry has.
         if (stored.size() < end || stored.getLong(start) == 0) {
-            throw LedgerException.inIndex(index, -1, "the record is missing or truncated");
+            throw LedgerException.missingRecord(index);
         }
         try {
             return IndexRecord.read(index, new WireReader(stored.view(start, end)));

@@ -1,9 +1,12 @@
 package io.pbft.replica.ledger;
 
 import io.pbft.crypto.Bytes;
+import java.net.URI;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
+import java.util.function.Function;
 
 /** Reads byte ranges of the files in a copy of the ledger. Its data is untrusted. {@code toString} names the copy. */
 @FunctionalInterface
@@ -37,11 +40,17 @@ public interface LedgerSource {
      * @throws IllegalArgumentException if the location is neither
      */
     static LedgerSource open(String location) {
+        return open(location, url -> Optional.empty());
+    }
+
+    /** Like {@link #open(String)}, with a function that returns the header {@code Authorization} for a URL. */
+    static LedgerSource open(String location, Function<URI, Optional<String>> authorizations) {
         if (location.startsWith("http://") || location.startsWith("https://")) {
-            return new HttpLedgerSource(location, HttpLedgerSource.TIMEOUT);
+            return new HttpLedgerSource(location, authorizations, HttpLedgerSource.TIMEOUT);
         }
         if (!Files.isDirectory(Path.of(location))) {
-            throw new IllegalArgumentException(location + " is neither a directory nor an HTTP URL");
+            // A mistyped URL may contain a password.
+            throw new IllegalArgumentException(location.replaceFirst(":/.*@", "://") + " is neither a directory nor an HTTP URL");
         }
         return of(new DiskLedgerFiles(Path.of(location)));
     }

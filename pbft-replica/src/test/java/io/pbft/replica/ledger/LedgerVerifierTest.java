@@ -139,6 +139,9 @@ class LedgerVerifierTest {
 
                 assertThat(problems).as("%s at %d", file, size).hasSize(1);
                 assertThat(problems.get(0).file()).isEqualTo(file);
+                // The other two files are replaced atomically, so no copy has only a part of them.
+                assertThat(problems.get(0).cause() == LedgerException.Cause.MISSING)
+                        .isEqualTo(size == 0 || file.equals(INDEX) || file.equals(BODIES));
                 if (file.equals(INDEX) || file.equals(BODIES)) {
                     assertThat(problems.get(0).entry()).isEqualTo(entryAt(file, size));
                 }

@@ -15,11 +15,13 @@ import io.pbft.replica.ledger.HeadFrames;
 import io.pbft.replica.ledger.LedgerLayout;
 import io.pbft.replica.ledger.LedgerReader;
 import io.pbft.replica.ledger.LedgerSource;
+import io.pbft.replica.ledger.StoredHeads;
 import io.pbft.replica.ledger.Subtree;
 import io.pbft.replica.ledger.proof.LedgerProof.EntryPath;
 import io.pbft.replica.ledger.proof.LedgerProof.Fork;
 import java.io.IOException;
 import java.io.OutputStream;
+import java.util.Collections;
 import java.util.Iterator;
 import java.util.List;
 import java.util.Optional;
@@ -189,11 +191,25 @@ public final class ForkAnalysis {
     private static Iterable<CheckpointCertificate> storedHeads(Branch branch, Branch other) {
         long entries =
                 branch.hasEntries() ? Math.min(branch.size(), other.head().seq()) : -1;
-        return () -> LongStream.iterate(0, first -> first <= entries, LedgerLayout::segmentEnd)
-                .boxed()
-                .flatMap(
-                        first -> await(new LedgerReader(branch.source()).heads(LedgerLayout.segmentOf(first))).stream())
-                .iterator();
+        LedgerReader reader = new LedgerReader(branch.source());
+        return () -> new Iterator<>() {
+            private Iterator<HeadFrames.StoredHead> segment = Collections.emptyIterator();
+            private long nextEntry;
+
+            @Override
+            public boolean hasNext() {
+                while (!segment.hasNext() && nextEntry <= entries) {
+                    segment = new StoredHeads(reader, nextEntry);
+                    nextEntry = LedgerLayout.segmentEnd(nextEntry);
+                }
+                return segment.hasNext();
+            }
+
+            @Override
+            public CheckpointCertificate next() {
+                return segment.next().certificate();
+            }
+        };
     }
 
     private Iterable<CheckpointCertificate> boundariesAndHead(Branch branch) {
