@@ -62,7 +62,9 @@ final class LedgerCredentials {
         } catch (IOException e) {
             // The variable may hold a secret by mistake, and the exception repeats its value.
             throw CliException.usage("cannot read the file that " + FILE_VARIABLE + " names: "
-                    + Failures.describeFileError(e).replace(new File(file).getPath(), "").strip());
+                    + Failures.describeFileError(e)
+                            .replace(new File(file).getPath(), "")
+                            .strip());
         }
     }
 

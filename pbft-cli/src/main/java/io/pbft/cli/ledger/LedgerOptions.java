@@ -53,8 +53,8 @@ public final class LedgerOptions {
         try {
             return work.call();
         } catch (LedgerException e) {
-            throw CliException.failed(
-                    "cannot use this copy of the ledger: " + TerminalText.escapeLine("" + e.problem()) + ". " + Verdict.advice(e.problem().cause()));
+            throw CliException.failed("cannot use this copy of the ledger: " + TerminalText.escapeLine("" + e.problem())
+                    + ". " + Verdict.advice(e.problem().cause()));
         } catch (UncheckedIOException e) {
             throw CliException.unreachable(TerminalText.escapeLine("" + e.getMessage()), e);
         }

@@ -122,8 +122,11 @@ final class LedgerVerifyCommand implements Callable<Integer> {
     }
 
     /** An earlier head may be the only evidence of a fork, so it is replaced only by a head that extends it. */
-    private static void checkReplaceable(Path file, Optional<CheckpointCertificate> known, Optional<CheckpointCertificate> audited) {
-        if (Files.exists(file) && ((known.isEmpty() && audited.isEmpty()) || !List.of(known, audited).contains(Optional.of(HeadFile.read(file))))) {
+    private static void checkReplaceable(
+            Path file, Optional<CheckpointCertificate> known, Optional<CheckpointCertificate> audited) {
+        if (Files.exists(file)
+                && ((known.isEmpty() && audited.isEmpty())
+                        || !List.of(known, audited).contains(Optional.of(HeadFile.read(file))))) {
             throw CliException.usage(
                     file + " exists. To replace it, also pass it as --head, so that the copy is checked against it");
         }
@@ -136,7 +139,9 @@ final class LedgerVerifyCommand implements Callable<Integer> {
         if (!report.unchecked().isEmpty()) {
             String reason = firstEntry == start.entry() ? "--from-entry" : "the head in " + resumeFile.orElseThrow();
             lines.add("Not checked: " + format(report.unchecked()) + "."
-                    + (start.entry() > 0 ? " The audit started at entry " + start.entry() + " because of " + reason + "." : ""));
+                    + (start.entry() > 0
+                            ? " The audit started at entry " + start.entry() + " because of " + reason + "."
+                            : ""));
         }
         if (report.startsAfterSeq() > 0) {
             lines.add("The ledger starts after sequence number " + report.startsAfterSeq() + ", because it was enabled"

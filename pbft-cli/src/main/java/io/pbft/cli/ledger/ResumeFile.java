@@ -49,7 +49,9 @@ final class ResumeFile {
                     + " than --genesis. Use a separate file for each cluster");
         }
         long era = saved.era().number();
-        return era > genesis.era().number() && era <= HeadFrames.era(head.get()) ? Optional.of(saved) : Optional.empty();
+        return era > genesis.era().number() && era <= HeadFrames.era(head.get())
+                ? Optional.of(saved)
+                : Optional.empty();
     }
 
     /** Saves a head whose entries are all checked, unless the file has a later one. */

@@ -25,7 +25,8 @@ class LargeHeadsIT {
     @Test
     void largeFilesOfHeadsFitIntoASmallHeap() throws Exception {
         Path copy = temp.resolve("copy");
-        ExampleLedger ledger = new ExampleLedger(new DiskLedgerFiles(copy)).put("a", "1").checkpoint(10);
+        ExampleLedger ledger =
+                new ExampleLedger(new DiskLedgerFiles(copy)).put("a", "1").checkpoint(10);
         Files.writeString(temp.resolve("genesis.json"), ledger.genesis.toJson());
         WireWriter frame = new WireWriter();
         frame.bytes(HeadFrames.encode(ledger.head));
@@ -42,7 +43,9 @@ class LargeHeadsIT {
         }
 
         assertThat(runInSmallHeap("verify", copy).out()).contains("the head is out of order");
-        assertThat(runInSmallHeap("blame", copy, copy, "--out", temp.resolve("fork")).exit()).isZero();
+        assertThat(runInSmallHeap("blame", copy, copy, "--out", temp.resolve("fork"))
+                        .exit())
+                .isZero();
     }
 
     private PbftProcess.Result runInSmallHeap(Object... command) throws Exception {

@@ -24,10 +24,13 @@ class LedgerCredentialsTest {
                 "\uFEFF# Auditors\r\n\r\nhttps://A.example basic Aladdin:open sesame\r\n"
                         + "https://a.example/acme/ Bearer old\r\n");
         LedgerCredentials credentials = new LedgerCredentials(Map.of(
-                LedgerCredentials.FILE_VARIABLE, file.toString(),
-                LedgerCredentials.TEXT_VARIABLE, "https://a.example:443/acme bearer new"));
+                LedgerCredentials.FILE_VARIABLE,
+                file.toString(),
+                LedgerCredentials.TEXT_VARIABLE,
+                "https://a.example:443/acme bearer new"));
 
-        assertThat(credentials.authorization(URI.create("https://a.example/acme/ledger/"))).contains("Bearer new");
+        assertThat(credentials.authorization(URI.create("https://a.example/acme/ledger/")))
+                .contains("Bearer new");
         for (String url : List.of("https://a.example/", "https://a.example/acme2/", "https://a.example/acme/../b/")) {
             assertThat(credentials.authorization(URI.create(url))).contains("Basic QWxhZGRpbjpvcGVuIHNlc2FtZQ==");
         }
@@ -51,7 +54,8 @@ class LedgerCredentialsTest {
         Path utf16 = Files.writeString(dir.resolve("utf16"), "https://a.example bearer x", StandardCharsets.UTF_16);
         assertThatThrownBy(() -> new LedgerCredentials(Map.of(LedgerCredentials.FILE_VARIABLE, utf16.toString())))
                 .hasMessageContaining("UTF-8");
-        assertThatThrownBy(() -> new LedgerCredentials(Map.of(LedgerCredentials.FILE_VARIABLE, "https://a.example bearer hunter2")))
+        assertThatThrownBy(() -> new LedgerCredentials(
+                        Map.of(LedgerCredentials.FILE_VARIABLE, "https://a.example bearer hunter2")))
                 .hasMessageContaining("No such file")
                 .hasMessageNotContaining("hunter2");
     }

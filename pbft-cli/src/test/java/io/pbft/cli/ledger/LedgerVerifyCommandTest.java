@@ -67,12 +67,15 @@ class LedgerVerifyCommandTest {
     }
 
     private void markPruned(long entries) throws IOException {
-        Files.write(copy.resolve("pruned"), ByteBuffer.allocate(8).putLong(entries).array());
+        Files.write(
+                copy.resolve("pruned"), ByteBuffer.allocate(8).putLong(entries).array());
     }
 
     @Test
     void secondAuditChecksOnlyTheNewEntries() throws IOException {
-        assertThat(verify("--resume", head).out()).contains("The ledger is valid", "Checked: entries 0 to 1.").doesNotContain("Not checked", "starts after");
+        assertThat(verify("--resume", head).out())
+                .contains("The ledger is valid", "Checked: entries 0 to 1.")
+                .doesNotContain("Not checked", "starts after");
         ledger.addReplica(20, "administrator").put("c", "3").checkpoint(30);
 
         assertThat(verify("--resume", head).out())
@@ -101,7 +104,8 @@ class LedgerVerifyCommandTest {
         ledger.put("c", "3").checkpoint(20);
         markPruned(2);
 
-        assertThat(assertUnverifiable("pruned", "--resume", head)).contains("Checked: entry 2.", "Not checked: entries 0 to 1.");
+        assertThat(assertUnverifiable("pruned", "--resume", head))
+                .contains("Checked: entry 2.", "Not checked: entries 0 to 1.");
         assertThat(head).doesNotExist();
         assertUnverifiable("pruned", "--from-entry", 1);
         assertUnverifiable("outdated", "--from-entry", 4);
@@ -154,7 +158,8 @@ class LedgerVerifyCommandTest {
     void foreignOrNewerHeadIsNotAForgery() throws IOException {
         byte[] older = Files.readAllBytes(copy.resolve("head"));
         ledger.addReplica(20, "administrator").put("c", "3").checkpoint(30);
-        Path foreign = Files.write(temp.resolve("foreign"), HeadFrames.encode(lateLedger().head).toByteArray());
+        Path foreign = Files.write(
+                temp.resolve("foreign"), HeadFrames.encode(lateLedger().head).toByteArray());
         assertUnverifiable("wrong-head", "--head", foreign);
 
         assertThat(verify("--resume", head).exit()).isZero();
@@ -166,7 +171,11 @@ class LedgerVerifyCommandTest {
     }
 
     private static ExampleLedger lateLedger() {
-        return ExampleLedger.withCharter().adopt(100, new Action.SetParameter("ledger", 1)).put("a", "1").put("b", "2").checkpoint(110);
+        return ExampleLedger.withCharter()
+                .adopt(100, new Action.SetParameter("ledger", 1))
+                .put("a", "1")
+                .put("b", "2")
+                .checkpoint(110);
     }
 
     @Test
@@ -174,11 +183,16 @@ class LedgerVerifyCommandTest {
         ExampleLedger late = lateLedger();
         copy = temp.resolve("late");
         for (String file : List.of("head", "index/0/0", "bodies/0/0", "heads/0/0", "eras/0/1")) {
-            new DiskLedgerFiles(copy).replace(file, late.directory.source().read(file, 0, 100_000).join());
+            new DiskLedgerFiles(copy)
+                    .replace(
+                            file, late.directory.source().read(file, 0, 100_000).join());
         }
         Files.writeString(genesis, late.genesis.toJson());
 
         assertThat(verify("--resume", head).out()).contains("The ledger starts after sequence number 100");
-        assertThat(Json.parse(verify("--resume", head, "--json").out()).path("startsAfterSeq").asLong()).isEqualTo(100);
+        assertThat(Json.parse(verify("--resume", head, "--json").out())
+                        .path("startsAfterSeq")
+                        .asLong())
+                .isEqualTo(100);
     }
 }

@@ -70,7 +70,8 @@ public final class GenesisCheck {
 
     private static boolean hasSameSigners(ClusterConfig genesis, ClusterConfig other) {
         return genesis.clusterId().equals(other.clusterId())
-                && (genesis.era().number() != other.era().number() || signers(genesis).equals(signers(other)));
+                && (genesis.era().number() != other.era().number()
+                        || signers(genesis).equals(signers(other)));
     }
 
     private static List<Object> signers(ClusterConfig config) {
@@ -84,8 +85,8 @@ public final class GenesisCheck {
 
     private static String difference(ClusterConfig genesis, ClusterConfig other) {
         if (!genesis.clusterId().equals(other.clusterId())) {
-            return "--genesis describes the cluster " + genesis.clusterId().toHex() + ", but the copy claims to belong to "
-                    + other.clusterId().toHex();
+            return "--genesis describes the cluster " + genesis.clusterId().toHex()
+                    + ", but the copy claims to belong to " + other.clusterId().toHex();
         }
         return genesis.era().number() != other.era().number()
                 ? "--genesis describes era " + genesis.era().number() + ", but the copy claims to start from era "

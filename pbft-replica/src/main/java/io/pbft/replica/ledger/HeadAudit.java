@@ -91,11 +91,12 @@ public final class HeadAudit {
         long knownSize = HeadFrames.tree(known).size();
         if (size < knownSize) {
             throw LedgerException.inIndex(
-                    size,
-                    -1,
-                    "the copy is truncated or outdated: its head is at sequence number " + newest.seq()
-                            + ", and it lacks " + new EntryRanges.Range(size, knownSize) + " of the head at "
-                            + known.seq()).because(Cause.OUTDATED);
+                            size,
+                            -1,
+                            "the copy is truncated or outdated: its head is at sequence number " + newest.seq()
+                                    + ", and it lacks " + new EntryRanges.Range(size, knownSize) + " of the head at "
+                                    + known.seq())
+                    .because(Cause.OUTDATED);
         }
         // Retired keys can sign a continuation of an earlier era. Even without entries, it would replace a saved head.
         if ((size > knownSize && newest.seq() <= known.seq())

@@ -35,8 +35,10 @@ public final class LedgerException extends RuntimeException {
 
         @Override
         public String toString() {
-            return file.isEmpty() ? description : (entry < 0 ? "" : "entry " + entry + ", ") + (seq < 0 ? "" : "sequence number " + seq + ", ")
-                    + "file " + file + ", offset " + offset + ": " + description;
+            return file.isEmpty()
+                    ? description
+                    : (entry < 0 ? "" : "entry " + entry + ", ") + (seq < 0 ? "" : "sequence number " + seq + ", ")
+                            + "file " + file + ", offset " + offset + ": " + description;
         }
     }
 
@@ -62,11 +64,12 @@ public final class LedgerException extends RuntimeException {
 
     static LedgerException pruned(long from, long to) {
         return new LedgerException(
-                LedgerLayout.bodiesFile(from),
-                0,
-                from,
-                -1,
-                "this copy has pruned the operations of " + new EntryRanges.Range(from, to)).because(Cause.PRUNED);
+                        LedgerLayout.bodiesFile(from),
+                        0,
+                        from,
+                        -1,
+                        "this copy has pruned the operations of " + new EntryRanges.Range(from, to))
+                .because(Cause.PRUNED);
     }
 
     static LedgerException missingRecord(long entry) {

@@ -78,8 +78,10 @@ public final class LedgerReader {
         return range(LedgerLayout.HEAD, 0, HeadFrames.BYTES_MAX)
                 .thenApply(frame -> HeadFrames.decode(frame)
                         .orElseThrow(() -> frame.isEmpty()
-                                ? new LedgerException(LedgerLayout.HEAD,
-                                        "the head is missing, so this is not a ledger or nothing is certified yet").because(Cause.MISSING)
+                                ? new LedgerException(
+                                                LedgerLayout.HEAD,
+                                                "the head is missing, so this is not a ledger or nothing is certified yet")
+                                        .because(Cause.MISSING)
                                 : new LedgerException(LedgerLayout.HEAD, "the head is malformed")));
     }
 
@@ -108,7 +110,8 @@ public final class LedgerReader {
             } catch (MalformedMessage e) {
                 throw new LedgerException(name, "the transition proof is malformed: " + e.getMessage());
             }
-            throw new LedgerException(name, "the transition proof of era " + era + " is missing or malformed").because(frame.isEmpty() ? Cause.MISSING : Cause.ALTERED);
+            throw new LedgerException(name, "the transition proof of era " + era + " is missing or malformed")
+                    .because(frame.isEmpty() ? Cause.MISSING : Cause.ALTERED);
         });
     }
 

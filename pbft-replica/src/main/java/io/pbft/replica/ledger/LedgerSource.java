@@ -50,7 +50,8 @@ public interface LedgerSource {
         }
         if (!Files.isDirectory(Path.of(location))) {
             // A mistyped URL may contain a password.
-            throw new IllegalArgumentException(location.replaceFirst(":/.*@", "://") + " is neither a directory nor an HTTP URL");
+            throw new IllegalArgumentException(
+                    location.replaceFirst(":/.*@", "://") + " is neither a directory nor an HTTP URL");
         }
         return of(new DiskLedgerFiles(Path.of(location)));
     }

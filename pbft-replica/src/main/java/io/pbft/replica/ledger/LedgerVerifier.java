@@ -55,7 +55,9 @@ public final class LedgerVerifier {
 
         /** Returns the first entry that the audit must check. */
         public long entry() {
-            return Math.max(firstEntry, audited.map(head -> HeadFrames.tree(head).size()).orElse(0L));
+            return Math.max(
+                    firstEntry,
+                    audited.map(head -> HeadFrames.tree(head).size()).orElse(0L));
         }
     }
 
@@ -210,7 +212,9 @@ public final class LedgerVerifier {
             checkBodies(records, bodies);
             long end = records.get(records.size() - 1).index() + 1;
             progress.onProgress(end - first, size - first, bytes);
-            takeResumePoint(end, newest).filter(head -> head.tree().size() > first).ifPresent(onAudited);
+            takeResumePoint(end, newest)
+                    .filter(head -> head.tree().size() > first)
+                    .ifPresent(onAudited);
         });
         // The preceding record is read too, so that the order is also checked where two audits meet.
         long from = first > pruned ? first - 1 : first;
@@ -225,7 +229,8 @@ public final class LedgerVerifier {
             List<IndexRecord> records = new ArrayList<>();
             try {
                 if (frontier.size() != from) {
-                    // The audit starts here, or follows a fault. The heads will show whether the stored hashes are correct.
+                    // The audit starts here, or follows a fault. The heads will show whether the stored hashes are
+                    // correct.
                     frontier = LedgerReader.await(reader.frontier(from));
                     rebuiltFrom = from;
                 }
@@ -336,7 +341,8 @@ public final class LedgerVerifier {
             }
             if (first != null) {
                 problems.add(first.problem().repeatedUntil(records.get(i).index()));
-                intact = intact.without(records.get(start).index(), records.get(i).index() + 1);
+                intact = intact.without(
+                        records.get(start).index(), records.get(i).index() + 1);
             }
         }
         requests.parallelStream().forEach(this::checkSignature);
@@ -354,7 +360,8 @@ public final class LedgerVerifier {
         if (!scheme.verify(key, SigningPayload.of(genesis.clusterId(), signed.statement()), signed.signature())) {
             reject(request.record()
                     .invalidBody("the request of " + client + " is not signed with the key in the "
-                            + (listed ? "batch" : "genesis")).problem());
+                            + (listed ? "batch" : "genesis"))
+                    .problem());
         }
     }
 

@@ -87,17 +87,18 @@ public final class StoredHeads implements Iterator<StoredHead> {
 
     /** Reads the remaining heads without blocking. The list keeps them encoded, and decodes a head on each access. */
     CompletableFuture<List<CheckpointCertificate>> toList() {
-        return collect(new ArrayList<>(), Long.MIN_VALUE).thenApply(frames -> new AbstractList<CheckpointCertificate>() {
-            @Override
-            public CheckpointCertificate get(int index) {
-                return HeadFrames.decode(frames.get(index)).orElseThrow();
-            }
+        return collect(new ArrayList<>(), Long.MIN_VALUE)
+                .thenApply(frames -> new AbstractList<CheckpointCertificate>() {
+                    @Override
+                    public CheckpointCertificate get(int index) {
+                        return HeadFrames.decode(frames.get(index)).orElseThrow();
+                    }
 
-            @Override
-            public int size() {
-                return frames.size();
-            }
-        });
+                    @Override
+                    public int size() {
+                        return frames.size();
+                    }
+                });
     }
 
     /** Drops the heads that are out of order, so that a file cannot make its reader keep one valid head many times. */

@@ -39,7 +39,12 @@ class ContinuedAuditTest {
 
     @Test
     void auditContinuesFromEveryHeadAndFindsAnEditInTheFirstNewEntry() {
-        history.execute(2, "a").checkpoint().reconfigure().checkpoint().execute(3, "b").reconfigure();
+        history.execute(2, "a")
+                .checkpoint()
+                .reconfigure()
+                .checkpoint()
+                .execute(3, "b")
+                .reconfigure();
         history.execute(1, "c").checkpoint().checkpoint().write(files);
         for (CheckpointCertificate head : history.heads) {
             long size = HeadFrames.tree(head).size();
@@ -56,7 +61,11 @@ class ContinuedAuditTest {
                 assertThat(report.operations()).isEqualTo(6 - size);
             }
         }
-        long offset = new LedgerReader(LedgerSource.of(files)).records(2, 3).join().get(0).offset();
+        long offset = new LedgerReader(LedgerSource.of(files))
+                .records(2, 3)
+                .join()
+                .get(0)
+                .offset();
         files.write("bodies/0/0", offset + 20, Bytes.utf8("edit"));
 
         Report report = audit(LedgerSource.of(files), after(history.heads.get(0)));
@@ -67,7 +76,8 @@ class ContinuedAuditTest {
 
     @Test
     void forkBeforeTheSavedHeadIsAForgery() {
-        CheckpointCertificate audited = new SignedHistory().execute(2, "a").checkpoint().head();
+        CheckpointCertificate audited =
+                new SignedHistory().execute(2, "a").checkpoint().head();
         history.execute(2, "other").checkpoint().execute(1, "b").checkpoint().write(files);
 
         assertThat(audit(LedgerSource.of(files), after(audited)).problems())
@@ -122,8 +132,18 @@ class ContinuedAuditTest {
     void startThatRetiredKeysSignedIsNeverSaved() {
         // The first bodies are checked before the audit has read the index up to the newest head.
         int entries = 4 * LedgerLayout.SEGMENT_ENTRIES;
-        history.execute(10, "forged").checkpoint().execute(entries, "forged").checkpoint().write(files);
-        files.replace("head", HeadFrames.encode(new SignedHistory().execute(entries + 10, "real").skip(9).checkpoint().head()));
+        history.execute(10, "forged")
+                .checkpoint()
+                .execute(entries, "forged")
+                .checkpoint()
+                .write(files);
+        files.replace(
+                "head",
+                HeadFrames.encode(new SignedHistory()
+                        .execute(entries + 10, "real")
+                        .skip(9)
+                        .checkpoint()
+                        .head()));
 
         assertThat(audit(LedgerSource.of(files), Start.BEGINNING).problems()).isNotEmpty();
         assertThat(saved).isEmpty();

@@ -28,7 +28,8 @@ import org.junit.jupiter.api.Test;
 class HttpLedgerSourceTest {
     private static final String ENCODED_PASSWORD =
             Base64.getEncoder().encodeToString(Bytes.utf8("auditor:hunter2").toByteArray());
-    private static final Bytes LARGE = Bytes.utf8(IntStream.range(0, 25_000).boxed().toList().toString());
+    private static final Bytes LARGE =
+            Bytes.utf8(IntStream.range(0, 25_000).boxed().toList().toString());
 
     private HttpServer server;
     private volatile String retryAfter = "";
@@ -68,7 +69,8 @@ class HttpLedgerSourceTest {
                 exchange.sendResponseHeaders(302, -1);
             }
             case "target" -> redirected.incrementAndGet();
-            case "busy" -> respond(exchange, attempt <= 3 ? List.of(503, 429, 502).get(attempt - 1) : 206, "done");
+            case "busy" ->
+                respond(exchange, attempt <= 3 ? List.of(503, 429, 502).get(attempt - 1) : 206, "done");
             case "down" -> respond(exchange, 503, "<html><b>Disk</b>\n\033[2J\u202efull</html>");
             case "later" -> {
                 exchange.getResponseHeaders().add("Retry-After", retryAfter);
@@ -80,7 +82,8 @@ class HttpLedgerSourceTest {
                 }
             }
             case "interrupted" -> {
-                int from = Integer.parseInt(exchange.getRequestHeaders().getFirst("Range").split("[=-]", -1)[1]);
+                int from = Integer.parseInt(
+                        exchange.getRequestHeaders().getFirst("Range").split("[=-]", -1)[1]);
                 exchange.sendResponseHeaders(206, LARGE.size() - from);
                 exchange.getResponseBody().write(LARGE.toByteArray(), from, Math.min(70_000, LARGE.size() - from));
                 exchange.getResponseBody().flush();
@@ -92,7 +95,8 @@ class HttpLedgerSourceTest {
                 held.add(exchange);
                 return;
             }
-            case "secret" -> respond(exchange, 401, "bad: " + exchange.getRequestHeaders().getFirst("Authorization") + " hunter2");
+            case "secret" ->
+                respond(exchange, 401, "bad: " + exchange.getRequestHeaders().getFirst("Authorization") + " hunter2");
             case "login" -> {
                 exchange.getResponseHeaders().add("Content-Type", "text/html; charset=utf-8");
                 respond(exchange, 200, "<form>");
@@ -215,6 +219,7 @@ class HttpLedgerSourceTest {
 
     @Test
     void loginPageIsNotMistakenForAFile() {
-        assertThatThrownBy(() -> read("login", 0, 100, HttpLedgerSource.TIMEOUT)).hasMessageContaining("web page");
+        assertThatThrownBy(() -> read("login", 0, 100, HttpLedgerSource.TIMEOUT))
+                .hasMessageContaining("web page");
     }
 }

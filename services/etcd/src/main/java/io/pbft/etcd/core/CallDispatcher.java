@@ -70,7 +70,8 @@ final class CallDispatcher {
     private final CallQueue heartbeats = new CallQueue(Mode.ORDERED, 1);
     private final CallQueue uploads = new CallQueue(Mode.ORDERED, 1);
     private final CallQueue probes = new CallQueue(Mode.FAST, 1);
-    private final List<CallQueue> callQueues = List.of(renewals, heartbeats, probes, writes, reads, historyReads, uploads);
+    private final List<CallQueue> callQueues =
+            List.of(renewals, heartbeats, probes, writes, reads, historyReads, uploads);
     private long lastCommandId;
     private long nowMillis;
 
@@ -127,7 +128,9 @@ final class CallDispatcher {
 
     /** Returns whether a write other than a heartbeat or a renewal is queued or in flight. */
     boolean hasWrites() {
-        return writes.commandsInFlight + uploads.commandsInFlight > 0 || !writes.queue.isEmpty() || !uploads.queue.isEmpty();
+        return writes.commandsInFlight + uploads.commandsInFlight > 0
+                || !writes.queue.isEmpty()
+                || !uploads.queue.isEmpty();
     }
 
     /**

@@ -226,7 +226,9 @@ public final class FrontEnd {
     public void tick(long nowMillis) {
         updateGate(nowMillis);
         if (lease.isHeartbeatDue(nowMillis) && !isIdle()) {
-            submit(RequestKind.HEARTBEAT, new TreeRequest.Beat(settings.frontEndId(), lease.onHeartbeatSent(nowMillis)));
+            submit(
+                    RequestKind.HEARTBEAT,
+                    new TreeRequest.Beat(settings.frontEndId(), lease.onHeartbeatSent(nowMillis)));
         } else if (lease.isProbeDue(nowMillis) && isIdle()) {
             lease.onProbeSent(nowMillis);
             readZxid(new PendingRequest(RequestKind.PROBE, List.of()));

@@ -70,7 +70,8 @@ class IdleFrontEndTest {
         for (int second = 0; second < 100; second++) {
             driver.advance(1_000);
             beatAtAnotherFrontEnd(OTHER);
-            assertThat(driver.call(client, driver.request(Opcodes.PING)).error()).isZero();
+            assertThat(driver.call(client, driver.request(Opcodes.PING)).error())
+                    .isZero();
         }
         assertThat(driver.tree.load().sessionCount()).isOne();
     }
@@ -79,7 +80,16 @@ class IdleFrontEndTest {
     void ttlNodeExpiresAfterTheLastSessionHasEnded() {
         long client = driver.openSession();
         List<Acl> acl = driver.tree.load().node("/").acl();
-        assertThat(driver.call(client, driver.request(Opcodes.CREATE_TTL).string("/ttl").buffer(Optional.empty()).acl(acl).i32(MODE_TTL).i64(90_000)).error()).isZero();
+        assertThat(driver.call(
+                                client,
+                                driver.request(Opcodes.CREATE_TTL)
+                                        .string("/ttl")
+                                        .buffer(Optional.empty())
+                                        .acl(acl)
+                                        .i32(MODE_TTL)
+                                        .i64(90_000))
+                        .error())
+                .isZero();
         driver.call(client, driver.request(Opcodes.CLOSE_SESSION));
         driver.frontEnd.onDisconnected(client, driver.now);
         driver.advance(151_000);

@@ -12,6 +12,7 @@ import io.pbft.replica.server.ReplicaStatus;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.nio.file.StandardCopyOption;
 import java.util.List;
 import java.util.Locale;
 import java.util.concurrent.Callable;
@@ -24,6 +25,7 @@ import picocli.CommandLine.Option;
         mixinStandardHelpOptions = true,
         description = {
             "Write a ledger across view changes, a reconfiguration and a key renewal, then verify and replay it.",
+            "A second audit then continues from the first, and checks one percent more writes.",
             "Exits with 1 if a command fails, or is slower than the cluster was in its fastest phase."
         })
 public final class LedgerAuditCommand implements Callable<Integer> {
@@ -64,10 +66,17 @@ public final class LedgerAuditCommand implements Callable<Integer> {
         NativeProvider.register();
         LoadedCluster cluster = new LoadedCluster(directory.resolve("cluster"), "--ledger");
         double writeRate = 0;
+        long laterOperations = Math.max(1, operations / 100);
+        Path firstHead = directory.resolve("first.head");
         try (cluster) {
             for (Phase phase : Phase.values()) {
-                writeRate = Math.max(writeRate, write(cluster, phase));
+                int phases = Phase.values().length;
+                long count = operations / phases + (phase == Phase.UNDISTURBED ? operations % phases : 0);
+                writeRate = Math.max(writeRate, write(cluster, phase, count));
             }
+            awaitCompleteLedger(cluster);
+            Files.copy(ReplicaFolder.of(cluster.directory, lastKilled).ledger().resolve("head"), firstHead);
+            write(cluster, Phase.UNDISTURBED, laterOperations);
             awaitCompleteLedger(cluster);
         }
         // This replica had to fetch the entries that it missed. The auditor gets no configuration from its files.
@@ -76,11 +85,12 @@ public final class LedgerAuditCommand implements Callable<Integer> {
         Files.delete(copy.resolve("newest-era.json"));
         PbftService.deleteRecursively(cluster.directory);
         String genesis = "--genesis=" + cluster.genesis;
+        // Readers ignore everything after the head, so the copy first appears as it was before the later writes.
+        Path lastHead = Files.move(copy.resolve("head"), directory.resolve("last.head"));
+        Files.move(firstHead, copy.resolve("head"));
 
         long started = System.nanoTime();
-        JsonNode report = new ObjectMapper()
-                .readTree(LoadedCluster.runPbft(
-                        AUDIT_HEAP, List.of("ledger", "verify", copy.toString(), genesis, "--json")));
+        JsonNode report = verify(copy, genesis);
         double verifyRate = rateSince(started);
         if (report.path("operations").asLong() < operations
                 || report.path("era").asLong() < 2
@@ -92,17 +102,38 @@ public final class LedgerAuditCommand implements Callable<Integer> {
                 AUDIT_HEAP, List.of("ledger", "replay", copy.toString(), genesis, "--work-dir=" + directory));
         double replayRate = rateSince(started);
 
+        Files.move(lastHead, copy.resolve("head"), StandardCopyOption.REPLACE_EXISTING);
+        started = System.nanoTime();
+        JsonNode second = verify(copy, genesis);
+        double secondSeconds = (System.nanoTime() - started) / 1e9;
+        if (second.path("operations").asLong() < laterOperations
+                || second.at("/checked/0/first").asLong()
+                        != report.path("entries").asLong()) {
+            throw new IOException("The second audit did not check exactly the later writes: " + second);
+        }
+
         String figures = String.format(
                 Locale.ROOT,
-                "%,d operations written at up to %,.0f/s; with %s, verify %,.0f/s (%.2fx), replay %,.0f/s (%.2fx)",
+                "%,d operations written at up to %,.0f/s; with %s, verify %,.0f/s (%.2fx), replay %,.0f/s (%.2fx);"
+                        + " full audit %.1f s, second audit of %,d further operations %.1f s",
                 operations,
                 writeRate,
                 AUDIT_HEAP,
                 verifyRate,
                 verifyRate / writeRate,
                 replayRate,
-                replayRate / writeRate);
+                replayRate / writeRate,
+                operations / verifyRate,
+                laterOperations,
+                secondSeconds);
         return new Verdict(Math.min(verifyRate, replayRate) >= writeRate, figures);
+    }
+
+    private JsonNode verify(Path copy, String genesis) throws IOException, InterruptedException {
+        String resume = "--resume=" + directory.resolve("audited.head");
+        return new ObjectMapper()
+                .readTree(LoadedCluster.runPbft(
+                        AUDIT_HEAP, List.of("ledger", "verify", copy.toString(), genesis, resume, "--json")));
     }
 
     private double rateSince(long startedNanos) {
@@ -110,9 +141,7 @@ public final class LedgerAuditCommand implements Callable<Integer> {
     }
 
     /** Runs one phase, and returns its writes per second. */
-    private double write(LoadedCluster cluster, Phase phase) throws IOException, InterruptedException {
-        int phases = Phase.values().length;
-        long count = operations / phases + (phase == Phase.UNDISTURBED ? operations % phases : 0);
+    private double write(LoadedCluster cluster, Phase phase, long count) throws IOException, InterruptedException {
         LoadGenerator load = cluster.newLoad();
         load.beginMeasuring();
         load.startClosedLoop(LoadedCluster.IN_FLIGHT, count);
