@@ -165,7 +165,7 @@ final class LedgerVerifyCommand implements Callable<Integer> {
         lines.add(
                 Verdict.of(report.problems()) == Verdict.FORGED
                         ? "The copy is forged or corrupt:"
-                        : "Cannot check the copy. The audit has not passed, but these problems do not prove a forgery:");
+                        : "Cannot check the copy. The audit fails, but these problems prove no forgery:");
         report.problems().forEach(problem -> lines.add("  " + problem));
         if (report.problems().size() == LedgerVerifier.PROBLEMS_MAX) {
             lines.add("Verification stopped after " + LedgerVerifier.PROBLEMS_MAX + " problems.");

@@ -76,13 +76,14 @@ public final class LedgerReader {
     /** Reads the newest head without verifying it. */
     public CompletableFuture<CheckpointCertificate> head() {
         return range(LedgerLayout.HEAD, 0, HeadFrames.BYTES_MAX)
-                .thenApply(frame -> HeadFrames.decode(frame)
-                        .orElseThrow(() -> frame.isEmpty()
-                                ? new LedgerException(
-                                                LedgerLayout.HEAD,
-                                                "the head is missing, so this is not a ledger or nothing is certified yet")
-                                        .because(Cause.MISSING)
-                                : new LedgerException(LedgerLayout.HEAD, "the head is malformed")));
+                .thenApply(frame -> HeadFrames.decode(frame).orElseThrow(() -> invalidHead(frame)));
+    }
+
+    private static LedgerException invalidHead(Bytes frame) {
+        String missing = "the head is missing, so this is not a ledger or nothing is certified yet";
+        return frame.isEmpty()
+                ? new LedgerException(LedgerLayout.HEAD, missing).because(Cause.MISSING)
+                : new LedgerException(LedgerLayout.HEAD, "the head is malformed");
     }
 
     /** Reads the newest head, and verifies it with the transition proofs that lead from {@code known} to its era. */

@@ -104,7 +104,7 @@ public final class LedgerVerifier {
     private long bytes;
     private long startsAfterSeq;
 
-    /** The entries whose records lead to a signed root, and those whose bodies match their records. */
+    /** The entries whose records lead to a signed root, and the entries whose bodies match their records. */
     private EntryRanges certified = EntryRanges.NONE;
 
     private EntryRanges intact = EntryRanges.NONE;
@@ -132,7 +132,7 @@ public final class LedgerVerifier {
     /**
      * Verifies the copy from {@code start} on, and that it extends {@code knownHead}.
      *
-     * @param onAudited receives heads from which a later audit can continue if this one is interrupted
+     * @param onAudited receives heads from which a later audit can continue after an interruption
      */
     public Report verify(
             Start start,
@@ -216,7 +216,7 @@ public final class LedgerVerifier {
                     .filter(head -> head.tree().size() > first)
                     .ifPresent(onAudited);
         });
-        // The preceding record is read too, so that the order is also checked where two audits meet.
+        // The preceding record is read too, so that the order is also checked between two audits.
         long from = first > pruned ? first - 1 : first;
         HeadAudit heads = new HeadAudit(reader, base, scheme, newest, this::report);
         LedgerFrontier frontier = LedgerFrontier.EMPTY;

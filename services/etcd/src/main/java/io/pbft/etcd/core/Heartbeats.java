@@ -135,7 +135,7 @@ final class Heartbeats {
         }
     }
 
-    /** Returns whether the cluster still knows this front end, without which it rejects uploads. */
+    /** Returns whether this front end is certainly registered, without which the cluster rejects uploads. */
     boolean mayUpload() {
         return mayUpload;
     }
