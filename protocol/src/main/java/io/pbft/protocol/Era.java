@@ -17,8 +17,10 @@ import io.pbft.protocol.message.StableProof;
 import io.pbft.protocol.message.Status;
 import io.pbft.protocol.message.ViewChange;
 import io.pbft.protocol.message.Vote;
+import io.pbft.protocol.service.JarVersion;
 import io.pbft.protocol.wire.WireWriter;
 import java.nio.charset.StandardCharsets;
+import java.util.Comparator;
 import java.util.List;
 
 /**
@@ -40,6 +42,8 @@ import java.util.List;
  * @param leader the ID of the first primary
  * @param recovery the settings of proactive recovery
  * @param charter the organizations that govern the cluster, if any
+ * @param genesisJars the jars that are active on the empty state, in the order of their services. Only era 0 has any, because
+ *     every checkpoint stores the active jars
  */
 public record Era(
         long number,
@@ -48,7 +52,8 @@ public record Era(
         Members members,
         int leader,
         RecoveryPolicy recovery,
-        Charter charter) {
+        Charter charter,
+        List<JarVersion> genesisJars) {
     private static final int VIEW_BITS = 40;
     private static final byte[] ID_HASH_DOMAIN = "pbft.era.v1".getBytes(StandardCharsets.US_ASCII);
 
@@ -59,12 +64,25 @@ public record Era(
     public static final long NUMBER_MAX = Long.MAX_VALUE >>> VIEW_BITS;
 
     public Era {
+        genesisJars = genesisJars.stream().sorted(Comparator.comparing(JarVersion::service)).toList();
         if (number < 0 || number > NUMBER_MAX) {
             throw new IllegalArgumentException("era: expected 0 to " + NUMBER_MAX + ", found " + number);
         }
         if (!members.has(leader)) {
             throw new IllegalArgumentException("leader: expected one of " + members.ids() + ", found " + leader);
         }
+    }
+
+    /** Creates an era without genesis jars. */
+    public Era(
+            long number,
+            Digest id,
+            CheckpointCertificate base,
+            Members members,
+            int leader,
+            RecoveryPolicy recovery,
+            Charter charter) {
+        this(number, id, base, members, leader, recovery, charter, List.of());
     }
 
     /** Creates an era without a charter. */
@@ -107,7 +125,11 @@ public record Era(
     }
 
     public Era withCharter(Charter other) {
-        return new Era(number, id, base, members, leader, recovery, other);
+        return new Era(number, id, base, members, leader, recovery, other, genesisJars);
+    }
+
+    public Era withGenesisJars(List<JarVersion> other) {
+        return new Era(number, id, base, members, leader, recovery, charter, other);
     }
 
     /** Returns the view in which this era starts. */

@@ -584,6 +584,9 @@ public final class Verifier {
         if (adminOperation instanceof AdminOperation.ChangeSettings settings) {
             return settings.change().isSigned(context.clusterId(), scheme);
         }
+        if (adminOperation instanceof AdminOperation.ChangeJar jar) {
+            return jar.change().isSigned(context.clusterId(), scheme);
+        }
         if (adminOperation instanceof AdminOperation.ChangeQuota quota) {
             return quota.change().isSigned(context.clusterId(), scheme);
         }

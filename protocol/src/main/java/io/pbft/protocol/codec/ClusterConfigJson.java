@@ -27,6 +27,7 @@ import io.pbft.protocol.membership.Members;
 import io.pbft.protocol.membership.ParameterValues;
 import io.pbft.protocol.membership.RecoveryPolicy;
 import io.pbft.protocol.message.CheckpointCertificate;
+import io.pbft.protocol.service.JarVersion;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.Arrays;
@@ -54,7 +55,7 @@ public final class ClusterConfigJson {
     public ClusterConfig parse(byte[] json) {
         JsonNode root = parseTree(json);
         checkKnownFields(
-                "", root, "clusterId", "replicas", "clients", "parameters", "administrators", "era", "charter");
+                "", root, "clusterId", "replicas", "clients", "parameters", "administrators", "era", "charter", "services");
         Digest clusterId = parseDigest("clusterId", requireField("", root, "clusterId"));
         List<ReplicaInfo> replicas = new ArrayList<>();
         List<JsonNode> replicaNodes = requireArray("replicas", requireField("", root, "replicas"), Limits.REPLICAS_MAX);
@@ -79,8 +80,28 @@ public final class ClusterConfigJson {
             }
             era = era.withCharter(new CharterJson(this, file).parse(root.get("charter"), replicas, parameters));
         }
+        if (root.has("services")) {
+            era = era.withGenesisJars(parseJars("services", root.get("services")));
+        }
         ClusterConfigRules.checkCharter(file, clusterId, replicas, parameters, era);
         return new ClusterConfig(clusterId, replicas, clients, parameters, administrators, era);
+    }
+
+    private List<JarVersion> parseJars(String path, JsonNode list) {
+        List<JarVersion> jars = new ArrayList<>();
+        for (JsonNode jar : requireArray(path, list, JarVersion.SERVICES_MAX)) {
+            String at = path + "[" + jars.size() + "]";
+            checkKnownFields(at, jar, "name", "version", "sha256");
+            try {
+                jars.add(new JarVersion(
+                        requireText(childPath(at, "name"), requireField(at, jar, "name"), "a name"),
+                        intField(at, jar, "version"),
+                        parseDigest(childPath(at, "sha256"), requireField(at, jar, "sha256"))));
+            } catch (IllegalArgumentException e) {
+                throw new ConfigException(file, at, String.valueOf(e.getMessage()));
+            }
+        }
+        return jars;
     }
 
     private Era parseEra(String path, JsonNode node, List<ReplicaInfo> replicas) {
@@ -424,6 +445,13 @@ public final class ClusterConfigJson {
             if (config.administrators().configuration() > 1) {
                 administrators.put("configuration", config.administrators().configuration());
             }
+        }
+        for (JarVersion jar : config.era().genesisJars()) {
+            root.withArrayProperty("services")
+                    .addObject()
+                    .put("name", jar.service())
+                    .put("version", jar.version())
+                    .put("sha256", jar.digest().toHex());
         }
         if (config.era().number() > 0) {
             Era era = config.era();

@@ -1,8 +1,10 @@
 package io.pbft.protocol.governance;
 
+import io.pbft.crypto.Digest;
 import io.pbft.crypto.PublicKey;
 import io.pbft.protocol.BuiltInService;
 import io.pbft.protocol.ClusterConfig.ReplicaInfo;
+import io.pbft.protocol.service.JarVersion;
 import io.pbft.protocol.service.Timer;
 import java.util.Set;
 
@@ -24,7 +26,7 @@ public sealed interface Action {
                 || this instanceof SetQuota) {
             return Kind.CLIENT;
         }
-        return this instanceof ActivateService || this instanceof ChangeSettings || this instanceof CancelTimers
+        return this instanceof ActivateService || this instanceof ChangeJar || this instanceof ChangeSettings || this instanceof CancelTimers
                 ? Kind.SERVICE
                 : Kind.ERA;
     }
@@ -157,6 +159,19 @@ public sealed interface Action {
                     service, "[a-z0-9-]{1,32}", "a service's name has 1 to 32 lower-case letters, digits and hyphens");
             Fields.requireRange("fromVersion", fromVersion, 0, Integer.MAX_VALUE);
             Fields.requireRange("toVersion", toVersion, fromVersion + 1L, Integer.MAX_VALUE);
+        }
+    }
+
+    /**
+     * Adds, upgrades or retires a service with pinned jars. It fails unless {@code next} is the version after the active one,
+     * or retires the active one.
+     *
+     * @param replaced the digest of the active jar, or {@link Digest#ZERO} if the service is new, retired or not pinned yet
+     */
+    record ChangeJar(JarVersion next, Digest replaced) implements Action {
+        /** Returns the version that must have been active last, unless the service is new. */
+        public int previousVersion() {
+            return next.isRetired() ? next.version() : next.version() - 1;
         }
     }
 

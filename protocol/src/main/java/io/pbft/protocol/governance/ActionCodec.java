@@ -7,6 +7,7 @@ import static io.pbft.protocol.governance.Fields.text;
 import io.pbft.crypto.PublicKey;
 import io.pbft.protocol.BuiltInService;
 import io.pbft.protocol.ClusterConfig.ReplicaInfo;
+import io.pbft.protocol.service.JarVersion;
 import io.pbft.protocol.wire.WireReader;
 import io.pbft.protocol.wire.WireWriter;
 import java.util.List;
@@ -73,6 +74,8 @@ final class ActionCodec {
             return List.of(18, it.revision(), it.limitBytes(), BuiltInService.toMask(it.disabled()));
         } else if (action instanceof Action.CancelTimers it) {
             return List.of(19, it.client(), it.name());
+        } else if (action instanceof Action.ChangeJar it) {
+            return List.of(20, it.next(), it.replaced());
         }
         throw new IllegalStateException("no code is assigned to " + action);
     }
@@ -101,6 +104,7 @@ final class ActionCodec {
                 new Action.ChangeSettings(
                         in.i64("revision"), in.i64("limitBytes"), BuiltInService.fromMask(number(in)));
             case 19 -> new Action.CancelTimers(number(in), text(in));
+            case 20 -> new Action.ChangeJar(JarVersion.read(in), in.digest("replaced"));
             default -> throw new IllegalArgumentException("action " + code + " is unknown to this release");
         };
     }

@@ -6,6 +6,7 @@ import io.pbft.crypto.PublicKey;
 import io.pbft.protocol.Limits;
 import io.pbft.protocol.MalformedMessage;
 import io.pbft.protocol.membership.Registration;
+import io.pbft.protocol.service.JarVersion;
 import io.pbft.protocol.wire.WireReader;
 import io.pbft.protocol.wire.WireWriter;
 import java.util.ArrayList;
@@ -61,7 +62,7 @@ final class Fields {
         }
     }
 
-    /** Writes each value in the encoding of its type: int, long, String, PublicKey or ClientRecord. */
+    /** Writes each value in the encoding of its type: int, long, String, PublicKey, Digest, JarVersion or ClientRecord. */
     static void put(WireWriter out, Object... values) {
         for (Object value : values) {
             if (value instanceof Integer number) {
@@ -72,6 +73,10 @@ final class Fields {
                 out.bytes(Bytes.utf8(text));
             } else if (value instanceof PublicKey key) {
                 Registration.putKey(out, key);
+            } else if (value instanceof Digest digest) {
+                out.digest(digest);
+            } else if (value instanceof JarVersion jar) {
+                jar.put(out);
             } else {
                 ((ClientRecord) value).put(out);
             }

@@ -13,6 +13,7 @@ import io.pbft.protocol.membership.Approvals;
 import io.pbft.protocol.membership.Change.Approval;
 import io.pbft.protocol.membership.ClusterIds;
 import io.pbft.protocol.membership.Plan;
+import io.pbft.protocol.service.JarVersion;
 import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
 import java.util.Comparator;
@@ -22,7 +23,7 @@ import java.util.stream.IntStream;
 
 /**
  * Founds a cluster with a charter. The <i>genesis</i> is the configuration of era 0. Its charter ID is a digest of the
- * organizations, threshold, replicas and parameters, and its cluster ID contains 192 bits of that digest.
+ * organizations, threshold, replicas, parameters and service jars, and its cluster ID contains 192 bits of that digest.
  */
 public final class Genesis {
     private static final byte[] SIGNING_DOMAIN = "pbft.genesis.v1".getBytes(StandardCharsets.US_ASCII);
@@ -35,6 +36,12 @@ public final class Genesis {
      * @throws IllegalArgumentException if the founders do not form a valid cluster
      */
     public static ClusterConfig build(List<Descriptor> founders, int threshold, ProtocolParameters parameters) {
+        return build(founders, threshold, parameters, List.of());
+    }
+
+    /** Builds a genesis whose services are active from the start, each with one of the given jars. */
+    public static ClusterConfig build(
+            List<Descriptor> founders, int threshold, ProtocolParameters parameters, List<JarVersion> jars) {
         Fields.requireRange("number of organizations", founders.size(), 1, Administrators.MAX);
         List<Organization> organizations = new ArrayList<>();
         List<ReplicaInfo> replicas = new ArrayList<>();
@@ -50,9 +57,9 @@ public final class Genesis {
                     IntStream.range(first, replicas.size()).boxed().toList()));
         }
         Fields.requireRange("number of replicas", replicas.size(), Limits.REPLICAS_MIN, Limits.REPLICAS_MAX);
-        Digest fingerprint = fingerprint(new Charter(Digest.ZERO, threshold, organizations), replicas, parameters);
+        Digest fingerprint = includeJars(fingerprint(new Charter(Digest.ZERO, threshold, organizations), replicas, parameters), jars);
         Digest clusterId = ClusterIds.ofGenesis(fingerprint);
-        Era era = Era.first(clusterId, replicas.size()).withCharter(new Charter(fingerprint, threshold, organizations));
+        Era era = Era.first(clusterId, replicas.size()).withCharter(new Charter(fingerprint, threshold, organizations)).withGenesisJars(jars);
         try {
             return new ClusterConfig(clusterId, replicas, List.of(), parameters, Administrators.NONE, era);
         } catch (ConfigException e) {
@@ -69,18 +76,32 @@ public final class Genesis {
         });
     }
 
+    /** A genesis without jars keeps the fingerprint that release 0.4.0 gave it. */
+    private static Digest includeJars(Digest fingerprint, List<JarVersion> jars) {
+        Fields.requireRange("number of services", jars.size(), 0, JarVersion.SERVICES_MAX);
+        Charter.requireDistinct("service name", jars.stream().map(JarVersion::service));
+        if (jars.isEmpty()) {
+            return fingerprint;
+        }
+        return Fields.digest("pbft.fingerprint.jars.v1", out -> {
+            out.digest(fingerprint);
+            JarVersion.putAll(out, jars.stream().sorted(Comparator.comparing(JarVersion::service)).toList());
+        });
+    }
+
     /**
      * Internal. Checks that a configuration of era 0 is the one that its cluster ID names.
      *
      * @throws IllegalArgumentException otherwise
      */
     public static void check(
-            Digest clusterId, Charter charter, List<ReplicaInfo> replicas, ProtocolParameters parameters) {
+            Digest clusterId, Era era, List<ReplicaInfo> replicas, ProtocolParameters parameters) {
+        Charter charter = era.charter();
         replicas.forEach(replica -> Fields.requireAddress(replica.host(), replica.port()));
-        if (!charter.id().equals(fingerprint(charter, replicas, parameters))
+        if (!charter.id().equals(includeJars(fingerprint(charter, replicas, parameters), era.genesisJars()))
                 || !ClusterIds.isOfGenesis(clusterId, charter.id())) {
             throw new IllegalArgumentException(
-                    "the organizations, replicas or parameters differ from the genesis that the cluster"
+                    "the organizations, replicas, parameters or services differ from the genesis that the cluster"
                             + " ID names. Restore the original file. Only a proposal can change them");
         }
     }

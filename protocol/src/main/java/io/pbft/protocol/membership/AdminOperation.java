@@ -97,6 +97,9 @@ public sealed interface AdminOperation {
     /** Executes a proposal in a cluster with a charter, and returns {@link AdminResult.ChangeResult}. */
     record SubmitProposal(Proposal.Approved approved) implements AdminOperation {}
 
+    /** Adds, upgrades or retires a service with pinned jars, and returns {@link AdminResult.ChangeResult} with its version. */
+    record ChangeJar(JarChange.Approved change) implements AdminOperation {}
+
     default Bytes encode() {
         WireWriter out = new WireWriter();
         if (this instanceof ChangeRegistration make) {
@@ -147,6 +150,9 @@ public sealed interface AdminOperation {
         } else if (this instanceof SubmitProposal submit) {
             out.u8(17);
             submit.approved().put(out);
+        } else if (this instanceof ChangeJar jar) {
+            out.u8(18);
+            jar.change().put(out);
         }
         return out.toBytes();
     }
@@ -159,7 +165,7 @@ public sealed interface AdminOperation {
     static AdminOperation decode(Bytes encoding) {
         WireReader in = new WireReader(encoding);
         try {
-            int code = in.u8("code", 17);
+            int code = in.u8("code", 18);
             AdminOperation operation = switch (code) {
                 case 1 -> new ChangeRegistration(Change.read(in));
                 case 2 -> new ListRegistrations(in.u32("from", Integer.MAX_VALUE));
@@ -178,7 +184,8 @@ public sealed interface AdminOperation {
                 case 15 -> new ListQuotas(in.u32("from", Integer.MAX_VALUE));
                 case 16 -> new ChangeQuota(QuotaChange.Approved.read(in));
                 case 17 -> new SubmitProposal(Proposal.Approved.read(in));
-                default -> throw in.malformed(Reason.UNKNOWN_CODE, "code", "1 to 17", code);
+                case 18 -> new ChangeJar(JarChange.Approved.read(in));
+                default -> throw in.malformed(Reason.UNKNOWN_CODE, "code", "1 to 18", code);
             };
             in.requireEnd();
             return operation;

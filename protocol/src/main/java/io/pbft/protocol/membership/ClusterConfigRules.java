@@ -70,10 +70,14 @@ public final class ClusterConfigRules {
         if (!era.charter().exists() && ClusterIds.hasGenesis(clusterId)) {
             throw new ConfigException(file, "charter", "expected, because the cluster was founded with one");
         }
+        if (!era.genesisJars().isEmpty() && (!era.charter().exists() || era.number() > 0)) {
+            throw new ConfigException(
+                    file, "services", "expected only in a genesis. Add a service with: pbft service activate");
+        }
         try {
             era.charter().check(replicas, era.recovery());
             if (era.charter().exists() && era.number() == 0) {
-                Genesis.check(clusterId, era.charter(), replicas, parameters);
+                Genesis.check(clusterId, era, replicas, parameters);
             }
         } catch (IllegalArgumentException e) {
             throw new ConfigException(file, "charter", String.valueOf(e.getMessage()));

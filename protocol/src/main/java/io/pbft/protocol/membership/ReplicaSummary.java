@@ -22,13 +22,15 @@ import java.util.TreeMap;
  * @param managesTimers whether the replica's build can list and cancel timers
  * @param settingsRevision the revision of the cluster's settings, or {@link #NO_SETTINGS} if the build lacks them
  * @param supportsCharter whether the replica's build can run a cluster with a charter
+ * @param serviceReport the active services, and the pinned jars that the replica holds
  */
 public record ReplicaSummary(
         boolean serving,
         Map<String, List<Integer>> services,
         boolean managesTimers,
         long settingsRevision,
-        boolean supportsCharter) {
+        boolean supportsCharter,
+        ServiceReport serviceReport) {
     public static final long NO_SETTINGS = -1;
 
     /** The feature that a replica reports if it can list and cancel timers. */
@@ -58,7 +60,7 @@ public record ReplicaSummary(
     /** Creates the summary of a replica that does not support charters. */
     public ReplicaSummary(
             boolean serving, Map<String, List<Integer>> services, boolean managesTimers, long settingsRevision) {
-        this(serving, services, managesTimers, settingsRevision, false);
+        this(serving, services, managesTimers, settingsRevision, false, ServiceReport.NONE);
     }
 
     /** Encodes a status query. */
@@ -76,8 +78,11 @@ public record ReplicaSummary(
             return Optional.empty();
         }
         JsonNode reply;
+        ServiceReport report;
         try {
             reply = JSON.readTree(frame.toByteArray(), HEADER_BYTES, frame.size() - HEADER_BYTES);
+            JsonNode services = reply.path("status").path("services");
+            report = services.isObject() ? JSON.treeToValue(services, ServiceReport.class) : ServiceReport.NONE;
         } catch (IOException e) {
             return Optional.empty();
         }
@@ -95,7 +100,7 @@ public record ReplicaSummary(
         }
         long settingsRevision = reply.path("settings").path("revision").asLong(NO_SETTINGS);
         return Optional.of(new ReplicaSummary(
-                serving, services(reply.path("versions")), managesTimers, settingsRevision, supportsCharter));
+                serving, services(reply.path("versions")), managesTimers, settingsRevision, supportsCharter, report));
     }
 
     private static Map<String, List<Integer>> services(JsonNode versions) {

@@ -17,13 +17,17 @@ import io.pbft.protocol.ClusterConfig;
 import io.pbft.protocol.ClusterConfig.ReplicaInfo;
 import io.pbft.protocol.ProtocolParameters;
 import io.pbft.protocol.Rights;
+import io.pbft.protocol.membership.AdminOperation;
 import io.pbft.protocol.membership.AdminResult.Verdict;
 import io.pbft.protocol.membership.Change.Approval;
 import io.pbft.protocol.membership.ClusterIds;
+import io.pbft.protocol.membership.JarChange;
+import io.pbft.protocol.service.JarVersion;
 import io.pbft.protocol.wire.WireWriter;
 import java.nio.charset.StandardCharsets;
 import java.util.List;
 import java.util.Set;
+import java.util.function.Function;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 
@@ -106,13 +110,52 @@ class CharterTest {
         }
         Descriptor.Signed signed = descriptor("a").sign(signer("a"));
 
-        assertThat(actions).hasSameSizeAs(Action.class.getPermittedSubclasses());
+        // The action for jars has its own test, so that the digest below still covers only the released formats.
+        assertThat(actions).hasSize(Action.class.getPermittedSubclasses().length - 1);
         assertThat(Descriptor.Signed.decode(signed.encode())).isEqualTo(signed);
         assertThat(signed.isSigned(SCHEME)).isTrue();
         all.digest(genesis.charter().id());
         assertThat(all.digest().toHex())
                 .as("signed formats never change")
                 .isEqualTo("685d22359464ef2b57e88f94a4113fb4788aa21d0a5b2f81fe317004611a762a");
+    }
+
+    @Test
+    void jarChangeHasAFixedEncodingThatItsSignatureCovers() {
+        Digest jar = Digest.fromHex("11".repeat(Digest.SIZE));
+        Action.ChangeJar action = new Action.ChangeJar(new JarVersion("bank", 2, jar), Digest.ZERO);
+        Proposal proposal = new Proposal(Digest.ZERO, Digest.ZERO, -1, EXPIRY, List.of(action));
+        assertThat(Proposal.decode(proposal.encode())).isEqualTo(proposal);
+        assertThat(proposal.encode().toHex())
+                .endsWith("00000014" + "0000000462616e6b" + "00000002" + jar.toHex() + Digest.ZERO.toHex());
+
+        JarChange.Approved signed = new JarChange(action, EXPIRY).approve(genesis.clusterId(), List.of(signer("a")));
+        AdminOperation operation = new AdminOperation.ChangeJar(signed);
+        assertThat(AdminOperation.decode(operation.encode())).isEqualTo(operation);
+        assertThat(signed.isSigned(genesis.clusterId(), SCHEME)).isTrue();
+        Action.ChangeJar other = new Action.ChangeJar(new JarVersion("bank", 2, genesis.clusterId()), Digest.ZERO);
+        assertThat(new JarChange.Approved(new JarChange(other, EXPIRY), signed.approvals()).isSigned(genesis.clusterId(), SCHEME))
+                .isFalse();
+    }
+
+    @Test
+    void clusterIdCoversTheJarsOfTheGenesis() {
+        List<Descriptor> founders = List.of(descriptor("a"), descriptor("b"), descriptor("c"), descriptor("d"));
+        JarVersion bank = new JarVersion("bank", 1, Digest.fromHex("11".repeat(Digest.SIZE)));
+        JarVersion shop = new JarVersion("shop", 4, Digest.fromHex("22".repeat(Digest.SIZE)));
+        ClusterConfig named = Genesis.build(founders, 3, ProtocolParameters.DEFAULT, List.of(shop, bank));
+        Function<String, ClusterConfig> parse = json -> ClusterConfig.parse("f", Bytes.utf8(json).toByteArray(), SCHEME);
+
+        assertThat(parse.apply(named.toJson()))
+                .isEqualTo(Genesis.build(founders, 3, ProtocolParameters.DEFAULT, List.of(bank, shop)));
+        assertThat(named.clusterId()).isNotEqualTo(Genesis.build(founders, 3, ProtocolParameters.DEFAULT).clusterId());
+        assertThatThrownBy(() -> parse.apply(named.toJson().replace(bank.digest().toHex(), shop.digest().toHex())))
+                .hasMessageContaining("services differ from the genesis");
+        assertThatThrownBy(() -> parse.apply(named.toJson().replaceFirst("(?s),\\s*\"services\".*", "}")))
+                .hasMessageContaining("services differ from the genesis");
+        assertThatThrownBy(() -> Genesis.build(founders, 3, ProtocolParameters.DEFAULT, List.of(bank, bank)))
+                .hasMessageContaining("bank is used twice");
+        assertThatThrownBy(() -> new JarVersion("etcd", 1, bank.digest())).hasMessageContaining("built-in");
     }
 
     @Test

@@ -1,0 +1,57 @@
+package io.pbft.protocol.membership;
+
+import io.pbft.crypto.Digest;
+import io.pbft.crypto.SignatureScheme;
+import io.pbft.crypto.Signer;
+import io.pbft.protocol.governance.Action;
+import io.pbft.protocol.service.JarVersion;
+import io.pbft.protocol.wire.WireReader;
+import io.pbft.protocol.wire.WireWriter;
+import java.nio.charset.StandardCharsets;
+import java.util.List;
+
+/**
+ * A change of a service's pinned jar, in the form that administrators sign. It cannot take effect twice, because the
+ * versions of a service only increase, even across a retirement.
+ *
+ * @param validUntilMillis the agreed time at which the change expires, in milliseconds since 1970
+ */
+public record JarChange(Action.ChangeJar action, long validUntilMillis) {
+    private static final byte[] SIGNING_DOMAIN = "pbft.jar.v1".getBytes(StandardCharsets.US_ASCII);
+
+    /** A change with its approvals. */
+    public record Approved(JarChange change, List<Change.Approval> approvals) {
+        public Approved {
+            approvals = List.copyOf(approvals);
+        }
+
+        public boolean isSigned(Digest clusterId, SignatureScheme scheme) {
+            return Approvals.areValid(change.signingPayload(clusterId), approvals, scheme);
+        }
+
+        void put(WireWriter out) {
+            change.put(out);
+            Approvals.put(out, approvals);
+        }
+
+        static Approved read(WireReader in) {
+            Action.ChangeJar action = new Action.ChangeJar(JarVersion.read(in), in.digest("replaced"));
+            return new Approved(new JarChange(action, in.i64("validUntilMillis")), Approvals.read(in));
+        }
+    }
+
+    /** Signs this change with the given administrators' keys. */
+    public Approved approve(Digest clusterId, List<Signer> signers) {
+        return new Approved(this, Approvals.sign(signingPayload(clusterId), signers));
+    }
+
+    private byte[] signingPayload(Digest clusterId) {
+        return Approvals.signingPayload(SIGNING_DOMAIN, clusterId, this::put);
+    }
+
+    private void put(WireWriter out) {
+        action.next().put(out);
+        out.digest(action.replaced());
+        out.i64(validUntilMillis);
+    }
+}
