@@ -13,6 +13,7 @@ import io.pbft.protocol.membership.LayerChecks;
 import io.pbft.protocol.membership.QuotaChange;
 import io.pbft.protocol.membership.ServiceChange;
 import io.pbft.protocol.membership.SettingsChange;
+import io.pbft.protocol.service.JarVersion;
 import io.pbft.protocol.service.Service;
 import io.pbft.replica.core.replicated.StoredSettings;
 import java.util.List;
@@ -29,7 +30,7 @@ import org.jspecify.annotations.Nullable;
  * <p>The size is tracked only while there is a limit, because tracking costs a lookup for each write. When a limit is
  * first set, each batch measures a bounded part of the existing state. Until that ends, the size is too low.
  *
- * <p>Only {@link #get} and {@link #quotas} are thread-safe.
+ * <p>Only {@link #get}, {@link #jars} and {@link #quotas} are thread-safe.
  */
 final class ActiveSettings {
     /** The entries and bytes after which one batch stops measuring. They affect the replicated state. */
@@ -50,9 +51,13 @@ final class ActiveSettings {
     private boolean isStored;
 
     ActiveSettings(StateStore store, Digest clusterId) {
+        this(store, clusterId, List.of());
+    }
+
+    ActiveSettings(StateStore store, Digest clusterId, List<JarVersion> genesisJars) {
         this.store = store;
         this.initialSettings =
-                new StoredSettings(ClusterSettings.initial(ClusterIds.disabledServices(clusterId)), Bytes.EMPTY, false);
+                new StoredSettings(ClusterSettings.initial(ClusterIds.disabledServices(clusterId)), Bytes.EMPTY, false, genesisJars);
         this.layerChecksNeedActivation = LayerChecks.needActivation(clusterId);
         this.storedSettings = store.systemEntry(StoredSettings.KEY)
                 .map(StoredSettings::decode)
@@ -74,6 +79,16 @@ final class ActiveSettings {
         quotas.load(system);
     }
 
+    /** Returns the pinned jar of each service that has or had one. */
+    List<JarVersion> jars() {
+        return storedSettings.jars();
+    }
+
+    void setJars(List<JarVersion> jars) {
+        storedSettings = new StoredSettings(
+                get(), storedSettings.nextUnmeasuredKey(), storedSettings.layerChecksActivated(), jars);
+    }
+
     QuotaTable quotas() {
         return quotas;
     }
@@ -82,9 +97,9 @@ final class ActiveSettings {
         return storedSettings.settings();
     }
 
-    /** Adds the settings to the system changes of a checkpoint, unless administrators have never changed them. */
+    /** Adds the settings to the system changes of a checkpoint, unless they have never changed and name no jar. */
     Map<Bytes, Optional<Bytes>> addToSystemChanges(Map<Bytes, Optional<Bytes>> systemChanges) {
-        if (!isStored) {
+        if (!isStored && jars().isEmpty()) {
             return systemChanges;
         }
         Map<Bytes, Optional<Bytes>> all = new TreeMap<>(systemChanges);
@@ -103,7 +118,7 @@ final class ActiveSettings {
                 new ClusterSettings(
                         old.revision() + 1, change.limitBytes(), old.stateBytes(), old.measuring(), change.disabled()),
                 storedSettings.nextUnmeasuredKey(),
-                storedSettings.layerChecksActivated());
+                storedSettings.layerChecksActivated(), jars());
         storedSettings = old.limitBytes() > 0 && change.limitBytes() > 0 ? next : next.withoutSize();
         isStored = true;
         return new AdminResult.ChangeResult(AdminResult.Verdict.DONE, get().revision());
@@ -182,7 +197,7 @@ final class ActiveSettings {
         }
         if (change.fromVersion() == LayerChecks.UNCHECKED_VERSION
                 && change.toVersion() == LayerChecks.CHECKED_VERSION) {
-            storedSettings = new StoredSettings(get(), storedSettings.nextUnmeasuredKey(), true);
+            storedSettings = new StoredSettings(get(), storedSettings.nextUnmeasuredKey(), true, jars());
             isStored = true;
         }
         return checksLayers();

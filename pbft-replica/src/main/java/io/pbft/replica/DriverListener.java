@@ -57,6 +57,9 @@ public interface DriverListener {
      */
     default void onStateInstalled(List<StateView.Entry> systemEntries) {}
 
+    /** Reports that the active version of a service may have changed. The listener may read the state. */
+    default void onVersionsMayHaveChanged() {}
+
     /**
      * Reports the current client keys. Called only if the replicated state defines the set of clients.
      * @param successions the key rotations of administrators whose keys have changed

@@ -8,20 +8,27 @@ import io.pbft.protocol.Administrators;
 import io.pbft.protocol.ConfigException;
 import io.pbft.protocol.Limits;
 import io.pbft.protocol.Outcome;
+import io.pbft.protocol.governance.Action;
 import io.pbft.protocol.membership.AdminOperation;
 import io.pbft.protocol.membership.AdminResult;
 import io.pbft.protocol.membership.LayerChecks;
 import io.pbft.protocol.membership.ServiceChange;
 import io.pbft.protocol.membership.TimerCancellation;
+import io.pbft.protocol.service.JarVersion;
 import io.pbft.replica.core.Effect;
 import io.pbft.replica.core.Input;
 import io.pbft.replica.core.ResultBudget;
+import io.pbft.replica.service.MissingJarError;
+import io.pbft.replica.service.PinnedServices;
 import io.pbft.replica.timer.TimerAdministration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Set;
 import java.util.function.Consumer;
+import java.util.function.Predicate;
 import java.util.function.Supplier;
+import java.util.function.ToIntFunction;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Runs operations on the state machine. A failed operation is rolled back and has the same result on every replica. An
@@ -37,6 +44,11 @@ final class OperationRunner {
     private final StateStore store;
     private final ActiveSettings settings;
     private final Consumer<OperationFailure> onFailure;
+
+    private final @Nullable PinnedServices pinned;
+
+    /** Returns true once a missing jar may have arrived, or false to halt. */
+    private Predicate<MissingJarError> awaitJar = missing -> false;
 
     /** The sequence number of the current batch or query. */
     private long seq;
@@ -58,11 +70,58 @@ final class OperationRunner {
         this.onFailure = onFailure;
         this.stateMachine = stateMachine;
         this.store = store;
+        this.pinned = stateMachine.pinnedServices().orElse(null);
+    }
+
+    /** Lets a replay wait for a missing jar. A replica cannot wait here, because it would block its network. */
+    void setJarWaiter(Predicate<MissingJarError> waiter) {
+        awaitJar = waiter;
+    }
+
+    /**
+     * Loads the pinned jars that the state names.
+     *
+     * @throws MissingJarError if this machine lacks one
+     */
+    void useActiveJars() {
+        if (pinned != null || !settings.jars().isEmpty()) {
+            retryWithJar(() -> {
+                requirePinnedServices().use(settings.jars());
+                return true;
+            });
+        }
+    }
+
+    private PinnedServices requirePinnedServices() {
+        if (pinned == null) {
+            throw new ConfigException(
+                    "this build",
+                    "",
+                    "the cluster uses pinned jars, but this state machine cannot run them. Build it with"
+                            + " Services.withJars, and let each layer around that forward pinnedServices()");
+        }
+        return pinned;
+    }
+
+    /** Repeats work that changes nothing before it reports a missing jar. */
+    private <T> T retryWithJar(Supplier<T> work) {
+        while (true) {
+            try {
+                return work.get();
+            } catch (MissingJarError missing) {
+                if (!awaitJar.test(missing)) {
+                    throw missing;
+                }
+            }
+        }
     }
 
     /** Runs the operations of a batch in order. */
     List<Input.Result> run(Effect.Execute batch) {
         seq = batch.seq();
+        if (!batch.calls().isEmpty()) {
+            useActiveJars();
+        }
         settings.measureNextChunk();
         List<Input.Result> results = new ArrayList<>(batch.calls().size());
         ResultBudget.Meter budgetMeter = batch.budget().newMeter();
@@ -97,6 +156,9 @@ final class OperationRunner {
         if (adminOperation instanceof AdminOperation.ActivateService) {
             return activateServiceVersion(call, budgetMeter, events);
         }
+        if (adminOperation instanceof AdminOperation.ChangeJar jar) {
+            return changeJar(call.client(), jar.change().change().action(), budgetMeter, events);
+        }
         // The results of these three operations are too short to count against the result budget.
         if (adminOperation instanceof AdminOperation.ReadSettings) {
             return new Input.Result(Outcome.EXECUTED, new AdminResult.Settings(settings.get()).encode());
@@ -129,11 +191,21 @@ final class OperationRunner {
                 view, budgetMeter.tryCharge(call.client(), result.content().size()) ? result : RESULTS_FULL);
     }
 
+    private Input.Result changeJar(
+            int client, Action.ChangeJar change, ResultBudget.Meter budgetMeter, OperationView.EventBudget events) {
+        PinnedServices services = requirePinnedServices();
+        Input.Result result = runActivation(client, budgetMeter, events, view -> {
+            settings.setJars(retryWithJar(() -> services.change(settings.jars(), change, view)));
+            return change.next().version();
+        });
+        useActiveJars();
+        return result;
+    }
+
     /** Activates a version of a service for an administrator, or reads the active version. */
     private Input.Result activateServiceVersion(
             Effect.OperationCall call, ResultBudget.Meter budgetMeter, OperationView.EventBudget events) {
-        OperationView view = openView(call.client(), events);
-        Input.Result result = runCatching(OperationFailure.Kind.ACTIVATION, call.client(), () -> {
+        return runActivation(call.client(), budgetMeter, events, view -> {
             AdminOperation.ActivateService adminOperation =
                     (AdminOperation.ActivateService) AdminOperation.decode(call.operation());
             ServiceChange change = adminOperation.change().change();
@@ -141,14 +213,33 @@ final class OperationRunner {
                 // Clients of 0.2.0 may send this during a rolling upgrade; see ServiceChange.query.
                 throw VersionedService.unversionedException();
             }
-            int activeVersion = namesLayerChecks(change.service()) && settings.applyLayerChange(change)
+            return namesLayerChecks(change.service()) && settings.applyLayerChange(change)
                     ? LayerChecks.CHECKED_VERSION
-                    : VersionedService.find(stateMachine, change.service())
+                    : VersionedService.find(unpinnedServices(), change.service())
                             .activation()
                             .activate(change.fromVersion(), change.toVersion(), view);
-            return new AdminResult.ChangeResult(AdminResult.Verdict.DONE, activeVersion).encode();
         });
-        if (!budgetMeter.tryCharge(call.client(), result.content().size())) {
+    }
+
+    /** Omits the services that have moved to pinned jars, because only some replicas may still have their old code. */
+    private List<VersionedService> unpinnedServices() {
+        return stateMachine.versionedServices().stream()
+                .filter(service -> JarVersion.find(settings.jars(), service.name()).isEmpty())
+                .toList();
+    }
+
+    /** @param activation returns the version that is active afterwards */
+    private Input.Result runActivation(
+            int client,
+            ResultBudget.Meter budgetMeter,
+            OperationView.EventBudget events,
+            ToIntFunction<OperationView> activation) {
+        OperationView view = openView(client, events);
+        Input.Result result = runCatching(
+                OperationFailure.Kind.ACTIVATION,
+                client,
+                () -> new AdminResult.ChangeResult(AdminResult.Verdict.DONE, activation.applyAsInt(view)).encode());
+        if (!budgetMeter.tryCharge(client, result.content().size())) {
             // Only an error message can be this long. Its beginning is more useful than RESULTS_FULL.
             result = new Input.Result(result.outcome(), truncateMessage(result.content()));
         }
@@ -201,6 +292,7 @@ final class OperationRunner {
     /** Runs a query against the current state. */
     Input.Result query(Effect.RunQuery query) {
         seq = query.seq();
+        useActiveJars();
         Operation operation = new Operation(
                 query.operation(),
                 query.client(),

@@ -3,6 +3,7 @@ package io.pbft.replica;
 import io.pbft.checkpoint.State;
 import io.pbft.checkpoint.StateView;
 import io.pbft.crypto.Bytes;
+import io.pbft.replica.service.PinnedServices;
 import java.util.List;
 import java.util.Optional;
 
@@ -24,6 +25,11 @@ final class QueryMeter implements StateMachine {
     /** Returns the cost of the last query's state accesses, in bytes. */
     int bytesRead() {
         return (int) Math.min(bytesRead, Integer.MAX_VALUE / 2);
+    }
+
+    @Override
+    public Optional<PinnedServices> pinnedServices() {
+        return inner.pinnedServices();
     }
 
     @Override

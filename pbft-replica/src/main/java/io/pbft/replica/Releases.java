@@ -147,8 +147,7 @@ public final class Releases implements StateMachine {
         Release found = releases.get(version);
         if (found == null) {
             throw new MissingReleaseError("version " + version + " of the service \"" + name
-                    + "\" is in force, and this build has " + releases.keySet() + ": install one that has it, and start"
-                    + " this replica again");
+                    + "\" is in force, and this build has " + releases.keySet() + ": install one that has it, and start again");
         }
         return found;
     }

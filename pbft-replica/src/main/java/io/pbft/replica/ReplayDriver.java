@@ -7,6 +7,7 @@ import io.pbft.protocol.ClusterConfig;
 import io.pbft.protocol.ledger.LedgerEntry;
 import io.pbft.protocol.message.Batch;
 import io.pbft.protocol.message.CheckpointCertificate;
+import io.pbft.protocol.service.JarVersion;
 import io.pbft.replica.core.Config;
 import io.pbft.replica.core.Effect;
 import io.pbft.replica.core.Effects;
@@ -17,9 +18,11 @@ import io.pbft.replica.core.Recovered;
 import io.pbft.replica.core.execution.Execution;
 import io.pbft.replica.core.execution.Replies;
 import io.pbft.replica.core.state.ReplicaState;
+import io.pbft.replica.service.MissingJarError;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.function.Predicate;
 
 /**
  * Executes the batches of one era with the same code as a replica, but without ordering, a journal or replies. Not
@@ -51,7 +54,7 @@ public final class ReplayDriver {
         this.store = store;
         this.state = new ReplicaState(config, recovered);
         this.execution = new Execution(state, new Replies(state));
-        this.settings = new ActiveSettings(store, genesis.clusterId());
+        this.settings = new ActiveSettings(store, genesis.clusterId(), era.era().genesisJars());
         this.operationRunner = new OperationRunner(stateMachine, store, settings, failure -> {});
         execution.resetToCheckpoint(recovered.stateSeq(), recovered.stateRoot(), recovered.system());
     }
@@ -93,6 +96,16 @@ public final class ReplayDriver {
             // The core keeps a record of each checkpoint above its low water mark.
             state.advanceLowWaterMark(new CheckpointCertificate(seq, root, List.of()));
         });
+    }
+
+    /** Returns the pinned jars as of the last executed operation. */
+    public List<JarVersion> jars() {
+        return settings.jars();
+    }
+
+    /** @param waiter returns true once a missing jar may have arrived, or false to let {@link #execute} throw the error */
+    public void setJarWaiter(Predicate<MissingJarError> waiter) {
+        operationRunner.setJarWaiter(waiter);
     }
 
     public int checkpointsInFlight() {

@@ -5,6 +5,7 @@ import io.pbft.checkpoint.journal.JournalEntry;
 import io.pbft.checkpoint.store.StateStore;
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Digest;
+import io.pbft.protocol.Administrators;
 import io.pbft.protocol.ClientQuota;
 import io.pbft.protocol.ClusterSettings;
 import io.pbft.protocol.Link;
@@ -22,6 +23,7 @@ import io.pbft.protocol.message.StateNodes;
 import io.pbft.protocol.message.Vote;
 import io.pbft.protocol.message.client.ReadReply;
 import io.pbft.protocol.message.client.Request;
+import io.pbft.protocol.service.JarVersion;
 import io.pbft.replica.core.Config;
 import io.pbft.replica.core.Core;
 import io.pbft.replica.core.Effect;
@@ -30,6 +32,7 @@ import io.pbft.replica.core.Input;
 import io.pbft.replica.core.Promise;
 import io.pbft.replica.core.ReplicaReport;
 import io.pbft.replica.core.Reservation;
+import io.pbft.replica.service.MissingJarError;
 import io.pbft.replica.transfer.StateRepair;
 import io.pbft.replica.transfer.StateServer;
 import io.pbft.replica.transfer.StateSync;
@@ -98,6 +101,9 @@ public final class ReplicaDriver {
     /** The limit on result bytes of unordered reads per tick, for all clients together. */
     public static final long READ_BYTES_MAX = ReadThrottle.BYTES_PER_TICK_MAX;
 
+    /** The charge for an unanswered read, which has searched the disk for a jar. */
+    private static final int MISSING_JAR_COST_BYTES = 1 << 20;
+
     private final Core core;
     private final Dependencies dependencies;
     private final PromiseSealer promiseSealer;
@@ -158,7 +164,7 @@ public final class ReplicaDriver {
         this.replySealer = new ReplySealer(config.self(), dependencies.sealer());
         this.learnerSealer = dependencies.sealer().asLearner();
         this.settings =
-                new ActiveSettings(dependencies.store(), dependencies.sealer().clusterId());
+                new ActiveSettings(dependencies.store(), dependencies.sealer().clusterId(), config.era().genesisJars());
         this.operationRunner = new OperationRunner(
                 dependencies.stateMachine(),
                 dependencies.store(),
@@ -254,6 +260,11 @@ public final class ReplicaDriver {
         return settings.get();
     }
 
+    /** Returns the pinned jars as of the last executed operation. Thread-safe. */
+    public List<JarVersion> jars() {
+        return settings.jars();
+    }
+
     /** Returns the quotas that are closest to their limits. Thread-safe. */
     public List<ClientQuota> fullestQuotas(int count) {
         return settings.quotas().fullest(count);
@@ -262,6 +273,7 @@ public final class ReplicaDriver {
     private void onStateInstalled(Input.StateInstalled state) {
         settings.reload(state.systemEntries());
         dependencies.listener().onStateInstalled(state.systemEntries());
+        dependencies.listener().onVersionsMayHaveChanged();
         handle(state);
     }
 
@@ -344,6 +356,8 @@ public final class ReplicaDriver {
         } else if (effect instanceof Effect.SendReplies e) {
             sendReplies(e);
         } else if (effect instanceof Effect.SubmitRequest e) {
+            // A learner must not report that it is ready while it could execute nothing.
+            operationRunner.useActiveJars();
             dependencies.outbox().broadcast(learnerSealer.seal(e.request()).message());
         } else if (effect instanceof Effect.RunQuery e) {
             runOrQueueQuery(e);
@@ -382,6 +396,9 @@ public final class ReplicaDriver {
         obsoleteVotes.onExecuted(batch.seq(), batch.seed());
         dependencies.listener().onStageEntered(batch.seq(), Stage.EXECUTE);
         List<Input.Result> results = operationRunner.run(batch);
+        if (batch.calls().stream().anyMatch(call -> call.client() >= Administrators.FIRST_ID)) {
+            dependencies.listener().onVersionsMayHaveChanged();
+        }
         executedSeq = batch.seq();
         agreedTimeMillis = batch.timeMillis();
         batch.calls().forEach(call -> readThrottle.markActive(call.client()));
@@ -535,7 +552,13 @@ public final class ReplicaDriver {
      * Returns the cost in bytes: the operation, and either its result or the state that it read, whichever is larger.
      */
     private int runQuery(Effect.RunQuery query) {
-        Input.Result result = queryRunner.query(query);
+        Input.Result result;
+        try {
+            result = queryRunner.query(query);
+        } catch (MissingJarError e) {
+            // The replica does not halt, because a state transfer may take it past the version that it lacks.
+            return MISSING_JAR_COST_BYTES;
+        }
         Digest digest = Digest.of(result.content());
         Optional<Bytes> content = query.fullResult() ? Optional.of(result.content()) : Optional.empty();
         dependencies

@@ -3,7 +3,9 @@ package io.pbft.replica;
 import io.pbft.checkpoint.State;
 import io.pbft.checkpoint.StateView;
 import io.pbft.crypto.Bytes;
+import io.pbft.replica.service.PinnedServices;
 import java.util.List;
+import java.util.Optional;
 
 /**
  * The replicated application. Every replica runs the same operations in the same order on the same state, so {@link
@@ -39,5 +41,13 @@ public interface StateMachine {
      */
     default List<VersionedService> versionedServices() {
         return List.of();
+    }
+
+    /**
+     * Returns the part of this state machine that runs pinned jars; see {@link io.pbft.replica.service.Services#withJars}. Only
+     * layers override this method. A layer that passes keys on unchanged returns the value of the state machine that it wraps.
+     */
+    default Optional<PinnedServices> pinnedServices() {
+        return Optional.empty();
     }
 }

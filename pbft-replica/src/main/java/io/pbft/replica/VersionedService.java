@@ -48,7 +48,10 @@ public record VersionedService(String name, List<Integer> versions, Activation a
      * @throws IllegalStateException unless there is exactly one
      */
     public static VersionedService find(StateMachine machine, String name) {
-        List<VersionedService> all = machine.versionedServices();
+        return find(machine.versionedServices(), name);
+    }
+
+    static VersionedService find(List<VersionedService> all, String name) {
         List<VersionedService> found =
                 all.stream().filter(service -> service.name.equals(name)).toList();
         if (found.size() == 1) {

@@ -11,8 +11,10 @@ import io.pbft.protocol.service.Traced;
 import io.pbft.replica.Operation;
 import io.pbft.replica.StateMachine;
 import io.pbft.replica.VersionedService;
+import io.pbft.replica.service.PinnedServices;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.function.Function;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -63,6 +65,11 @@ public final class ReplicaObservations implements StateMachine {
     @Override
     public Bytes query(Operation operation, StateView state) {
         return runObserved(operation, "read", unwrapped -> inner.query(unwrapped, state));
+    }
+
+    @Override
+    public Optional<PinnedServices> pinnedServices() {
+        return inner.pinnedServices();
     }
 
     @Override

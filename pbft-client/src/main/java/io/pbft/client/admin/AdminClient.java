@@ -4,6 +4,7 @@ import io.pbft.client.ClientConfig;
 import io.pbft.client.admin.internal.AdminConnection;
 import io.pbft.client.admin.internal.CharterAdoption;
 import io.pbft.client.admin.internal.ClientChanges;
+import io.pbft.client.admin.internal.JarChanges;
 import io.pbft.client.admin.internal.PendingPlan;
 import io.pbft.client.admin.internal.Proposals;
 import io.pbft.client.admin.internal.Reconfiguration;
@@ -26,6 +27,7 @@ import io.pbft.protocol.governance.Organization;
 import io.pbft.protocol.governance.Proposal;
 import io.pbft.protocol.membership.Change.Approval;
 import io.pbft.protocol.membership.Plan;
+import io.pbft.protocol.service.JarVersion;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
@@ -143,6 +145,29 @@ public final class AdminClient implements AutoCloseable {
      */
     public void activateService(String service, int version) {
         new ServiceActivation(connection, service).activate(version, false);
+    }
+
+    /** Returns the pinned jar of each service that has one or was retired, as f + 1 replicas report it. */
+    public List<JarVersion> activeJars() {
+        return new JarChanges(connection)
+                .services().stream()
+                        .flatMap(service -> service.toJarVersion().stream())
+                        .toList();
+    }
+
+    /**
+     * Adds a service or upgrades it to its next version, and waits for the migration. This cannot be undone. Every replica
+     * must be reachable and hold the jar.
+     */
+    public void activateJar(JarVersion jar) {
+        JarChanges changes = new JarChanges(connection);
+        changes.apply(changes.activation(jar), false);
+    }
+
+    /** Makes a service reject all requests until the jar with its next version is activated. The service keeps its data. */
+    public void retireService(String service) {
+        JarChanges changes = new JarChanges(connection);
+        changes.apply(changes.retirement(service), false);
     }
 
     /** Returns the limit on the state's size, the size itself, and the disabled services. */
@@ -284,6 +309,16 @@ public final class AdminClient implements AutoCloseable {
     /** Returns the action that activates a version of a service. All but f replicas must have that version installed. */
     public Action.ActivateService activation(String service, int version) {
         return new Proposals(connection).activation(service, version);
+    }
+
+    /** Returns the action for {@link #activateJar}. All but f replicas must hold the jar when the proposal is submitted. */
+    public Action.ChangeJar jarActivation(JarVersion jar) {
+        return new JarChanges(connection).activation(jar);
+    }
+
+    /** Returns the action for {@link #retireService}. */
+    public Action.ChangeJar retirement(String service) {
+        return new JarChanges(connection).retirement(service);
     }
 
     /**

@@ -7,6 +7,7 @@ import io.pbft.crypto.Ed25519;
 import io.pbft.crypto.KeyFiles;
 import io.pbft.protocol.ClusterConfig;
 import io.pbft.protocol.ConfigException;
+import io.pbft.protocol.service.JarVersion;
 import io.pbft.replica.StateMachine;
 import io.pbft.replica.server.admin.AdminEndpoint;
 import io.pbft.replica.server.config.ProtocolUpgradeWatcher;
@@ -17,6 +18,8 @@ import io.pbft.replica.server.net.ReplicaIdentity;
 import io.pbft.replica.server.runtime.EraHandoff;
 import io.pbft.replica.server.runtime.EraServer;
 import io.pbft.replica.server.runtime.ProofMerger;
+import io.pbft.replica.service.MissingJarError;
+import io.pbft.replica.service.PinnedServices;
 import java.io.IOException;
 import java.net.InetSocketAddress;
 import java.nio.file.Path;
@@ -29,7 +32,8 @@ import org.slf4j.LoggerFactory;
  * Runs a replica in this process, with its storage, network connections and threads.
  *
  * <p>The replica halts after a disk failure or an internal error. It then stops sending, reports the cause in one log
- * line and in {@link #status}, and calls {@link ServerOptions#onHalt}. It does not exit the process.
+ * line and in {@link #status}, and calls {@link ServerOptions#onHalt}. It does not exit the process. A replica
+ * that lacks a pinned jar also halts, but instead of calling that handler it restarts by itself once the jar has arrived.
  *
  * <p>After a reconfiguration, the server shuts down its components gracefully and restarts them for the new era.
  * Connections stay open, and queued messages are preserved.
@@ -38,6 +42,7 @@ import org.slf4j.LoggerFactory;
  */
 public final class ReplicaServer implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(ReplicaServer.class);
+    private static final long JAR_POLL_MILLIS = 250;
 
     private final int id;
     private final ReplicaFolder replicaDirectory;
@@ -102,7 +107,13 @@ public final class ReplicaServer implements AutoCloseable {
         ReplicaIdentity.address(newest, id, folder);
         DirectoryMarkers.requireDirectory(folder);
         ServiceIdentity.of(stateMachine).checkAndStore(folder);
-        return new ReplicaServer(newest, id, folder, stateMachine, options, storage);
+        stateMachine.pinnedServices().ifPresent(PinnedServices::claim);
+        try {
+            return new ReplicaServer(newest, id, folder, stateMachine, options, storage);
+        } catch (RuntimeException | Error e) {
+            stateMachine.pinnedServices().ifPresent(PinnedServices::release);
+            throw e;
+        }
     }
 
     private ReplicaServer(
@@ -115,11 +126,17 @@ public final class ReplicaServer implements AutoCloseable {
         this.id = id;
         this.replicaDirectory = replicaDirectory;
         this.stateMachine = stateMachine;
-        this.options = options;
+        this.options = options.withOnHalt(cause -> {
+            if (cause instanceof MissingJarError missing) {
+                restartWithJar(missing.jar());
+            } else {
+                options.onHalt().accept(cause);
+            }
+        });
         this.storage = storage;
         this.proofMerger = new ProofMerger(id, new ProofFiles(replicaDirectory.path()));
         synchronized (lifecycleLock) {
-            this.currentServer = startEraServer(cluster, options, null);
+            this.currentServer = startEraServer(cluster, this.options, null);
             proofMerger.startMergeIfDue(cluster.era().number());
         }
         this.upgradeWatcher = new ProtocolUpgradeWatcher(replicaDirectory, this::cluster, this::onEraEnded);
@@ -209,6 +226,33 @@ public final class ReplicaServer implements AutoCloseable {
         }
     }
 
+    /**
+     * Waits on the thread that reports a halt, and then restarts the replica from its disk. To the protocol, a missing jar is
+     * therefore a crash.
+     */
+    private void restartWithJar(JarVersion jar) {
+        try {
+            while (!isClosed() && !stateMachine.pinnedServices().orElseThrow().holds(jar)) {
+                Thread.sleep(JAR_POLL_MILLIS);
+            }
+            synchronized (lifecycleLock) {
+                if (!closed && status().halted() != null) {
+                    LOG.info("replica {} has found the jar with {}, and restarts", id, jar.describe());
+                    currentServer = startNextEra(currentServer, cluster(), false, Optional.empty());
+                }
+            }
+        } catch (InterruptedException | RuntimeException | Error cause) {
+            LOG.error("replica {} cannot restart: {}. Fix the cause and restart it", id, cause.getMessage(), cause);
+            currentOptions().onHalt().accept(cause);
+        }
+    }
+
+    private boolean isClosed() {
+        synchronized (lifecycleLock) {
+            return closed;
+        }
+    }
+
     /** Returns the address to bind if {@code next} moves this replica and the options name no address. */
     private Optional<InetSocketAddress> resolveNewAddress(ClusterConfig next) {
         Optional<String> present = cluster().replica(id).map(ClusterConfig.ReplicaInfo::address);
@@ -289,11 +333,15 @@ public final class ReplicaServer implements AutoCloseable {
 
     private void stop() {
         synchronized (lifecycleLock) {
+            boolean wasRunning = !closed;
             closed = true;
             upgradeWatcher.close();
             currentServer.handOverPrimaryRole();
             currentServer.close();
             proofMerger.close();
+            if (wasRunning) {
+                stateMachine.pinnedServices().ifPresent(PinnedServices::release);
+            }
         }
     }
 }

@@ -6,6 +6,7 @@ import com.fasterxml.jackson.core.JsonProcessingException;
 import com.fasterxml.jackson.databind.DeserializationFeature;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
+import io.pbft.protocol.membership.ServiceReport;
 import io.pbft.replica.LedgerStatus;
 import io.pbft.replica.TransferReport;
 import io.pbft.replica.core.Concern;
@@ -35,6 +36,7 @@ import org.jspecify.annotations.Nullable;
  * @param concerns the problems known to this replica that cost the cluster a vote, or soon will
  * @param era the era of {@code view}, which increases with every reconfiguration
  * @param ledger the status of the replica's ledger, or null if the cluster has none
+ * @param services the active version of each service, and the pinned jars that the replica holds
  */
 @JsonIgnoreProperties(ignoreUnknown = true)
 public record ReplicaStatus(
@@ -61,7 +63,8 @@ public record ReplicaStatus(
         @Nullable String halted,
         List<Concern> concerns,
         long era,
-        @JsonInclude(JsonInclude.Include.NON_NULL) @Nullable LedgerStatus ledger) {
+        @JsonInclude(JsonInclude.Include.NON_NULL) @Nullable LedgerStatus ledger,
+        ServiceReport services) {
     private static final ObjectMapper JSON =
             new ObjectMapper().enable(DeserializationFeature.READ_UNKNOWN_ENUM_VALUES_AS_NULL);
 
@@ -78,6 +81,7 @@ public record ReplicaStatus(
         events = Objects.requireNonNullElse(events, Map.of());
         disk = Objects.requireNonNullElse(disk, EMPTY_DISK_STATUS);
         otherConfigurations = Objects.requireNonNullElse(otherConfigurations, Map.of());
+        services = Objects.requireNonNullElse(services, ServiceReport.NONE);
         // A newer build may report kinds of concern that this build does not know.
         concerns = Objects.requireNonNullElse(concerns, List.<Concern>of()).stream()
                 .filter(concern -> concern.kind() != null)
@@ -99,6 +103,60 @@ public record ReplicaStatus(
         } catch (JsonProcessingException e) {
             throw new IllegalArgumentException("this is not the status of a replica: " + e.getOriginalMessage(), e);
         }
+    }
+
+    /** Creates the status of a replica that reports no services. */
+    public ReplicaStatus(
+            int id,
+            long pid,
+            String role,
+            String state,
+            long view,
+            long lastExecuted,
+            long stableCheckpoint,
+            String stateRoot,
+            long executedOperations,
+            int logSlots,
+            int queued,
+            long viewChanges,
+            List<Integer> connectedReplicas,
+            long uptimeMillis,
+            Map<String, Long> ignored,
+            Map<String, Map<String, Long>> refused,
+            Map<String, Long> events,
+            DiskStatus disk,
+            @Nullable TransferReport transfer,
+            Map<Integer, List<String>> otherConfigurations,
+            @Nullable String halted,
+            List<Concern> concerns,
+            long era,
+            @Nullable LedgerStatus ledger) {
+        this(
+                id,
+                pid,
+                role,
+                state,
+                view,
+                lastExecuted,
+                stableCheckpoint,
+                stateRoot,
+                executedOperations,
+                logSlots,
+                queued,
+                viewChanges,
+                connectedReplicas,
+                uptimeMillis,
+                ignored,
+                refused,
+                events,
+                disk,
+                transfer,
+                otherConfigurations,
+                halted,
+                concerns,
+                era,
+                ledger,
+                ServiceReport.NONE);
     }
 
     /** Creates the status of a replica without a ledger. */

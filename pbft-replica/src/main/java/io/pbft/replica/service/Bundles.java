@@ -10,6 +10,7 @@ import io.pbft.replica.StateMachine;
 import io.pbft.replica.VersionedService;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Optional;
 import java.util.function.Function;
 
 /**
@@ -40,6 +41,11 @@ public final class Bundles implements StateMachine {
     @Override
     public Bytes query(Operation operation, StateView state) {
         return runEach(operation, single -> inner.query(single, state));
+    }
+
+    @Override
+    public Optional<PinnedServices> pinnedServices() {
+        return inner.pinnedServices();
     }
 
     @Override

@@ -45,6 +45,11 @@ public final class Guard implements StateMachine {
     }
 
     @Override
+    public Optional<PinnedServices> pinnedServices() {
+        return inner.pinnedServices();
+    }
+
+    @Override
     public List<VersionedService> versionedServices() {
         return inner.versionedServices();
     }

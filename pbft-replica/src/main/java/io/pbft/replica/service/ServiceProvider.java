@@ -1,14 +1,15 @@
 package io.pbft.replica.service;
 
+import io.pbft.checkpoint.State;
 import io.pbft.crypto.Bytes;
 import io.pbft.replica.StateMachine;
+import java.util.List;
 import java.util.Optional;
 import java.util.random.RandomGenerator;
 
 /**
- * Lets the {@code pbft} command run your service with {@code --service FILE.jar}. The command finds providers through
- * {@link java.util.ServiceLoader}, so a provider needs a public constructor without parameters, and the jar must list
- * its class name in {@code META-INF/services/io.pbft.replica.service.ServiceProvider}.
+ * The entry point of a service's jar; see {@link PinnedJar}. A provider needs a public constructor without parameters, and the
+ * jar must list its class name in {@code META-INF/services/io.pbft.replica.service.ServiceProvider}.
  *
  * <p>The service runs as one of the named {@link Services} alongside the built-in ones.
  */
@@ -17,10 +18,20 @@ public interface ServiceProvider {
     String name();
 
     /**
-     * Creates a new state machine. If it contains a {@link io.pbft.replica.Releases}, that must have the service's
-     * name. Otherwise the state machine counts as version 1. Use {@link Guard} to enforce the permissions of clients.
+     * Creates a new state machine. Use {@link Guard} to enforce the permissions of clients.
+     *
+     * <p>In a pinned jar, it must not contain a {@link io.pbft.replica.Releases}. In any other jar, it may contain one with the
+     * service's name, and otherwise counts as version 1.
      */
     StateMachine create();
+
+    /**
+     * Converts the data of the previous version when this pinned jar is activated. It must be deterministic, and is not called
+     * for a new service. If it throws, all replicas roll it back and the previous version stays active.
+     *
+     * @param state all keys of the service, including those of layers such as {@link Timers}
+     */
+    default void migrate(State state) {}
 
     /**
      * Generates an operation for {@code pbft sim}, encoded as a client would send it to the named service. The result
@@ -32,8 +43,18 @@ public interface ServiceProvider {
         return Optional.empty();
     }
 
+    /** Generates an operation like {@link #sampleOperation(long, RandomGenerator)}, for a service that uses organizations. */
+    default Optional<Bytes> sampleOperation(long number, RandomGenerator random, List<String> organizations) {
+        return sampleOperation(number, random);
+    }
+
     /** Generates a read-only query like {@link #sampleOperation}. By default, the simulation sends no queries. */
     default Optional<Bytes> sampleQuery(long number, RandomGenerator random) {
         return Optional.empty();
+    }
+
+    /** Generates a query like {@link #sampleQuery(long, RandomGenerator)}, for a service that uses organizations. */
+    default Optional<Bytes> sampleQuery(long number, RandomGenerator random, List<String> organizations) {
+        return sampleQuery(number, random);
     }
 }

@@ -11,8 +11,11 @@ import io.pbft.replica.VersionedService;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
+import java.util.Optional;
 import java.util.TreeMap;
 import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Runs several services on one cluster: one unnamed service and any number of named ones. Each service has its own
@@ -29,8 +32,10 @@ public final class Services implements StateMachine {
     private final StateMachine unnamed;
     private final Map<Bytes, StateMachine> named;
     private final boolean unnamedIsVersioned;
+    private final @Nullable PinnedServices pinned;
 
-    private Services(StateMachine unnamed, Map<Bytes, StateMachine> named) {
+    private Services(StateMachine unnamed, Map<Bytes, StateMachine> named, @Nullable PinnedServices pinned) {
+        this.pinned = pinned;
         this.unnamed = unnamed;
         this.named = named;
         this.unnamedIsVersioned = !unnamed.versionedServices().isEmpty();
@@ -38,7 +43,7 @@ public final class Services implements StateMachine {
 
     /** Creates a set of services in which {@code unnamed} receives every operation that has no service prefix. */
     public static Services of(StateMachine unnamed) {
-        return new Services(unnamed, new TreeMap<>());
+        return new Services(unnamed, new TreeMap<>(), null);
     }
 
     /**
@@ -52,7 +57,21 @@ public final class Services implements StateMachine {
         if (more.put(Service.prefix(name), machine) != null) {
             throw new IllegalArgumentException("there are two services named " + name);
         }
-        return new Services(unnamed, more);
+        return new Services(unnamed, more, pinned);
+    }
+
+    /**
+     * Returns a copy that also runs the pinned jars that the cluster activates. Such a jar replaces a service of the same name
+     * from {@link #with}. Call this method once for each replica, and do not put the result inside a {@link
+     * io.pbft.replica.Releases} or a named service.
+     */
+    public Services withJars(JarStore store) {
+        return new Services(unnamed, named, new PinnedServices(store));
+    }
+
+    @Override
+    public Optional<PinnedServices> pinnedServices() {
+        return Optional.ofNullable(pinned);
     }
 
     /**
@@ -80,7 +99,7 @@ public final class Services implements StateMachine {
     }
 
     private List<VersionedService> versionedServices(Bytes prefix) {
-        return machineForPrefix(prefix).versionedServices().stream()
+        return Objects.requireNonNullElse(named.get(prefix), unnamed).versionedServices().stream()
                 .map(service -> service.within(state -> ServiceState.ofService(state, prefix, unnamedIsVersioned)))
                 .toList();
     }
@@ -120,7 +139,11 @@ public final class Services implements StateMachine {
     }
 
     private StateMachine machineForPrefix(Bytes prefix) {
-        StateMachine machine = prefix.isEmpty() ? unnamed : named.get(prefix);
+        if (prefix.isEmpty()) {
+            return unnamed;
+        }
+        StateMachine fromJar = pinned == null ? null : pinned.machineFor(prefix);
+        StateMachine machine = fromJar == null ? named.get(prefix) : fromJar;
         if (machine == null) {
             throw new IllegalArgumentException("this cluster has no service of that name");
         }

@@ -13,6 +13,7 @@ import io.pbft.replica.StateMachine;
 import io.pbft.replica.VersionedService;
 import io.pbft.replica.timer.TimerTable;
 import java.util.List;
+import java.util.Optional;
 
 /**
  * A layer that lets clients schedule operations with a {@link Timer}. Other operations pass through unchanged.
@@ -69,6 +70,11 @@ public final class Timers implements StateMachine {
             table.emittedBytes(operation.seq(), emitted);
         }
         return emitted;
+    }
+
+    @Override
+    public Optional<PinnedServices> pinnedServices() {
+        return inner.pinnedServices();
     }
 
     @Override

@@ -24,6 +24,7 @@ import io.pbft.protocol.membership.AdminOperation;
 import io.pbft.protocol.membership.AdminResult;
 import io.pbft.protocol.membership.AdminResult.Verdict;
 import io.pbft.protocol.membership.Change;
+import io.pbft.protocol.membership.JarChange;
 import io.pbft.protocol.membership.LayerChecks;
 import io.pbft.protocol.membership.Plan;
 import io.pbft.protocol.membership.QuotaChange;
@@ -346,6 +347,10 @@ public class AdminConnection implements AutoCloseable {
 
     void changeSettings(SettingsChange change) {
         submit(new AdminOperation.ChangeSettings(change.approve(cluster.clusterId(), signers)));
+    }
+
+    void changeJar(JarChange change) {
+        submit(new AdminOperation.ChangeJar(change.approve(cluster.clusterId(), signers)));
     }
 
     void changeQuota(QuotaChange change) {

@@ -120,6 +120,9 @@ final class AdminRules {
             return validate(
                     settings.change().approvals(), settings.change().change().validUntilMillis(), timeMillis);
         }
+        if (operation instanceof AdminOperation.ChangeJar jar) {
+            return validate(jar.change().approvals(), jar.change().change().validUntilMillis(), timeMillis);
+        }
         if (operation instanceof AdminOperation.ChangeQuota quota) {
             return validate(quota.change().approvals(), quota.change().change().validUntilMillis(), timeMillis);
         }

@@ -10,6 +10,7 @@ import io.pbft.protocol.governance.Organization;
 import io.pbft.protocol.governance.Proposal;
 import io.pbft.protocol.membership.AdminOperation;
 import io.pbft.protocol.membership.AdminResult.Verdict;
+import io.pbft.protocol.membership.JarChange;
 import io.pbft.protocol.membership.Plan;
 import io.pbft.protocol.membership.ServiceChange;
 import io.pbft.protocol.membership.SettingsChange;
@@ -109,6 +110,9 @@ final class ProposalExecutor {
             ServiceChange change =
                     new ServiceChange(activate.service(), activate.fromVersion(), activate.toVersion(), expiry);
             return new AdminOperation.ActivateService(new ServiceChange.Approved(change, List.of()));
+        }
+        if (action instanceof Action.ChangeJar jar) {
+            return new AdminOperation.ChangeJar(new JarChange.Approved(new JarChange(jar, expiry), List.of()));
         }
         if (action instanceof Action.ChangeSettings set) {
             SettingsChange change = new SettingsChange(set.revision(), set.limitBytes(), set.disabled(), expiry);

@@ -6,22 +6,27 @@ import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Digest;
 import io.pbft.crypto.SignatureScheme;
 import io.pbft.protocol.ClusterConfig;
+import io.pbft.protocol.ConfigException;
 import io.pbft.protocol.ledger.LedgerEntry;
 import io.pbft.protocol.ledger.LedgerHead;
 import io.pbft.protocol.message.Batch;
 import io.pbft.protocol.message.CheckpointCertificate;
 import io.pbft.protocol.message.StateNodes;
+import io.pbft.protocol.service.JarVersion;
 import io.pbft.replica.ReplayDriver;
 import io.pbft.replica.StateMachine;
 import io.pbft.replica.core.execution.LedgerCommitment;
 import io.pbft.replica.ledger.HeadFrames;
 import io.pbft.replica.ledger.IndexRecord;
+import io.pbft.replica.ledger.LedgerBody;
 import io.pbft.replica.ledger.LedgerReader;
 import io.pbft.replica.ledger.LedgerScan;
 import io.pbft.replica.ledger.LedgerSource;
 import io.pbft.replica.ledger.proof.LedgerProof;
 import io.pbft.replica.ledger.proof.LedgerProver;
+import io.pbft.replica.service.MissingJarError;
 import java.nio.file.Path;
+import java.util.List;
 import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.BlockingQueue;
@@ -30,32 +35,58 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.locks.LockSupport;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /**
  * Executes the entries of a ledger on a state on disk, and compares each outcome root, the state root at each era
  * boundary and the state root of each given head. It continues from the state's last checkpoint after a restart.
  *
- * <p>One thread owns the replay. Other threads may call only {@link #proveKey} and {@link #stop}.
+ * <p>One thread owns the replay. Other threads may call only {@link #proveKey}, {@link #missingJar} and {@link #stop}.
  */
 public final class LedgerReplay implements AutoCloseable {
+    private static final Logger LOG = LoggerFactory.getLogger(LedgerReplay.class);
+
     /** Execution overlaps with the writing of this many checkpoints, which bounds the changes in memory. */
     private static final int CHECKPOINTS_IN_FLIGHT_MAX = 2;
 
     private static final int WAITING_TASKS_MAX = 1_024;
+
+    private static final long JAR_POLL_MILLIS = 250;
 
     /** A restored cluster starts far above this sequence number, which null requests alone never reach. */
     private static final long FIRST_SEQ_MAX = 1L << 32;
 
     private static final String BACKUP_ADVICE = ". Pass --backup with a backup that was taken after the ledger began";
 
-    /** Reports that the replay cannot start, or that its result differs from the certified one. */
+    /** Reports that the replay lacks code or data, or that its result differs from the certified one. */
     public static final class ReplayException extends RuntimeException {
         private static final long serialVersionUID = 1L;
 
+        private final @Nullable String difference;
+        private final boolean mismatch;
+
         ReplayException(String message) {
-            super(message);
+            this(message, null, false, null);
+        }
+
+        private ReplayException(String message, @Nullable String difference, boolean mismatch, @Nullable Throwable cause) {
+            super(message, cause);
+            this.difference = difference;
+            this.mismatch = mismatch;
+        }
+
+        /** Returns the position at which a result differed, even if unpinned code may be the cause. */
+        public Optional<String> difference() {
+            return Optional.ofNullable(difference);
+        }
+
+        /** Returns whether the agreed code contradicts the ledger. Otherwise the replay lacked the means to check it. */
+        public boolean isMismatch() {
+            return mismatch;
         }
     }
 
@@ -75,6 +106,11 @@ public final class LedgerReplay implements AutoCloseable {
     private long nextEntry;
     private long releasedSeq;
     private volatile boolean stopped;
+    private boolean waitsForJars;
+    private volatile Optional<String> missingJar = Optional.empty();
+
+    /** The pinned jars before the last executed batch. */
+    private List<JarVersion> jarsBeforeBatch = List.of();
 
     /** The newest head whose state root this replay has reproduced. The store retains its checkpoint. */
     private volatile Optional<CheckpointCertificate> reproducedHead = Optional.empty();
@@ -108,11 +144,33 @@ public final class LedgerReplay implements AutoCloseable {
         return reproducedHead;
     }
 
+    /** Makes {@link #advanceTo} wait until a missing pinned jar arrives, instead of failing. */
+    public void waitForMissingJars() {
+        waitsForJars = true;
+    }
+
+    /** Describes the jar for which the replay is waiting, if there is one. Thread-safe. */
+    public Optional<String> missingJar() {
+        return missingJar;
+    }
+
+    private boolean awaitJar(MissingJarError missing) {
+        if (!waitsForJars || stopped) {
+            return false;
+        }
+        if (!missingJar.equals(Optional.ofNullable(missing.getMessage()))) {
+            missingJar = Optional.ofNullable(missing.getMessage());
+            LOG.warn("The replay is waiting: {}", missing.getMessage());
+        }
+        LockSupport.parkNanos(TimeUnit.MILLISECONDS.toNanos(JAR_POLL_MILLIS));
+        return !Thread.currentThread().isInterrupted();
+    }
+
     /**
      * Executes everything up to a verified head, and compares its state root.
      *
      * @param progress receives each entry after its execution
-     * @throws ReplayException if a result differs from the ledger. The replay must then not continue
+     * @throws ReplayException if a jar is missing or a result differs from the ledger. The replay must then not continue
      * @throws io.pbft.replica.ledger.LedgerException if the copy lacks an entry. The replay may continue later
      * @throws CancellationException if {@link #stop} was called
      */
@@ -127,7 +185,7 @@ public final class LedgerReplay implements AutoCloseable {
             executeNullRequests(entry.seq() - 1, lastEra);
             if (!execute(entry.batch(), body.batch(), lastEra).equals(Optional.of(entry))) {
                 throw mismatch("the outcomes of entry " + record.index() + " at sequence number " + entry.seq()
-                        + " differ from the certified ones");
+                        + " differ from the certified ones", body.operations(record));
             }
             nextEntry++;
             progress.accept(record);
@@ -155,7 +213,18 @@ public final class LedgerReplay implements AutoCloseable {
         if (stopped) {
             throw new CancellationException("the replay was stopped");
         }
-        Optional<LedgerEntry> entry = driverForNextSeq(lastEra).execute(digest, batch);
+        ReplayDriver current = driverForNextSeq(lastEra);
+        jarsBeforeBatch = current.jars();
+        Optional<LedgerEntry> entry;
+        try {
+            entry = current.execute(digest, batch);
+        } catch (MissingJarError | ConfigException e) {
+            throw stopped
+                    ? new CancellationException("the replay was stopped")
+                    : new ReplayException(String.valueOf(e.getMessage()), null, false, e);
+        } finally {
+            missingJar = Optional.empty();
+        }
         executedSeq++;
         awaitCheckpoints(CHECKPOINTS_IN_FLIGHT_MAX);
         return entry;
@@ -186,19 +255,29 @@ public final class LedgerReplay implements AutoCloseable {
                         + " sequence number " + executedSeq + " are unknown" + BACKUP_ADVICE);
             }
             driver = new ReplayDriver(genesis, era, store, stateMachine);
+            driver.setJarWaiter(this::awaitJar);
         }
         return driver;
     }
 
     private void requireRoot(CheckpointCertificate certified) {
         if (!store.durableRoot().equals(certified.state())) {
-            throw mismatch("the state root at sequence number " + certified.seq() + " differs from the certified one");
+            throw mismatch("the state root at sequence number " + certified.seq() + " differs from the certified one", List.of());
         }
     }
 
-    private static ReplayException mismatch(String difference) {
-        return new ReplayException(difference + ". Check that --service names the same jars as on the replicas."
-                + " If it does, a service is not deterministic, or the replicas certified a wrong result");
+    private ReplayException mismatch(String difference, List<LedgerBody.Operation> operations) {
+        List<String> unpinned = UnpinnedCode.services(stateMachine, operations, jarsBeforeBatch);
+        if (!unpinned.isEmpty()) {
+            return new ReplayException(difference + ", but the ledger does not name the code of the services "
+                    + unpinned + ". Pass every jar that they have run with --service. If a service was added or removed with"
+                    + " --allow-service-change, also pass a later backup as --backup", difference, false, null);
+        }
+        return new ReplayException(
+                difference + ". Unless the replicas are embedded in an application with different code, a service is not"
+                        + " deterministic, or the replicas certified a wrong result", difference,
+                true,
+                null);
     }
 
     /** Runs the waiting tasks, waits until at most {@code left} checkpoints are in flight, and releases old ones. */

@@ -17,6 +17,7 @@ import java.util.Objects;
 import java.util.Optional;
 import java.util.Set;
 import java.util.TreeMap;
+import java.util.TreeSet;
 
 /**
  * The configuration summary that replicas exchange when they connect, to detect differing {@code cluster.json} files.
@@ -32,6 +33,7 @@ import java.util.TreeMap;
  * prepared=5f0c...               the same digest for a version 1 cluster that is prepared for activation
  * service=bank 1 2               the service and the versions in this build; see {@link ServiceIdentity}
  * jars=bank 5f0c... 1 2          the services that were loaded from jars; see {@link ServiceBuild}
+ * pinned=bank,shop               the services that have pinned jars, and so no longer need those in "jars"
  * reads=monotonic                tells clients that no read returns an earlier state than this process has reached
  * clients=3                      the number of known clients
  * clients.digests=5f0c...,...    digests of the first 3 clients, the first 2, and so on, up to {@value #CLIENT_DIGESTS_MAX}
@@ -46,6 +48,7 @@ public final class Greeting {
     private static final String ERA_KEY = "era";
     private static final String SERVICE_KEY = "service";
     private static final String JARS_KEY = "jars";
+    private static final String PINNED_KEY = "pinned";
 
     /** Sent only if the ledger is enabled. */
     private static final String LEDGER_KEY = "parameters.ledger";
@@ -121,6 +124,23 @@ public final class Greeting {
             more.put(JARS_KEY, ServiceBuild.format(builds));
         }
         return new Greeting(more, clientDigests);
+    }
+
+    Greeting withPinnedServices(Set<String> names) {
+        Map<String, String> more = new TreeMap<>(values);
+        if (!names.isEmpty()) {
+            more.put(PINNED_KEY, String.join(",", new TreeSet<>(names)));
+        }
+        return new Greeting(more, clientDigests);
+    }
+
+    Set<String> pinnedServices() {
+        return Set.copyOf(List.of(values.getOrDefault(PINNED_KEY, "").split(",", -1)));
+    }
+
+    /** Returns the jars of the services that neither greeting reports as pinned. */
+    private Optional<Set<ServiceBuild>> jarsInUse(Greeting other) {
+        return jars().map(all -> Set.copyOf(ServiceBuild.except(ServiceBuild.except(all, pinnedServices()), other.pinnedServices())));
     }
 
     /** Returns the service jars, or empty if their list is malformed. */
@@ -312,13 +332,14 @@ public final class Greeting {
                     && !name.equals(GENESIS_REGISTRY_KEY)
                     && !name.equals(PREPARED_REGISTRY_KEY)
                     && !name.equals(JARS_KEY)
+                    && !name.equals(PINNED_KEY)
                     && !name.equals(SERVICE_KEY);
             if (isLeft && remoteValue != null && !remoteValue.equals(localValue)) {
                 differences.add(name + " is " + sanitize(remoteValue) + " there, " + localValue + " here");
             }
         });
         conflictReason(local).ifPresent(differences::add);
-        if (!jars().map(Set::copyOf).equals(local.jars().map(Set::copyOf))) {
+        if (!jarsInUse(local).equals(local.jarsInUse(this))) {
             differences.add(SERVICE_DIFFERENCE_PREFIX + "with "
                     + sanitize(ServiceBuild.describe(jars().orElse(List.of()))) + ", this replica with "
                     + ServiceBuild.describe(local.jars().orElse(List.of())));

@@ -5,18 +5,21 @@ import io.pbft.checkpoint.StateView;
 import io.pbft.checkpoint.StorageFailure;
 import io.pbft.crypto.Bytes;
 import io.pbft.protocol.ConfigException;
+import io.pbft.protocol.service.JarVersion;
 import io.pbft.protocol.service.Service;
 import io.pbft.replica.Operation;
 import io.pbft.replica.StateMachine;
 import io.pbft.replica.VersionedService;
 import io.pbft.replica.server.DurableFile;
 import io.pbft.replica.server.ReplicaFolder;
+import io.pbft.replica.service.PinnedServices;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Optional;
+import java.util.function.Predicate;
 
 /**
  * A state machine together with the identity of the jars that it was loaded from. The replica records the jars in the
@@ -38,31 +41,50 @@ public record JarServices(StateMachine machine, List<ServiceBuild> builds, boole
     /**
      * Compares the jars with those of the previous start. Call it before this start writes any configuration.
      *
-     * @throws ConfigException if a jar is missing, added or replaced without a change of versions
+     * @throws ConfigException if a jar is added, or replaced without a change of versions
      */
     public void requireCompatibleWithLastStart(ReplicaFolder folder) {
         // Every start writes the execution parameters, so a directory with them but no record ran without jars.
         Optional<List<ServiceBuild>> before = recordedBuilds(folder)
                 .or(() -> Files.exists(folder.terms()) ? Optional.of(List.of()) : Optional.empty());
-        if (!changeAllowed && before.isPresent() && !ServiceBuild.areCompatible(builds, before.get())) {
+        // Whether a jar may be dropped depends on the state, which is not open yet.
+        before.ifPresent(recorded -> requireCompatible(
+                folder, recorded, name -> builds.stream().anyMatch(build -> build.name().equals(name))));
+    }
+
+    private void requireCompatible(ReplicaFolder folder, List<ServiceBuild> before, Predicate<String> compared) {
+        if (!changeAllowed && !ServiceBuild.areCompatible(select(builds, compared), select(before, compared))) {
             throw new ConfigException(
                     folder.path().toString(),
                     "",
-                    "this replica last ran with " + ServiceBuild.describe(before.get()) + ", but now has "
+                    "this replica last ran with " + ServiceBuild.describe(before) + ", but now has "
                             + ServiceBuild.describe(builds) + ". Pass the previous jars with --service, or a jar"
-                            + " that adds a version. To correct a mistake, or to change the jars while all"
+                            + " that adds a version. A service that has moved to a pinned jar needs its old jar until"
+                            + " the next checkpoint. To correct a mistake, or to change the jars while all"
                             + " replicas are stopped, start once with --allow-service-change");
         }
+    }
+
+    private static List<ServiceBuild> select(List<ServiceBuild> builds, Predicate<String> names) {
+        return builds.stream().filter(build -> names.test(build.name())).toList();
+    }
+
+    private static Predicate<String> notIn(List<JarVersion> pinned) {
+        return name -> JarVersion.find(pinned, name).isEmpty();
     }
 
     /**
      * Checks that each jar contains the version that is active in the recovered state, and then records the jars.
      *
-     * @throws ConfigException if a jar lacks the active version
+     * @param pinned the pinned jars in that state, whose services need no other jar
+     * @throws ConfigException if a jar is missing or lacks the active version
      */
-    public void checkAndRecord(ReplicaFolder folder, State state) {
+    public void checkAndRecord(ReplicaFolder folder, State state, List<JarVersion> pinned) {
         List<ServiceBuild> before = recordedBuilds(folder).orElse(List.of());
-        builds.forEach(build -> requireActiveVersion(build, before, state));
+        if (!before.isEmpty()) {
+            requireCompatible(folder, before, notIn(pinned));
+        }
+        select(builds, notIn(pinned)).forEach(build -> requireActiveVersion(build, before, state));
         if (builds.isEmpty()) {
             DurableFile.delete(recordedBuildsFile(folder));
         } else if (!builds.equals(before)) {
@@ -113,8 +135,8 @@ public record JarServices(StateMachine machine, List<ServiceBuild> builds, boole
      * Returns the builds whose earliest version could become active in this state. A state that stores no version
      * counts as version 1 only while the service has keys, and a state transfer can remove those.
      */
-    public List<ServiceBuild> buildsWithUndeterminedVersion(State state) {
-        return builds.stream()
+    public List<ServiceBuild> buildsWithUndeterminedVersion(State state, List<JarVersion> pinned) {
+        return select(builds, notIn(pinned)).stream()
                 .filter(build -> VersionedService.find(machine, build.name()).activeVersion(state) == 1
                         && (build.versions().get(0) > 1 || hasEmptyState(build, state)))
                 .toList();
@@ -148,6 +170,11 @@ public record JarServices(StateMachine machine, List<ServiceBuild> builds, boole
     @Override
     public Bytes query(Operation operation, StateView state) {
         return machine.query(operation, state);
+    }
+
+    @Override
+    public Optional<PinnedServices> pinnedServices() {
+        return machine.pinnedServices();
     }
 
     @Override

@@ -11,6 +11,7 @@ import java.util.Collections;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.Set;
 import java.util.TreeMap;
 import java.util.concurrent.TimeUnit;
 import java.util.function.LongSupplier;
@@ -39,7 +40,7 @@ public final class PeerConfigTracker {
     private final int self;
     private final ClusterConfig cluster;
     private final StoredConfiguration storedConfig;
-    private final Greeting localGreeting;
+    private volatile Greeting localGreeting;
     private final LongSupplier nanoTime;
     private final long startedNanos;
     private final Map<Integer, Greeting> peerGreetings = new TreeMap<>();
@@ -78,6 +79,11 @@ public final class PeerConfigTracker {
     private static ExecutionParameters activeParameters(List<ExecutionParameters> parameterHistory) {
         return parameterHistory.get(
                 parameterHistory.size() - (ProtocolUpgradeWatcher.isActivationPending(parameterHistory) ? 2 : 1));
+    }
+
+    /** Adds the services that have pinned jars in the recovered state to the greeting. Call it before peers connect. */
+    public synchronized void announcePinnedServices(Set<String> names) {
+        localGreeting = localGreeting.withPinnedServices(names);
     }
 
     /** Returns the greeting that this replica sends to its peers. */

@@ -32,6 +32,9 @@ import org.slf4j.LoggerFactory;
  * earlier, the replica halts. If they start it later, they may have activated that version since, so the replica waits
  * for a newer checkpoint.
  *
+ * <p>Pinned jars need no comparison, because the state names them. A service is also exempt if either side has a checkpoint in
+ * which it has moved to a pinned jar, so that replicas can drop its old jar one at a time.
+ *
  * <p>Thread-safe.
  */
 public final class PeerJars {
@@ -40,6 +43,7 @@ public final class PeerJars {
     private final int self;
     private final int faultyMax;
     private final List<ServiceBuild> localBuilds;
+    private final Set<String> pinnedServices;
     private final BooleanSupplier isStateEmpty;
     private final boolean lostState;
     private final Set<Integer> greetedPeers = new TreeSet<>();
@@ -68,6 +72,7 @@ public final class PeerJars {
      *
      * @param faultyMax the number of faulty replicas that the cluster tolerates
      * @param era the current era. After era 0, a replica without a state fetches one and never executes on an empty one
+     * @param pinnedServices the services that have pinned jars in this replica's checkpoint
      * @param isStateEmpty returns whether this replica has no checkpoint yet
      * @param lostState whether the replica has run before, in which case it waits for a checkpoint instead of halting
      */
@@ -76,11 +81,13 @@ public final class PeerJars {
             int faultyMax,
             long era,
             List<ServiceBuild> localBuilds,
+            Set<String> pinnedServices,
             BooleanSupplier isStateEmpty,
             boolean lostState) {
         this.self = self;
         this.faultyMax = faultyMax;
-        this.localBuilds = List.copyOf(localBuilds);
+        this.localBuilds = ServiceBuild.except(localBuilds, pinnedServices);
+        this.pinnedServices = Set.copyOf(pinnedServices);
         this.isStateEmpty = era == 0 ? isStateEmpty : () -> false;
         this.lostState = lostState;
         this.startUnconfirmed = isStartUnconfirmed();
@@ -98,12 +105,15 @@ public final class PeerJars {
      * @return the reason to halt if more than f peers are incompatible, because at least one of them is correct
      */
     public synchronized Optional<String> onGreeting(int peer, Bytes greeting) {
-        Optional<List<ServiceBuild>> theirs = Greeting.decode(greeting).jars();
+        Greeting decoded = Greeting.decode(greeting);
+        List<ServiceBuild> ours = ServiceBuild.except(localBuilds, decoded.pinnedServices());
+        Optional<List<ServiceBuild>> theirs = decoded.jars()
+                .map(all -> ServiceBuild.except(ServiceBuild.except(all, pinnedServices), decoded.pinnedServices()));
         Map<Integer, Conflict> next = new TreeMap<>(conflicts);
         Conflict before = next.remove(peer);
-        boolean compatible = theirs.isPresent() && ServiceBuild.areCompatible(localBuilds, theirs.get());
+        boolean compatible = theirs.isPresent() && ServiceBuild.areCompatible(ours, theirs.get());
         String jars = theirs.map(ServiceBuild::describe).orElse("a malformed list of jars");
-        if (!compatible || !startVersions(localBuilds).equals(startVersions(theirs.orElseThrow()))) {
+        if (!compatible || !startVersions(ours).equals(startVersions(theirs.orElseThrow()))) {
             next.put(peer, new Conflict(jars, !compatible));
         }
         conflicts = next;

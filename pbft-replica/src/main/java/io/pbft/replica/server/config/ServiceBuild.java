@@ -4,6 +4,7 @@ import java.util.Arrays;
 import java.util.Collections;
 import java.util.List;
 import java.util.Optional;
+import java.util.Set;
 import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 
@@ -52,6 +53,10 @@ public record ServiceBuild(String name, String digest, List<Integer> versions) {
     static boolean areCompatible(List<ServiceBuild> some, List<ServiceBuild> others) {
         return some.size() == others.size()
                 && some.stream().allMatch(candidate -> others.stream().anyMatch(candidate::isCompatibleWith));
+    }
+
+    static List<ServiceBuild> except(List<ServiceBuild> builds, Set<String> names) {
+        return builds.stream().filter(build -> !names.contains(build.name)).toList();
     }
 
     private boolean isCompatibleWith(ServiceBuild other) {

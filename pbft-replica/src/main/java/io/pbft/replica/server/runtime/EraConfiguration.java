@@ -1,6 +1,6 @@
 package io.pbft.replica.server.runtime;
 
-import io.pbft.checkpoint.State;
+import io.pbft.checkpoint.store.StateStore;
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Ed25519;
 import io.pbft.crypto.PublicKey;
@@ -8,10 +8,12 @@ import io.pbft.protocol.ClusterConfig;
 import io.pbft.protocol.NodeId;
 import io.pbft.protocol.Verifier;
 import io.pbft.protocol.VerifierContext;
+import io.pbft.protocol.service.JarVersion;
 import io.pbft.replica.StateMachine;
 import io.pbft.replica.core.Config;
 import io.pbft.replica.core.GenesisRegistry;
 import io.pbft.replica.core.Recovered;
+import io.pbft.replica.core.replicated.StoredSettings;
 import io.pbft.replica.server.EraStore;
 import io.pbft.replica.server.ReplicaFolder;
 import io.pbft.replica.server.ReplicaServer;
@@ -22,8 +24,10 @@ import io.pbft.replica.server.config.PeerJars;
 import io.pbft.replica.server.config.StoredConfiguration;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.function.BooleanSupplier;
 import java.util.function.Supplier;
+import java.util.stream.Collectors;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -62,11 +66,14 @@ final class EraConfiguration {
     }
 
     /** Checks the service jars against the recovered state, and returns their comparison with those of the peers. */
-    PeerJars checkAndRecordJars(State state, Recovered recovered, BooleanSupplier emptyState) {
-        services.checkAndRecord(directory, state);
+    PeerJars checkAndRecordJars(StateStore store, Recovered recovered, BooleanSupplier emptyState) {
+        List<JarVersion> pinned = StoredSettings.jarsIn(store.systemEntry(StoredSettings.KEY));
+        services.checkAndRecord(directory, store.state(), pinned);
+        Set<String> names = pinned.stream().map(JarVersion::service).collect(Collectors.toSet());
+        peerConfigs.announcePinnedServices(names);
         boolean lostState = recovered.rejoining() || recovered.stable().seq() > 0;
         return new PeerJars(
-                id, cluster.quorum().faulty(), cluster.era().number(), services.builds(), emptyState, lostState);
+                id, cluster.quorum().faulty(), cluster.era().number(), services.builds(), names, emptyState, lostState);
     }
 
     Config coreConfig(EraStore eras) {

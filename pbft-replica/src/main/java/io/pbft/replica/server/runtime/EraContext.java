@@ -10,6 +10,7 @@ import io.pbft.replica.server.admin.RecentEvents;
 import io.pbft.replica.server.net.Inbox;
 import io.pbft.replica.server.net.MessageCounters;
 import io.pbft.replica.server.status.LocalStatus;
+import io.pbft.replica.server.status.ServiceReporter;
 import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.ConcurrentHashMap;
@@ -33,6 +34,7 @@ final class EraContext {
     final Map<Integer, Integer> roundTripMillis = new ConcurrentHashMap<>();
 
     final LocalStatus localStatus;
+    final ServiceReporter services;
 
     /** The ledger, if this era has one. It is set before the network and the core start. */
     volatile Optional<VoterLedger> ledger = Optional.empty();
@@ -45,11 +47,13 @@ final class EraContext {
             ClusterConfig cluster,
             ReplicaFolder directory,
             ServerOptions options,
+            ServiceReporter services,
             Supplier<ReplicaDriver> driver) {
         this.id = id;
         this.cluster = cluster;
         this.directory = directory;
         this.options = options;
+        this.services = services;
         this.driver = driver;
         this.resources = new OpenResources(id);
         this.localStatus = new LocalStatus(id, cluster, counters, connectedMembers);

@@ -126,6 +126,11 @@ final class EraListener implements DriverListener {
     }
 
     @Override
+    public void onVersionsMayHaveChanged() {
+        context.services.readVersions(eraStorage.openStores().store().state());
+    }
+
+    @Override
     public void onClientsChanged(Map<Integer, PublicKey> clients, List<Succession> successions) {
         network.setClients(clients, successions);
     }

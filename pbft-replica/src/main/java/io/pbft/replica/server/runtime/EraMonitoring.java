@@ -83,7 +83,8 @@ final class EraMonitoring {
                 loop.transferReport(),
                 eraStorage.diskStatus(),
                 peerConfigs.differences(),
-                context.ledger.map(VoterLedger::status));
+                context.ledger.map(VoterLedger::status),
+ context.services.report(context.driver().jars()));
     }
 
     /** Requests a checkpoint, because a backup must include everything executed so far, even on an idle cluster. */

@@ -10,6 +10,7 @@ import io.pbft.protocol.NodeId;
 import io.pbft.protocol.Sealer;
 import io.pbft.protocol.Verifier;
 import io.pbft.protocol.codec.Codec;
+import io.pbft.protocol.membership.ServiceReport;
 import io.pbft.protocol.message.CheckpointCertificate;
 import io.pbft.protocol.message.Signed;
 import io.pbft.protocol.message.client.Request;
@@ -34,6 +35,7 @@ import io.pbft.replica.server.net.ReplicaIdentity;
 import io.pbft.replica.server.net.TransportOutbox;
 import io.pbft.replica.server.status.ClusterMonitor;
 import io.pbft.replica.server.status.Readiness;
+import io.pbft.replica.server.status.ServiceReporter;
 import io.pbft.transport.Lane;
 import io.pbft.transport.Transport;
 import java.net.InetSocketAddress;
@@ -77,10 +79,10 @@ public final class EraServer implements AutoCloseable {
             @Nullable EraHandoff before,
             Consumer<ClusterConfig> next,
             Consumer<ClusterConfig> missed) {
-        this.context = new EraContext(id, cluster, folder, options, this::driver);
+        JarServices services = JarServices.of(stateMachine);
+        this.context = new EraContext(id, cluster, folder, options, new ServiceReporter(services), this::driver);
         this.primaryHandover = new PrimaryHandover(context.inbox);
         EraStore eras = new EraStore(folder);
-        JarServices services = JarServices.of(stateMachine);
         try {
             Bytes privateKey = ReplicaIdentity.loadOrPromoteKey(cluster, id, folder);
             Ed25519 scheme = Ed25519.accelerated();
@@ -96,7 +98,7 @@ public final class EraServer implements AutoCloseable {
             Recovered recovered = recover(config, verifier, storage, before != null);
             Storage.OpenStores disk = eraStorage.openStores();
             PeerJars peerJars =
-                    configuration.checkAndRecordJars(disk.store().state(), recovered, () -> hasNoCheckpoint(recovered));
+                    configuration.checkAndRecordJars(disk.store(), recovered, () -> hasNoCheckpoint(recovered));
             JarVersionCheck jars = new JarVersionCheck(context, eraStorage, services, peerJars);
             ReplyThreads replies = context.resources.add(
                     new ReplyThreads(options.replyThreads(), context.threadNamePrefix(), context::halt));
@@ -125,6 +127,7 @@ public final class EraServer implements AutoCloseable {
             this.monitoring = new EraMonitoring(context, core.loop(), eraStorage, transport, neighbours);
 
             jars.checkActiveVersions();
+            listener.onVersionsMayHaveChanged();
             network.start(before);
             ledger.ifPresent(open -> open.start(config, recovered));
             core.start();
@@ -209,6 +212,9 @@ public final class EraServer implements AutoCloseable {
 
     private void logStartup(String signatures) {
         ReplicaReport report = core.loop().report();
+        for (ServiceReport.Entry jar : status().services().missingJars()) {
+            LOG.warn("replica {} lacks the jar with {}. Put it where --service finds it", context.id, jar.describe());
+        }
         if (context.isLearner()) {
             LOG.info(
                     "replica {} is joining on {}: it fetches the state from replicas {} and then starts voting",

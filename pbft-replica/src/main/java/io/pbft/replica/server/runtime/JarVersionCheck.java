@@ -31,7 +31,7 @@ final class JarVersionCheck {
             return;
         }
         List<ServiceBuild> undetermined = jars.buildsWithUndeterminedVersion(
-                eraStorage.openStores().store().state());
+                eraStorage.openStores().store().state(), context.driver().jars());
         versionsDetermined = undetermined.isEmpty();
         ReplicaReport report = context.driver().report();
         // The checkpoint of a rejoining replica may precede an activation.

@@ -3,6 +3,7 @@ package io.pbft.replica.server.status;
 import io.pbft.checkpoint.StorageFailure;
 import io.pbft.protocol.ConfigException;
 import io.pbft.replica.server.ReplicaServer;
+import io.pbft.replica.service.MissingJarError;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -14,14 +15,14 @@ public final class HaltCause {
 
     /** Returns the text for the status. */
     static String text(Throwable cause) {
-        return cause instanceof StorageFailure || cause instanceof ConfigException
+        return cause instanceof StorageFailure || cause instanceof ConfigException || cause instanceof MissingJarError
                 ? String.valueOf(cause.getMessage())
                 : cause.toString();
     }
 
     /** Logs the cause and the remedy. */
     public static void log(int replica, Throwable cause) {
-        if (cause instanceof ConfigException) {
+        if (cause instanceof ConfigException || cause instanceof MissingJarError) {
             LOG.error("replica {} halted: {}", replica, cause.getMessage());
         } else if (cause instanceof StorageFailure) {
             LOG.error("replica {} halted, its disk failed: {}", replica, cause.getMessage(), cause);

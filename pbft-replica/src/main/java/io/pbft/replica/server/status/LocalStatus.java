@@ -2,6 +2,7 @@ package io.pbft.replica.server.status;
 
 import io.pbft.protocol.ClusterConfig;
 import io.pbft.protocol.Era;
+import io.pbft.protocol.membership.ServiceReport;
 import io.pbft.replica.LedgerStatus;
 import io.pbft.replica.TransferReport;
 import io.pbft.replica.core.CoreEvent;
@@ -50,7 +51,8 @@ public final class LocalStatus {
             Optional<TransferReport> transfer,
             DiskStatus disk,
             Map<Integer, List<String>> otherConfigurations,
-            Optional<LedgerStatus> ledger) {
+            Optional<LedgerStatus> ledger,
+ ServiceReport services) {
         Throwable cause = haltCause;
         return new ReplicaStatus(
                 id,
@@ -76,7 +78,7 @@ public final class LocalStatus {
                 cause == null ? null : HaltCause.text(cause),
                 report.concerns(),
                 cluster.era().number(),
-                ledger.orElse(null));
+                ledger.orElse(null), services);
     }
 
     private String role(ReplicaReport report) {

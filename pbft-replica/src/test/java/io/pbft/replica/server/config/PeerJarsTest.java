@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.pbft.crypto.Bytes;
 import io.pbft.protocol.MessageType;
 import java.util.List;
+import java.util.Set;
 import java.util.concurrent.atomic.AtomicBoolean;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -37,7 +38,7 @@ class PeerJarsTest {
 
     @Test
     void replicaHaltsOnlyWhileMoreThanFPeersAreIncompatible() {
-        PeerJars peers = new PeerJars(0, 1, 0, OWN, () -> false, false);
+        PeerJars peers = new PeerJars(0, 1, 0, OWN, Set.of(), () -> false, false);
         assertThat(peers.onGreeting(1, Bytes.EMPTY)).isEmpty();
         assertThat(peers.onGreeting(1, Bytes.EMPTY)).isEmpty();
         assertThat(peers.onGreeting(1, greeting("jars=bank SAME 1 2"))).isEmpty();
@@ -49,7 +50,7 @@ class PeerJarsTest {
 
     @Test
     void replicaWithACheckpointExecutesOnlyAfterMoreThanFPeersStartAnEmptyServiceAtItsVersion() {
-        PeerJars peers = new PeerJars(0, 1, 1, WITHOUT_FIRST, () -> false, false);
+        PeerJars peers = new PeerJars(0, 1, 1, WITHOUT_FIRST, Set.of(), () -> false, false);
         assertThat(peers.onStateChanged(WITHOUT_FIRST, true)).isEmpty();
         assertThat(peers.onGreeting(1, greeting("jars=bank SAME 2"))).isEmpty();
         assertThat(peers.onGreeting(2, greeting("jars=bank OTHER 1 2"))).isEmpty();
@@ -62,7 +63,7 @@ class PeerJarsTest {
 
     @Test
     void laggingReplicaWaitsForTheActivationIfItsPeersHaveDroppedItsVersion() {
-        PeerJars peers = new PeerJars(0, 1, 0, OWN, () -> false, false);
+        PeerJars peers = new PeerJars(0, 1, 0, OWN, Set.of(), () -> false, false);
         assertThat(peers.onStateChanged(OWN, true)).isEmpty();
         for (int peer = 1; peer <= 3; peer++) {
             assertThat(peers.onGreeting(peer, greeting("jars=bank OTHER 2"))).isEmpty();
@@ -74,7 +75,7 @@ class PeerJarsTest {
 
     @Test
     void replicaWithoutJarsAcceptsAPeerOfAnEarlierRelease() {
-        PeerJars peers = new PeerJars(0, 1, 0, List.of(), () -> true, false);
+        PeerJars peers = new PeerJars(0, 1, 0, List.of(), Set.of(), () -> true, false);
         assertThat(peers.onGreeting(1, Bytes.EMPTY)).isEmpty();
         assertThat(peers.shouldDrop(1, frame(MessageType.COMMIT))).isFalse();
     }
@@ -82,7 +83,7 @@ class PeerJarsTest {
     @Test
     void peerWithoutTheFirstVersionIsAcceptedAfterTheFirstCheckpoint() {
         AtomicBoolean emptyState = new AtomicBoolean(true);
-        PeerJars peers = new PeerJars(0, 1, 0, OWN, emptyState::get, false);
+        PeerJars peers = new PeerJars(0, 1, 0, OWN, Set.of(), emptyState::get, false);
         assertThat(peers.onGreeting(1, greeting("jars=bank OTHER 2"))).isEmpty();
         assertThat(peers.shouldDrop(1, frame(MessageType.COMMIT))).isTrue();
         emptyState.set(false);
@@ -91,7 +92,7 @@ class PeerJarsTest {
 
     @Test
     void recoveredReplicaAcceptsPeersThatHaveDroppedTheFirstVersion() {
-        PeerJars peers = new PeerJars(0, 1, 2, OWN, () -> true, false);
+        PeerJars peers = new PeerJars(0, 1, 2, OWN, Set.of(), () -> true, false);
         assertThat(peers.onGreeting(1, greeting("jars=bank OTHER 2 3"))).isEmpty();
         assertThat(peers.onGreeting(2, greeting("jars=bank OTHER 2 3"))).isEmpty();
         assertThat(peers.shouldDrop(1, frame(MessageType.COMMIT))).isFalse();
@@ -100,7 +101,7 @@ class PeerJarsTest {
     @Test
     void replicaThatLostItsStateFetchesOneButExecutesNothingBefore() {
         AtomicBoolean emptyState = new AtomicBoolean(true);
-        PeerJars peers = new PeerJars(0, 1, 0, OWN, emptyState::get, true);
+        PeerJars peers = new PeerJars(0, 1, 0, OWN, Set.of(), emptyState::get, true);
         assertThat(peers.onGreeting(1, greeting("jars=bank OTHER 2 3"))).isEmpty();
         assertThat(peers.onGreeting(2, greeting("jars=bank OTHER 2 3"))).isEmpty();
 
@@ -114,7 +115,7 @@ class PeerJarsTest {
     @Test
     void faultyPeerCannotRelayDecisionsToAReplicaThatStartsAtADifferentVersion() {
         AtomicBoolean emptyState = new AtomicBoolean(true);
-        PeerJars peers = new PeerJars(0, 1, 0, OWN, emptyState::get, true);
+        PeerJars peers = new PeerJars(0, 1, 0, OWN, Set.of(), emptyState::get, true);
         assertThat(peers.onGreeting(3, greeting("jars=bank SAME 1 2"))).isEmpty();
         assertThat(peers.shouldDrop(3, frame(MessageType.DECISION))).isTrue();
         assertThat(peers.onGreeting(1, greeting("jars=bank OTHER 2 3"))).isEmpty();
@@ -131,7 +132,7 @@ class PeerJarsTest {
     @Test
     void replicaThatLostItsStateDoesNotReplayTheLog() {
         AtomicBoolean emptyState = new AtomicBoolean(true);
-        PeerJars peers = new PeerJars(0, 1, 0, OWN, emptyState::get, true);
+        PeerJars peers = new PeerJars(0, 1, 0, OWN, Set.of(), emptyState::get, true);
         for (int peer = 1; peer <= 3; peer++) {
             assertThat(peers.onGreeting(peer, greeting("jars=bank SAME 1 2"))).isEmpty();
         }
@@ -145,13 +146,13 @@ class PeerJarsTest {
 
     @Test
     void replicaWithoutJarsReplaysTheLogAfterItLostItsState() {
-        PeerJars peers = new PeerJars(0, 1, 0, List.of(), () -> true, true);
+        PeerJars peers = new PeerJars(0, 1, 0, List.of(), Set.of(), () -> true, true);
         assertThat(MessageType.values()).noneMatch(type -> peers.shouldDrop(3, frame(type)));
     }
 
     @Test
     void newReplicaExecutesOnlyAfterMoreThanFPeersStartAtItsVersion() {
-        PeerJars peers = new PeerJars(0, 1, 0, WITHOUT_FIRST, () -> true, false);
+        PeerJars peers = new PeerJars(0, 1, 0, WITHOUT_FIRST, Set.of(), () -> true, false);
         assertThat(peers.onGreeting(3, greeting("jars=bank SAME 2"))).isEmpty();
         assertThat(peers.shouldDrop(3, frame(MessageType.DECISION))).isTrue();
         assertThat(peers.onGreeting(1, greeting("jars=bank SAME 2"))).isEmpty();
@@ -160,7 +161,7 @@ class PeerJarsTest {
 
     @Test
     void faultyPeerCannotBlockANewReplicaThatStartsAtTheSameVersion() {
-        PeerJars peers = new PeerJars(0, 1, 0, OWN, () -> true, false);
+        PeerJars peers = new PeerJars(0, 1, 0, OWN, Set.of(), () -> true, false);
         assertThat(peers.onGreeting(3, greeting("jars=bank OTHER 2 3"))).isEmpty();
         assertThat(peers.onGreeting(1, greeting("jars=bank SAME 1 2"))).isEmpty();
         assertThat(peers.onGreeting(2, greeting("jars=bank SAME 1 2"))).isEmpty();
@@ -169,7 +170,7 @@ class PeerJarsTest {
 
     @Test
     void everyFrameOfAPeerWithIncompatibleJarsIsDropped() {
-        PeerJars peers = new PeerJars(0, 1, 0, OWN, () -> true, true);
+        PeerJars peers = new PeerJars(0, 1, 0, OWN, Set.of(), () -> true, true);
         assertThat(peers.onGreeting(1, greeting("jars=bank OTHER 1 2"))).isEmpty();
         assertThat(MessageType.values()).allMatch(type -> peers.shouldDrop(1, frame(type)));
     }
@@ -179,7 +180,7 @@ class PeerJarsTest {
     }
 
     private static boolean ignores(String greeting, boolean emptyState) {
-        PeerJars peers = new PeerJars(0, 1, 0, OWN, () -> emptyState, false);
+        PeerJars peers = new PeerJars(0, 1, 0, OWN, Set.of(), () -> emptyState, false);
         assertThat(peers.onGreeting(2, greeting("jars=bank SAME 1 2"))).isEmpty();
         assertThat(peers.onGreeting(3, greeting("jars=bank SAME 1 2"))).isEmpty();
         assertThat(peers.onGreeting(1, greeting(greeting))).isEmpty();

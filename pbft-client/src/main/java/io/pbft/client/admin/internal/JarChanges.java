@@ -1,0 +1,113 @@
+package io.pbft.client.admin.internal;
+
+import io.pbft.client.admin.AdminException;
+import io.pbft.client.admin.AdminException.Reason;
+import io.pbft.crypto.Digest;
+import io.pbft.protocol.ClusterConfig;
+import io.pbft.protocol.governance.Action;
+import io.pbft.protocol.membership.JarChange;
+import io.pbft.protocol.membership.ReplicaSummary;
+import io.pbft.protocol.membership.ServiceReport;
+import io.pbft.protocol.membership.ServiceReport.Entry;
+import io.pbft.protocol.service.JarVersion;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Reads the active services, and adds, upgrades and retires those with pinned jars. It reads the replicas' status instead of
+ * ordering a query, because release 0.4.0 rejects every batch with an operation that it does not know.
+ */
+public final class JarChanges {
+    private final AdminConnection connection;
+    private final ClusterConfig activeConfig;
+    private final Map<Integer, ReplicaSummary> summaries;
+
+    public JarChanges(AdminConnection connection) {
+        this.connection = connection;
+        this.activeConfig = connection.activeConfig(connection.eraStatus());
+        this.summaries = connection.replicaSummaries(activeConfig);
+    }
+
+    /** Returns the services that f + 1 replicas report alike, so that at least one of them is correct. */
+    public List<Entry> services() {
+        return ServiceReport.confirmed(
+                summaries.values().stream().map(ReplicaSummary::serviceReport).toList(),
+                activeConfig.quorum().weak());
+    }
+
+    private Optional<Entry> find(String service) {
+        return services().stream().filter(entry -> entry.name().equals(service)).findFirst();
+    }
+
+    public Action.ChangeJar activation(JarVersion jar) {
+        Optional<Entry> active = find(jar.service());
+        if (active.isPresent() && active.get().version() + 1 != jar.version()) {
+            throw new AdminException(
+                    Reason.INVALID_REQUEST,
+                    "cannot activate " + jar.describe() + ", because the service is at version "
+                            + active.get().version() + ". The next jar must have version " + (active.get().version() + 1));
+        }
+        return change(jar, active);
+    }
+
+    public Action.ChangeJar retirement(String service) {
+        Optional<Entry> active =
+                find(service).filter(entry -> List.of(ServiceReport.PINNED, ServiceReport.RELEASES).contains(entry.kind()));
+        if (active.isEmpty()) {
+            throw new AdminException(
+                    Reason.INVALID_REQUEST,
+                    "cannot retire " + service + ", because it is unknown, built in or already retired");
+        }
+        return change(JarVersion.retired(service, active.get().version()), active);
+    }
+
+    private static Action.ChangeJar change(JarVersion next, Optional<Entry> active) {
+        return new Action.ChangeJar(
+                next, active.flatMap(Entry::toJarVersion).map(JarVersion::digest).orElse(Digest.ZERO));
+    }
+
+    /** Applies a change with the administrators' signatures, or only checks it in a dry run. */
+    public void apply(Action.ChangeJar change, boolean dryRun) {
+        connection.requireSignatures(connection.readRegistry());
+        requireReady(change.next());
+        if (!dryRun) {
+            connection.changeJar(new JarChange(change, AdminConnection.validUntilMillis()));
+        }
+    }
+
+    /**
+     * Fails if the change would stop any replica. Under a charter it may stop f, so that no organization gains a veto by
+     * withholding the jar.
+     */
+    void requireReady(JarVersion next) {
+        List<String> problems = activeConfig.replicas().stream()
+                .flatMap(replica -> problem(summaries.get(replica.id()), next)
+                        .map(problem -> "replica " + replica.id() + " " + problem)
+                        .stream())
+                .toList();
+        if (problems.size() > (activeConfig.charter().exists() ? activeConfig.quorum().faulty() : 0)) {
+            throw new AdminException(
+                    Reason.UNSAFE,
+                    "cannot " + (next.isRetired() ? "retire " + next.describe() : "activate " + Entry.of(next).describe())
+                            + ": " + String.join("; ", problems) + ". Correct that and retry. Nothing was changed");
+        }
+    }
+
+    private Optional<String> problem(@Nullable ReplicaSummary summary, JarVersion next) {
+        if (summary == null) {
+            return Optional.of("did not respond");
+        }
+        ServiceReport report = summary.serviceReport();
+        if (!report.hostsJars()) {
+            return Optional.of("runs a release before 0.5.0, or a state machine without Services.withJars");
+        }
+        if (!next.isRetired() && !report.jars().contains(Entry.of(next))) {
+            return Optional.of("lacks the jar");
+        }
+        // A replica that is already out of service leaves no margin for one that lacks the jar.
+        boolean working = summary.serving() && report.missingJars().isEmpty();
+        return working || !activeConfig.charter().exists() ? Optional.empty() : Optional.of("is not serving requests");
+    }
+}

@@ -1,0 +1,74 @@
+package io.pbft.replica.server.status;
+
+import io.pbft.checkpoint.State;
+import io.pbft.checkpoint.StorageFailure;
+import io.pbft.protocol.BuiltInService;
+import io.pbft.protocol.membership.ServiceReport;
+import io.pbft.protocol.membership.ServiceReport.Entry;
+import io.pbft.protocol.service.JarVersion;
+import io.pbft.replica.VersionedService;
+import io.pbft.replica.server.config.JarServices;
+import io.pbft.replica.server.config.ServiceBuild;
+import io.pbft.replica.service.PinnedServices;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.TreeMap;
+import java.util.stream.Stream;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/** Describes a replica's services and jars for its status. Thread-safe. */
+public final class ServiceReporter {
+    private static final Logger LOG = LoggerFactory.getLogger(ServiceReporter.class);
+
+    /** Bounds the size of the status, which peers poll. */
+    private static final int JARS_MAX = 256;
+
+    private final JarServices machine;
+    private volatile List<Entry> releases = List.of();
+
+    public ServiceReporter(JarServices machine) {
+        this.machine = machine;
+    }
+
+    /** Reads the active versions of all {@link io.pbft.replica.Releases}, so it runs on the core's thread or before it. */
+    public void readVersions(State state) {
+        try {
+            releases = machine.versionedServices().stream()
+                    .map(service -> describe(service, state))
+                    .toList();
+        } catch (StorageFailure e) {
+            // A corrupt record can be repaired from peers as long as no operation needs it.
+            LOG.debug("Cannot read the active versions", e);
+        }
+    }
+
+    private Entry describe(VersionedService service, State state) {
+        // A state without a version reads as version 1, but an empty service starts at the earliest version of the build.
+        int version = Math.max(service.activeVersion(state), service.versions().get(0));
+        Optional<String> digest = machine.builds().stream()
+                .filter(build -> build.name().equals(service.name()))
+                .map(ServiceBuild::digest)
+                .findFirst();
+        boolean builtIn =
+                Stream.of(BuiltInService.values()).map(BuiltInService::serviceName).anyMatch(service.name()::equals);
+        return new Entry(
+                service.name(), version, builtIn ? ServiceReport.BUILT_IN : ServiceReport.RELEASES, digest.orElse(""));
+    }
+
+    /** @param pinned the pinned jars that the state names */
+    public ServiceReport report(List<JarVersion> pinned) {
+        Map<String, Entry> active = new TreeMap<>();
+        releases.forEach(service -> active.put(service.name(), service));
+        pinned.forEach(jar -> active.put(jar.service(), Entry.of(jar)));
+        List<Entry> jars = machine.pinnedServices().map(PinnedServices::availableJars).orElse(List.of()).stream()
+                .filter(jar -> JarVersion.find(pinned, jar.service())
+                        .map(now -> now.equals(jar) || now.version() < jar.version())
+                        .orElse(true))
+                .limit(JARS_MAX)
+                .map(Entry::of)
+                .toList();
+        return new ServiceReport(List.copyOf(active.values()), jars, machine.pinnedServices().isPresent());
+    }
+}

@@ -1,0 +1,212 @@
+package io.pbft.replica.service;
+
+import io.pbft.crypto.Bytes;
+import io.pbft.crypto.Digest;
+import io.pbft.protocol.service.JarVersion;
+import java.io.ByteArrayInputStream;
+import java.io.EOFException;
+import java.io.IOException;
+import java.io.InputStream;
+import java.nio.ByteBuffer;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.Arrays;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.function.Supplier;
+import java.util.jar.Attributes;
+import java.util.jar.JarFile;
+import java.util.jar.Manifest;
+import java.util.zip.ZipEntry;
+import java.util.zip.ZipException;
+import java.util.zip.ZipFile;
+import java.util.zip.ZipInputStream;
+
+/**
+ * A jar with one version of one service, which a cluster identifies by its digest. The manifest names both, so reading the
+ * jar runs none of its code:
+ *
+ * <pre>
+ * Pbft-Service: bank
+ * Pbft-Service-Version: 2
+ * </pre>
+ *
+ * <p>An instance keeps the content in memory, so later changes to the file have no effect on it. Immutable.
+ */
+public final class PinnedJar {
+    private static final String NAME_ATTRIBUTE = "Pbft-Service";
+    private static final String VERSION_ATTRIBUTE = "Pbft-Service-Version";
+    private static final String PROVIDER_FILE = "META-INF/services/" + ServiceProvider.class.getName();
+
+    /** Limits the size of both the file and its unpacked content. */
+    private static final int BYTES_MAX = 64 << 20;
+
+    /** The major version of a class file minus the Java release that introduced it. */
+    private static final int CLASS_VERSION_OFFSET = 44;
+
+    private final JarVersion version;
+    private final Supplier<? extends ServiceProvider> providers;
+
+    private PinnedJar(JarVersion version, Supplier<? extends ServiceProvider> providers) {
+        this.version = version;
+        this.providers = providers;
+    }
+
+    /** Returns a substitute for tests, which needs no file. Its digest covers only the name and the version. */
+    public static PinnedJar of(String service, int version, Supplier<? extends ServiceProvider> providers) {
+        Digest digest = Digest.of(Bytes.utf8("pbft.test-jar " + service + " " + version));
+        return new PinnedJar(new JarVersion(service, version, digest), providers);
+    }
+
+    /** Returns whether the file is a readable jar whose manifest has one of the two attributes. */
+    public static boolean isPinned(Path file) {
+        try (JarFile jar = new JarFile(file.toFile(), false)) {
+            Manifest manifest = jar.getManifest();
+            return manifest != null
+                    && (manifest.getMainAttributes().getValue(NAME_ATTRIBUTE) != null
+                            || manifest.getMainAttributes().getValue(VERSION_ATTRIBUTE) != null);
+        } catch (IOException e) {
+            return false;
+        }
+    }
+
+    /**
+     * Reads and checks a jar without running its code.
+     *
+     * @throws IOException if the file is unreadable or not a valid pinned jar. The message has the cause and the remedy
+     */
+    public static PinnedJar read(Path file) throws IOException {
+        if (Files.size(file) > BYTES_MAX) {
+            throw tooLarge();
+        }
+        if (!Files.isRegularFile(file)) {
+            throw new IOException("it is not a regular file. Specify the jar itself");
+        }
+        byte[] content = Files.readAllBytes(file);
+        Map<String, byte[]> entries;
+        try {
+            entries = unpack(content);
+            requireSameIndex(file, entries);
+        } catch (ZipException | EOFException | IllegalArgumentException e) {
+            throw new IOException("it is not an intact jar (" + e.getMessage() + "). Build or copy it again", e);
+        }
+        JarVersion version = declaredVersion(entries, Digest.of(content));
+        requireSupportedClasses(entries);
+        String provider = providerClass(entries);
+        return new PinnedJar(version, () -> instantiate(provider, entries));
+    }
+
+    private static IOException tooLarge() {
+        return new IOException("it has more than " + (BYTES_MAX >> 20) + " MiB, packed or unpacked. Bundle less into it");
+    }
+
+    private static Map<String, byte[]> unpack(byte[] content) throws IOException {
+        Map<String, byte[]> entries = new HashMap<>();
+        int left = BYTES_MAX;
+        try (ZipInputStream in = new ZipInputStream(new ByteArrayInputStream(content))) {
+            for (ZipEntry entry = in.getNextEntry(); entry != null; entry = in.getNextEntry()) {
+                byte[] bytes = in.readNBytes(left + 1);
+                left -= bytes.length;
+                if (left < 0) {
+                    throw tooLarge();
+                }
+                if (entries.put(entry.getName(), bytes) != null) {
+                    throw new ZipException("two entries have the same name");
+                }
+            }
+        }
+        return entries;
+    }
+
+    /** A reviewer's tools follow the index at the end of the file, which could hide entries or point to different ones. */
+    private static void requireSameIndex(Path file, Map<String, byte[]> entries) throws IOException {
+        try (ZipFile zip = new ZipFile(file.toFile())) {
+            boolean same = zip.size() == entries.size();
+            for (Map.Entry<String, byte[]> entry : entries.entrySet()) {
+                ZipEntry indexed = zip.getEntry(entry.getKey());
+                try (InputStream in = indexed == null ? null : zip.getInputStream(indexed)) {
+                    same &= in != null && Arrays.equals(in.readNBytes(entry.getValue().length + 1), entry.getValue());
+                }
+            }
+            if (!same) {
+                throw new ZipException("its index does not match its entries");
+            }
+        }
+    }
+
+    private static JarVersion declaredVersion(Map<String, byte[]> entries, Digest digest) throws IOException {
+        byte[] manifest = entries.getOrDefault(JarFile.MANIFEST_NAME, new byte[0]);
+        Attributes attributes = new Manifest(new ByteArrayInputStream(manifest)).getMainAttributes();
+        String name = attributes.getValue(NAME_ATTRIBUTE);
+        String version = attributes.getValue(VERSION_ATTRIBUTE);
+        if (name == null || version == null || !version.strip().matches("[0-9]{1,9}")) {
+            throw new IOException("its manifest must name the service and a whole version number, for example with the lines \""
+                    + NAME_ATTRIBUTE + ": bank\" and \"" + VERSION_ATTRIBUTE + ": 1\", each followed by a line break");
+        }
+        if (attributes.containsKey(Attributes.Name.CLASS_PATH)) {
+            throw new IOException("its manifest has a Class-Path, which its digest does not cover. Remove the attribute"
+                    + " and bundle the dependencies into the jar");
+        }
+        try {
+            return new JarVersion(name.strip(), Integer.parseInt(version.strip()), digest);
+        } catch (IllegalArgumentException e) {
+            throw new IOException("its manifest is invalid: " + e.getMessage(), e);
+        }
+    }
+
+    /** A class that only this machine cannot load would give its replica different results. */
+    private static void requireSupportedClasses(Map<String, byte[]> entries) throws IOException {
+        int release = Runtime.version().feature();
+        for (Map.Entry<String, byte[]> entry : entries.entrySet()) {
+            boolean isClass = entry.getKey().endsWith(".class")
+                    && !entry.getKey().startsWith("META-INF/")
+                    && entry.getValue().length >= Long.BYTES;
+            if (isClass && ByteBuffer.wrap(entry.getValue()).getChar(6) > release + CLASS_VERSION_OFFSET) {
+                throw new IOException("it was compiled for a newer Java than " + release
+                        + ". Upgrade Java, or compile it with --release " + release);
+            }
+        }
+    }
+
+    private static String providerClass(Map<String, byte[]> entries) throws IOException {
+        List<String> names = new String(entries.getOrDefault(PROVIDER_FILE, new byte[0]), StandardCharsets.UTF_8)
+                .lines()
+                .map(line -> line.replaceAll("^\uFEFF|#.*", "").strip())
+                .filter(line -> !line.isEmpty())
+                .toList();
+        if (names.size() != 1
+                || !(entries.containsKey(JarClassLoader.entryName(names.get(0)))
+                        || JarClassLoader.mayBelongToPbft(names.get(0)))) {
+            throw new IOException("its file " + PROVIDER_FILE + " must name exactly one of its classes");
+        }
+        return names.get(0);
+    }
+
+    private static ServiceProvider instantiate(String name, Map<String, byte[]> entries) {
+        try {
+            return new JarClassLoader(entries)
+                    .loadClass(name)
+                    .asSubclass(ServiceProvider.class)
+                    .getConstructor()
+                    .newInstance();
+        } catch (ReflectiveOperationException | ClassCastException e) {
+            if (e.getCause() instanceof VirtualMachineError local) {
+                throw local;
+            }
+            // This message becomes a replicated result, so it must not change.
+            throw new IllegalStateException(
+                    "the jar's provider must be a public ServiceProvider with a working constructor without parameters", e);
+        }
+    }
+
+    public JarVersion version() {
+        return version;
+    }
+
+    /** Runs the jar's code to create its provider. Each call uses a new class loader, so providers share no static fields. */
+    public ServiceProvider newProvider() {
+        return providers.get();
+    }
+}

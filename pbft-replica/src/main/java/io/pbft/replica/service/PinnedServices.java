@@ -1,0 +1,207 @@
+package io.pbft.replica.service;
+
+import io.pbft.checkpoint.State;
+import io.pbft.checkpoint.StateView;
+import io.pbft.crypto.Bytes;
+import io.pbft.crypto.Digest;
+import io.pbft.protocol.ConfigException;
+import io.pbft.protocol.governance.Action;
+import io.pbft.protocol.service.JarVersion;
+import io.pbft.protocol.service.Service;
+import io.pbft.replica.Operation;
+import io.pbft.replica.StateMachine;
+import io.pbft.replica.VersionedService;
+import java.util.Comparator;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.TreeMap;
+import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.function.Supplier;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Runs the pinned jars that the replicated state names, for one replica or replay. Applications need this type only to write
+ * a layer; see {@link StateMachine#pinnedServices}.
+ *
+ * <p>No result depends on the content of the {@link JarStore}, because a missing jar stops execution. The messages of all
+ * {@link IllegalStateException}s become replicated results, so they must not change.
+ */
+public final class PinnedServices {
+    private final JarStore store;
+    private final AtomicBoolean claimed = new AtomicBoolean();
+
+    /** The loaded services by prefix. A replaced version becomes unreachable together with its class loader. */
+    private Map<Bytes, LoadedService> services = Map.of();
+
+    private volatile List<JarVersion> jarsInUse = List.of();
+
+    PinnedServices(JarStore store) {
+        this.store = store;
+    }
+
+    /** Internal. Returns the jars that can run here, including loaded ones whose files are gone. Thread-safe. */
+    public List<JarVersion> availableJars() {
+        return Stream.concat(jarsInUse.stream().filter(jar -> !jar.isRetired()), store.versions().stream())
+                .distinct()
+                .toList();
+    }
+
+    /** Internal. Returns whether the store holds this jar now. Thread-safe. */
+    public boolean holds(JarVersion jar) {
+        return store.find(jar.digest()).isPresent();
+    }
+
+    /** Internal. Prevents two running replicas from sharing this object, because they may be at different versions. */
+    public void claim() {
+        if (!claimed.compareAndSet(false, true)) {
+            throw new IllegalArgumentException(
+                    "a running replica already uses this state machine. Call Services.withJars once for each replica");
+        }
+    }
+
+    /** Internal. Reverses {@link #claim}. */
+    public void release() {
+        claimed.set(false);
+    }
+
+    /**
+     * Internal. Routes operations to the given jars, which must be those of the current state.
+     *
+     * @throws MissingJarError if the store lacks one of them
+     * @throws ConfigException if one of them cannot create its state machine
+     */
+    public void use(List<JarVersion> active) {
+        if (active.equals(jarsInUse)) {
+            return;
+        }
+        Map<Bytes, LoadedService> next = new TreeMap<>();
+        for (JarVersion jar : active) {
+            Bytes prefix = Service.prefix(jar.service());
+            LoadedService known = services.get(prefix);
+            next.put(prefix, known != null && known.jar().equals(jar) ? known : load(jar));
+        }
+        services = next;
+        jarsInUse = active;
+    }
+
+    private LoadedService load(JarVersion version) {
+        if (version.isRetired()) {
+            return new LoadedService(version, null);
+        }
+        PinnedJar jar = store.require(version);
+        try {
+            return new LoadedService(version, containErrors(() -> create(version, jar, jar.newProvider())));
+        } catch (RuntimeException e) {
+            // The jar has worked at its activation, so the cause may be local and must not become a result.
+            throw new ConfigException(
+                    "--service",
+                    "",
+                    "cannot start " + version.describe() + ": " + (e.getCause() == null ? e : e.getCause()));
+        }
+    }
+
+    private static StateMachine create(JarVersion version, PinnedJar jar, ServiceProvider provider) {
+        if (!jar.version().equals(version) || !version.service().equals(provider.name())) {
+            throw new IllegalStateException("the jar's manifest or provider does not match " + version.describe());
+        }
+        StateMachine machine = provider.create();
+        if (!machine.versionedServices().isEmpty()) {
+            throw new IllegalStateException("a pinned jar has one version, so it must not use Releases");
+        }
+        return machine;
+    }
+
+    /** Returns the state machine for a prefix, or null if that service has never had a pinned jar. */
+    @Nullable
+    StateMachine machineFor(Bytes prefix) {
+        return services.get(prefix);
+    }
+
+    /**
+     * Internal. Checks an approved change against the active jars, runs its migration, and returns the jars that are then
+     * active. If it throws an exception, the caller must roll back the state.
+     *
+     * @param state the state of all services
+     * @throws MissingJarError if the change is valid but the store lacks its jar. The state is then unchanged
+     */
+    public List<JarVersion> change(List<JarVersion> active, Action.ChangeJar change, State state) {
+        JarVersion next = change.next();
+        State own = ServiceState.ofService(state, Service.prefix(next.service()), false);
+        Optional<JarVersion> before = JarVersion.find(active, next.service());
+        int previous = before.map(JarVersion::version).orElseGet(() -> unpinnedVersion(own));
+        if ((previous > 0 && previous != change.previousVersion())
+                || !change.replaced().equals(before.map(JarVersion::digest).orElse(Digest.ZERO))
+                || before.equals(Optional.of(next))) {
+            throw new IllegalStateException("the change does not apply, because the service " + next.service()
+                    + (previous == 0 ? " does not exist" : " is at version " + previous)
+                    + before.map(jar -> jar.isRetired() ? " and retired" : " with the jar " + jar.digest().toHex())
+                            .orElse(""));
+        }
+        if (before.isEmpty() && active.size() == JarVersion.SERVICES_MAX) {
+            throw new IllegalStateException(
+                    "a cluster has at most " + JarVersion.SERVICES_MAX + " services with pinned jars");
+        }
+        PinnedJar jar = next.isRetired() ? null : store.require(next);
+        if (before.isEmpty()) {
+            own.delete(VersionedService.ACTIVE_VERSION_KEY);
+        }
+        if (jar != null) {
+            // These classes are discarded, so a replica that has restarted since has the same static fields.
+            containErrors(() -> {
+                ServiceProvider provider = jar.newProvider();
+                StateMachine machine = create(next, jar, provider);
+                if (previous > 0) {
+                    provider.migrate(own);
+                }
+                return machine;
+            });
+        }
+        return Stream.concat(active.stream().filter(other -> !other.service().equals(next.service())), Stream.of(next))
+                .sorted(Comparator.comparing(JarVersion::service))
+                .toList();
+    }
+
+    /** Returns the version whose data a service without a pinned jar has, or 0 if it has none. It consults no code. */
+    private static int unpinnedVersion(StateView state) {
+        return state.get(VersionedService.ACTIVE_VERSION_KEY)
+                .filter(value -> value.size() == Integer.BYTES)
+                .map(value -> Math.max(1, value.asReadOnlyBuffer().getInt()))
+                .orElseGet(() -> state.scan(Bytes.EMPTY, Bytes.EMPTY, 1).size());
+    }
+
+    /**
+     * Turns an error of the agreed code into a failure. Halting would stop all replicas for good, because the jar cannot be
+     * patched. The text omits the error's class, which differs between the first and later uses of a broken class.
+     */
+    private static <T> T containErrors(Supplier<T> code) {
+        try {
+            return code.get();
+        } catch (VirtualMachineError local) {
+            throw local;
+        } catch (Error e) {
+            throw new IllegalStateException("the service's code threw an Error, which the replicas have logged", e);
+        }
+    }
+
+    /** A service with its state machine, which is null if the service was retired. */
+    private record LoadedService(JarVersion jar, @Nullable StateMachine machine) implements StateMachine {
+        @Override
+        public Bytes apply(Operation operation, State state) {
+            return containErrors(() -> requireActive().apply(operation, state));
+        }
+
+        @Override
+        public Bytes query(Operation operation, StateView state) {
+            return containErrors(() -> requireActive().query(operation, state));
+        }
+
+        private StateMachine requireActive() {
+            if (machine == null) {
+                throw new IllegalArgumentException("the service " + jar.service() + " was retired");
+            }
+            return machine;
+        }
+    }
+}

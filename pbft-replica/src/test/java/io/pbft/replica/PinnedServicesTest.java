@@ -1,0 +1,287 @@
+package io.pbft.replica;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import io.pbft.checkpoint.State;
+import io.pbft.checkpoint.StateView;
+import io.pbft.checkpoint.store.MemoryStateStore;
+import io.pbft.crypto.Bytes;
+import io.pbft.crypto.Digest;
+import io.pbft.protocol.Administrators;
+import io.pbft.protocol.ConfigException;
+import io.pbft.protocol.Outcome;
+import io.pbft.protocol.Rights;
+import io.pbft.protocol.governance.Action;
+import io.pbft.protocol.membership.AdminOperation;
+import io.pbft.protocol.membership.JarChange;
+import io.pbft.protocol.membership.ServiceChange;
+import io.pbft.protocol.service.Bundle;
+import io.pbft.protocol.service.JarVersion;
+import io.pbft.protocol.service.Service;
+import io.pbft.protocol.service.Timer;
+import io.pbft.replica.core.Effect;
+import io.pbft.replica.core.Input;
+import io.pbft.replica.core.ResultBudget;
+import io.pbft.replica.kv.KvStateMachine;
+import io.pbft.replica.service.Bundles;
+import io.pbft.replica.service.JarStore;
+import io.pbft.replica.service.MissingJarError;
+import io.pbft.replica.service.PinnedJar;
+import io.pbft.replica.service.ServiceProvider;
+import io.pbft.replica.service.Services;
+import io.pbft.replica.service.Timers;
+import java.time.Duration;
+import java.util.List;
+import java.util.Map;
+import java.util.function.Consumer;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
+import org.junit.jupiter.api.Test;
+
+/** Executes changes of pinned jars as a replica does, but without a cluster. */
+class PinnedServicesTest {
+    private static final String NO_SERVICE = "this cluster has no service of that name";
+    private static final String ERROR = "the service's code threw an Error, which the replicas have logged";
+    private static final String DONE = "done";
+
+    private final PinnedJar first = jar(1, state -> state.put(Bytes.utf8("never"), Bytes.EMPTY));
+    private final PinnedJar second = jar(2, state -> state.put(Bytes.utf8("migrated"), Bytes.EMPTY));
+    private final JarStore jars = JarStore.of().add(first).add(second);
+    private final MemoryStateStore store = new MemoryStateStore(new MemoryStateStore.Disk());
+    private ActiveSettings settings = new ActiveSettings(store, Digest.ZERO);
+    private StateMachine machine = hosting(jars);
+    private long seq;
+
+    /** Stores each operation as a key, and returns its version with all keys. */
+    private record Log(int version, Consumer<State> migration) implements ServiceProvider, StateMachine {
+        @Override
+        public String name() {
+            return "log";
+        }
+
+        @Override
+        public StateMachine create() {
+            return Timers.over(this);
+        }
+
+        @Override
+        public void migrate(State state) {
+            migration.accept(state);
+        }
+
+        @Override
+        public Bytes apply(Operation operation, State state) {
+            state.put(operation.payload(), Bytes.EMPTY);
+            if (operation.payload().toUtf8().equals("crash")) {
+                throw new NoClassDefFoundError("Library");
+            }
+            return query(operation, state);
+        }
+
+        @Override
+        public Bytes query(Operation operation, StateView state) {
+            return Bytes.utf8(state.scan(Bytes.EMPTY, Bytes.EMPTY, 99).stream()
+                    .map(entry -> entry.key().toUtf8())
+                    .collect(Collectors.joining(" ", version + ": ", "")));
+        }
+    }
+
+    private static PinnedJar jar(int version, Consumer<State> migration) {
+        return PinnedJar.of("log", version, () -> new Log(version, migration));
+    }
+
+    private static Services hosting(JarStore held) {
+        return Services.of(new KvStateMachine()).withJars(held);
+    }
+
+    private static Bytes named(Bytes payload) {
+        return Service.prefix("log").concat(payload);
+    }
+
+    private static Effect.OperationCall write(String key) {
+        return new Effect.OperationCall(0, named(Bytes.utf8(key)), Rights.ALL);
+    }
+
+    private static Effect.OperationCall change(JarVersion next, Digest replaced) {
+        JarChange change = new JarChange(new Action.ChangeJar(next, replaced), 0);
+        return administer(new AdminOperation.ChangeJar(new JarChange.Approved(change, List.of())));
+    }
+
+    private static Effect.OperationCall activateRelease(String service, int from, int to) {
+        ServiceChange change = new ServiceChange(service, from, to, 0);
+        return administer(new AdminOperation.ActivateService(new ServiceChange.Approved(change, List.of())));
+    }
+
+    private static Effect.OperationCall administer(AdminOperation operation) {
+        return new Effect.OperationCall(Administrators.FIRST_ID, operation.encode(), Rights.ALL);
+    }
+
+    private Effect.OperationCall add() {
+        return change(first.version(), Digest.ZERO);
+    }
+
+    private Effect.OperationCall upgrade() {
+        return change(second.version(), first.version().digest());
+    }
+
+    /** Runs one batch, and returns the results as text. */
+    private List<String> run(Effect.OperationCall... calls) {
+        seq++;
+        List<Input.Result> results = new OperationRunner(machine, store, settings, failure -> {})
+                .run(new Effect.Execute(seq, seq, Digest.ZERO, List.of(calls), ResultBudget.UNBOUNDED));
+        return Stream.iterate(0, i -> i < calls.length, i -> i + 1)
+                .map(i -> calls[i].client() > 0 && results.get(i).outcome() == Outcome.EXECUTED
+                        ? DONE
+                        : results.get(i).content().toUtf8())
+                .toList();
+    }
+
+    private String query() {
+        return new OperationRunner(new QueryMeter(machine), store, settings, failure -> {})
+                .query(new Effect.RunQuery(0, 0, seq, seq, true, named(Bytes.utf8("?")), Rights.ALL))
+                .content()
+                .toUtf8();
+    }
+
+    private List<StateView.Entry> systemEntries() {
+        return settings.addToSystemChanges(Map.of()).entrySet().stream()
+                .map(entry -> new StateView.Entry(entry.getKey(), entry.getValue().orElseThrow()))
+                .toList();
+    }
+
+    @Test
+    void heldJarChangesNeitherResultsNorStateUntilItIsActivated() {
+        PinnedJar untouchable = PinnedJar.of("log", 1, () -> {
+            throw new OutOfMemoryError("the code ran");
+        });
+        for (StateMachine each :
+                List.of(Services.of(new KvStateMachine()), hosting(JarStore.of()), hosting(JarStore.of().add(untouchable)))) {
+            machine = each;
+            assertThat(run(write("a"), activateRelease("log", 1, 2)))
+                    .containsExactly(NO_SERVICE, "the replicas run a service without versions");
+            assertThat(query()).isEqualTo(NO_SERVICE);
+        }
+        assertThat(systemEntries()).isEmpty();
+    }
+
+    @Test
+    void operationsOfOneBatchSwitchAtTheActivationEvenBehindLayers() {
+        machine = Timers.over(Bundles.over(machine));
+        assertThat(run(write("a"), add(), write("b"), upgrade(), write("c")))
+                .containsExactly(NO_SERVICE, DONE, "1: b", DONE, "2: b c migrated");
+        assertThat(run(new Effect.OperationCall(0, Bundle.of(List.of(named(Bytes.utf8("d")))), Rights.ALL)).get(0))
+                .contains("2: b c d migrated");
+    }
+
+    @Test
+    void changeThatWasAppliedOrOvertakenFailsWithoutItsJar() {
+        run(add(), upgrade());
+        machine = hosting(JarStore.of().add(second));
+        JarVersion fourth = jar(4, state -> {}).version();
+        assertThat(run(add(), upgrade(), change(fourth, second.version().digest()), change(jar(3, state -> {}).version(), Digest.ZERO)))
+                .allMatch(text -> text.endsWith("log is at version 2 with the jar " + second.version().digest().toHex()));
+    }
+
+    @Test
+    void failedMigrationLeavesTheOldVersionAndItsData() {
+        run(add(), write("a"));
+        Map<String, Runnable> faults = Map.of(
+                "no rate",
+                () -> {
+                    throw new IllegalStateException("no rate");
+                },
+                ERROR,
+                () -> {
+                    throw new AssertionError("unreachable");
+                });
+        faults.forEach((message, fault) -> {
+            jars.add(jar(2, state -> {
+                state.delete(Bytes.utf8("a"));
+                fault.run();
+            }));
+            assertThat(run(upgrade())).containsExactly(message);
+            assertThat(query()).isEqualTo("1: a");
+        });
+        jars.add(second);
+        assertThat(run(upgrade(), write("a"))).containsExactly(DONE, "2: a migrated");
+    }
+
+    @Test
+    void errorOfTheAgreedCodeFailsTheOperationButAnErrorOfTheMachineHalts() {
+        assertThat(run(add(), write("crash"), write("a"))).containsExactly(DONE, ERROR, "1: a");
+        jars.add(jar(2, state -> {
+            throw new OutOfMemoryError();
+        }));
+        assertThatThrownBy(() -> run(upgrade())).isInstanceOf(OutOfMemoryError.class);
+    }
+
+    @Test
+    void jarThatContradictsTheChangeIsRejected() {
+        assertThat(run(change(new JarVersion("shop", 1, first.version().digest()), Digest.ZERO)))
+                .containsExactly("the jar's manifest or provider does not match version 1 of the service shop");
+        assertThat(settings.jars()).isEmpty();
+    }
+
+    @Test
+    void retiredServiceNeedsNoJarAndReturnsWithItsDataAndTimers() {
+        Bytes timer = Timer.SERVICE.encode(new Timer.Set("t", Duration.ofMillis(1), Bytes.utf8("fired")));
+        run(add(), write("a"), new Effect.OperationCall(0, named(timer), Rights.ALL));
+        Effect.OperationCall retire = change(JarVersion.retired("log", 1), first.version().digest());
+        assertThat(run(retire)).containsExactly(DONE);
+
+        machine = hosting(JarStore.of());
+        assertThat(run(write("b"))).containsExactly("the service log was retired");
+        assertThat(run(retire, add(), upgrade())).allMatch(text -> text.endsWith("is at version 1 and retired"));
+
+        machine = hosting(JarStore.of().add(second));
+        assertThat(run(change(second.version(), Digest.ZERO), write("c"))).containsExactly(DONE, "2: a c fired migrated");
+    }
+
+    @Test
+    void missingJarStopsExecutionAndIsNamed() {
+        run(add());
+        machine = hosting(JarStore.of().add(first));
+        assertThatThrownBy(() -> run(upgrade()))
+                .isInstanceOf(MissingJarError.class)
+                .hasMessageContainingAll("version 2 of the service log", second.version().digest().toHex(), "--service");
+
+        machine = hosting(JarStore.of().add(second));
+        assertThatThrownBy(() -> run(write("a"))).isInstanceOf(MissingJarError.class);
+        assertThatThrownBy(this::query).isInstanceOf(MissingJarError.class);
+        machine = Services.of(new KvStateMachine());
+        assertThatThrownBy(() -> run(write("a"))).isInstanceOf(ConfigException.class).hasMessageContaining("withJars");
+    }
+
+    @Test
+    void installedCheckpointSelectsTheJarInBothDirections() {
+        settings = new ActiveSettings(store, Digest.ZERO, List.of(first.version()));
+        List<StateView.Entry> before = systemEntries();
+        run(upgrade());
+        List<StateView.Entry> after = systemEntries();
+
+        settings.reload(List.of());
+        assertThat(query()).startsWith("1:");
+        // A replica of a later era does not know the genesis.
+        settings = new ActiveSettings(store, Digest.ZERO);
+        settings.reload(after);
+        assertThat(query()).startsWith("2:");
+        settings.reload(before);
+        assertThat(query()).startsWith("1:");
+    }
+
+    @Test
+    void serviceWithReleasesMovesToItsNextVersionAndThenNeedsNoOldCode() {
+        Releases old = Releases.of("log", 1, new Log(1, state -> {})).with(2, new Log(2, state -> {}), state -> {});
+        PinnedJar third = jar(3, state -> state.put(Bytes.utf8("moved"), Bytes.EMPTY));
+        machine = hosting(jars.add(third)).with("log", old);
+        assertThat(run(write("a"), add()).get(1)).endsWith("log is at version 1");
+        assertThat(run(activateRelease("log", 1, 2), change(third.version(), Digest.ZERO), write("b")))
+                .containsExactly(DONE, DONE, "3: a b moved");
+
+        Effect.OperationCall[] calls = {activateRelease("log", 1, 2), activateRelease("other", 1, 2), write("b")};
+        List<String> withOldCode = run(calls);
+        machine = hosting(jars);
+        assertThat(run(calls)).isEqualTo(withOldCode).doesNotContain(DONE);
+    }
+}
