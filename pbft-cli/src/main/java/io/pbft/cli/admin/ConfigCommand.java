@@ -4,10 +4,12 @@ import com.fasterxml.jackson.databind.node.ArrayNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.pbft.cli.governance.CharterReport;
 import io.pbft.cli.governance.OrganizationDirectory;
+import io.pbft.cli.service.ServiceListing;
 import io.pbft.cli.support.CliException;
 import io.pbft.cli.support.Exit;
 import io.pbft.cli.support.Failures;
 import io.pbft.cli.support.Json;
+import io.pbft.client.admin.internal.JarChanges;
 import io.pbft.client.admin.internal.PendingPlan;
 import io.pbft.client.admin.internal.RegistrySnapshot;
 import io.pbft.client.admin.internal.SettingsChanges;
@@ -26,6 +28,7 @@ import io.pbft.protocol.membership.AdminResult;
 import io.pbft.protocol.membership.Change;
 import io.pbft.protocol.membership.Plan;
 import io.pbft.protocol.membership.Registration;
+import io.pbft.protocol.membership.ServiceReport;
 import java.io.PrintWriter;
 import java.util.List;
 import java.util.Optional;
@@ -42,7 +45,7 @@ import picocli.CommandLine.Spec;
         name = "config",
         description = {
             "Show the active replicas, clients, administrators or organizations, keys, permissions,"
-                    + " settings and quotas.",
+                    + " services, settings and quotas.",
             "The configuration is replicated, and each change increments its number. The command"
                     + " also brings D up to date, which the offline review of proposals needs."
         },
@@ -96,6 +99,10 @@ public final class ConfigCommand implements Callable<Integer> {
             pending.ifPresent(plan -> document.set("pending", toJson(plan, snapshot)));
             settings.ifPresent(current -> document.set("settings", SettingsReport.toJson(current)));
             quotas.ifPresent(all -> all.stream().map(SettingsReport::toJson).forEach(document.putArray("quotas")::add));
+            List<ServiceReport.Entry> services = configNumber == 0 ? new JarChanges(session).services() : List.of();
+            if (configNumber == 0) {
+                ServiceListing.addTo(document.putArray("services"), services);
+            }
             if (showsCharter) {
                 document.set("charter", CharterReport.toJson(active));
                 new OrganizationDirectory(options.clusterDirectory()).saveLastConfig(document);
@@ -109,6 +116,7 @@ public final class ConfigCommand implements Callable<Integer> {
                                 : Failures.pluralize(snapshot.requiredSignatures(), "signature")
                                         + " of administrators"));
                 print(snapshot, eraStatus, replicas, origin, out);
+                services.forEach(service -> out.println(ServiceListing.describe(service)));
                 settings.ifPresent(current -> SettingsReport.print(current, out));
                 quotas.ifPresent(all -> all.forEach(quota -> out.println(SettingsReport.describe(quota))));
                 if (showsCharter) {

@@ -20,8 +20,8 @@ import picocli.CommandLine.Spec;
 /** {@code pbft service}. */
 @Command(
         name = "service",
-        description = "Disable or enable a built-in service.",
-        subcommands = {ServiceCommand.Disable.class, ServiceCommand.Enable.class})
+        description = "Try, activate or retire your own service, or disable or enable a built-in one.",
+        subcommands = {ServiceJarCommand.Activate.class, ServiceJarCommand.Retire.class, ServiceCommand.Disable.class, ServiceCommand.Enable.class})
 public final class ServiceCommand extends CommandGroup {
     abstract static class ToggleCommand implements Callable<Integer> {
         @Spec

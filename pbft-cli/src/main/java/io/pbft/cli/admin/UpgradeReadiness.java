@@ -4,8 +4,11 @@ import com.fasterxml.jackson.databind.node.ArrayNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.pbft.cli.cluster.ClusterDirectory;
 import io.pbft.cli.cluster.StatusCollector;
+import io.pbft.cli.service.ServiceListing;
 import io.pbft.cli.support.Json;
 import io.pbft.protocol.ClusterConfig;
+import io.pbft.protocol.Quorum;
+import io.pbft.protocol.membership.ServiceReport;
 import io.pbft.replica.server.status.HealthReport;
 import io.pbft.replica.server.status.ProbeResult;
 import io.pbft.replica.server.status.Versions;
@@ -97,6 +100,7 @@ record UpgradeReadiness(int activeVersion, List<ProbeResult> probeResults, Map<I
         document.put("inForce", activeVersion);
         document.put("newest", Versions.NEWEST_PROTOCOL);
         document.put("mayActivate", mayActivate());
+        ServiceListing.addTo(document.putArray("services"), services());
         ArrayNode list = document.putArray("replicas");
         for (ProbeResult seen : probeResults) {
             ObjectNode node = list.addObject().put("id", seen.id());
@@ -110,10 +114,30 @@ record UpgradeReadiness(int activeVersion, List<ProbeResult> probeResults, Map<I
                 node.put("inForce", health.versions().inForce());
                 node.put("service", health.versions().service());
                 health.versions().releases().forEach(node.putArray("releases")::add);
+                ServiceListing.addTo(node.putArray("jars"), serviceReport(seen).jars());
             }
             node.put("obstacle", obstacles.get(seen.id()));
         }
         return document;
+    }
+
+    private static ServiceReport serviceReport(ProbeResult seen) {
+        return seen.news() == null ? ServiceReport.NONE : seen.news().status().services();
+    }
+
+    private List<ServiceReport.Entry> services() {
+        return ServiceListing.of(
+                probeResults.stream().map(UpgradeReadiness::serviceReport).toList(), new Quorum(probeResults.size()));
+    }
+
+    /** Prints the active services, and the replicas that hold each pinned jar. */
+    private void printServices(PrintWriter out) {
+        services().forEach(service -> out.println(ServiceListing.describe(service)));
+        Map<String, List<Integer>> holders = new TreeMap<>();
+        for (ProbeResult seen : probeResults) {
+            serviceReport(seen).jars().forEach(jar -> holders.computeIfAbsent(jar.describe(), key -> new ArrayList<>()).add(seen.id()));
+        }
+        holders.forEach((jar, replicas) -> out.println("replicas " + replicas + " hold " + jar));
     }
 
     private static String describeService(Versions versions) {
@@ -141,6 +165,7 @@ record UpgradeReadiness(int activeVersion, List<ProbeResult> probeResults, Map<I
                                     obstacle))
                     .stripTrailing());
         }
+        printServices(out);
         if (isLatestVersionActive()) {
             out.println("Version " + activeVersion + " of the protocol is active. It is the latest version.");
         } else if (mayActivate()) {

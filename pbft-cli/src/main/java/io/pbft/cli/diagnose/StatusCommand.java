@@ -6,12 +6,14 @@ import io.pbft.cli.cluster.ClusterDirOption;
 import io.pbft.cli.cluster.ClusterDirectory;
 import io.pbft.cli.cluster.StatusCollector;
 import io.pbft.cli.cluster.StatusResult;
+import io.pbft.cli.service.ServiceListing;
 import io.pbft.cli.support.CliException;
 import io.pbft.cli.support.Exit;
 import io.pbft.cli.support.Failures;
 import io.pbft.cli.support.Json;
 import io.pbft.protocol.ClusterConfig;
 import io.pbft.protocol.Quorum;
+import io.pbft.protocol.membership.ServiceReport;
 import io.pbft.replica.LedgerStatus;
 import io.pbft.replica.PlainText;
 import io.pbft.replica.TransferReport;
@@ -83,6 +85,9 @@ public final class StatusCommand implements Callable<Integer> {
             Json.print(out, toJson(quorum, rows).put("preferredPrimary", preferred));
         } else {
             printTable(cluster, rows, out);
+            services(quorum, rows).stream()
+                    .filter(service -> !service.kind().equals(ServiceReport.BUILT_IN))
+                    .forEach(service -> out.println(ServiceListing.describe(service)));
             if (preferred != null) {
                 out.println("preferred primary: replica " + preferred
                         + (cluster.replica(preferred).isEmpty() ? ", which is not a member" : ""));
@@ -96,6 +101,15 @@ public final class StatusCommand implements Callable<Integer> {
                 + quorum.quorum() + ". Find the cause with: pbft doctor --dir " + directory.path());
     }
 
+    private static List<ServiceReport.Entry> services(Quorum quorum, List<StatusResult> rows) {
+        return ServiceListing.of(
+                rows.stream()
+                        .filter(row -> row.status() != null)
+                        .map(row -> row.requireStatus().services())
+                        .toList(),
+                quorum);
+    }
+
     private static ObjectNode toJson(Quorum quorum, List<StatusResult> rows) {
         ObjectNode document = Json.object();
         document.put("quorum", quorum.quorum());
@@ -103,6 +117,7 @@ public final class StatusCommand implements Callable<Integer> {
         document.put(
                 "reachable", rows.stream().filter(row -> row.status() != null).count());
         long furthest = highestExecuted(rows);
+        ServiceListing.addTo(document.putArray("services"), services(quorum, rows));
         ArrayNode replicas = document.putArray("replicas");
         for (StatusResult row : rows) {
             ObjectNode node = replicas.addObject();
@@ -145,6 +160,7 @@ public final class StatusCommand implements Callable<Integer> {
                     .put("repaired", status.disk().repaired())
                     .put("journalDamages", status.disk().journal().size());
             node.put("halted", status.halted());
+            ServiceListing.addTo(node.putArray("missingJars"), status.services().missingJars());
             LedgerStatus ledger = status.ledger();
             if (ledger != null) {
                 node.putObject("ledger")
@@ -235,6 +251,7 @@ public final class StatusCommand implements Callable<Integer> {
                     .forEach((replica, differences) -> out.println("         replica " + replica
                             + " has a different configuration: " + String.join("; ", differences)));
             status.concerns().forEach(concern -> out.println("         " + concern.text()));
+            status.services().missingJars().forEach(jar -> out.println("         lacks the jar with " + jar.describe()));
             LedgerStatus ledger = status.ledger();
             if (ledger != null && ledger.hasGaps()) {
                 out.println("         lacks " + ledger.describeGaps());

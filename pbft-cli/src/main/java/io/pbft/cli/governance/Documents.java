@@ -37,7 +37,8 @@ final class Documents {
                             .equals(Era.first(
                                             genesis.clusterId(),
                                             genesis.replicas().size())
-                                    .withCharter(genesis.charter()))
+                                    .withCharter(genesis.charter())
+.withGenesisJars(genesis.era().genesisJars()))
                     || !genesis.charter().exists()
                     || !genesis.clients().isEmpty()
                     || !ClusterIds.hasKnownGenesis(genesis.clusterId())) {

@@ -2,6 +2,7 @@ package io.pbft.cli.governance;
 
 import io.pbft.cli.cluster.ClusterDirOption;
 import io.pbft.cli.cluster.ClusterDirectory;
+import io.pbft.cli.service.ServiceFiles;
 import io.pbft.cli.support.CliException;
 import io.pbft.cli.support.CommandGroup;
 import io.pbft.cli.support.Exit;
@@ -45,7 +46,7 @@ public final class GenesisCommand extends CommandGroup {
                 "Each founder runs this with the same descriptors, in any order. Compare the"
                         + " fingerprints over a separate channel before you approve."
             },
-            footer = {"Example:", "  pbft genesis build --threshold 3 *.org > genesis"})
+            footer = {"Example:", "  pbft genesis build --threshold 3 --service bank-1.jar *.org > genesis"})
     static final class Build implements Callable<Integer> {
         @Spec
         private CommandSpec spec;
@@ -55,6 +56,10 @@ public final class GenesisCommand extends CommandGroup {
 
         @Option(names = "--parameter", paramLabel = "NAME=VALUE", description = "Set a protocol parameter. Repeatable.")
         private Map<String, Integer> parameters = new TreeMap<>();
+
+        /** Not a list of paths, which would default to {@code PBFT_SERVICE}. */
+        @Option(names = "--service", paramLabel = "JAR", description = "A pinned jar that is active from the start. Repeatable.")
+        private List<String> jars = List.of();
 
         @Parameters(
                 arity = "1..*",
@@ -77,7 +82,8 @@ public final class GenesisCommand extends CommandGroup {
                 genesis = Genesis.build(
                         files.stream().map(Documents::descriptor).toList(),
                         threshold,
-                        ParameterValues.fromArray(values));
+                        ParameterValues.fromArray(values),
+                        jars.stream().map(jar -> ServiceFiles.readPinned(Path.of(jar)).version()).toList());
             } catch (IllegalArgumentException e) {
                 throw CliException.usage("cannot build the genesis: " + e.getMessage(), e);
             }

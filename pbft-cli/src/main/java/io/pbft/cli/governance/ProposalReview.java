@@ -3,6 +3,7 @@ package io.pbft.cli.governance;
 import com.fasterxml.jackson.databind.JsonNode;
 import io.pbft.cli.support.Failures;
 import io.pbft.crypto.Bytes;
+import io.pbft.crypto.Digest;
 import io.pbft.crypto.PublicKey;
 import io.pbft.protocol.BuiltInService;
 import io.pbft.protocol.ClusterConfig;
@@ -179,6 +180,9 @@ final class ProposalReview {
                     activate.fromVersion(),
                     activate.toVersion());
             text.warn("An activation cannot be undone. A replica that lacks the version halts.");
+            text.warn("Unless the service is built in, this proposal does not name its code. A pinned jar would.");
+        } else if (action instanceof Action.ChangeJar change) {
+            describeJar(change);
         } else if (action instanceof Action.ChangeSettings change) {
             describeSettings(change);
         } else {
@@ -188,6 +192,22 @@ final class ProposalReview {
                             ? "the timers"
                             : "the timer " + ReviewText.quote(Bytes.utf8(cancel.name())))
                     + " of " + clientName(cancel.client()));
+        }
+    }
+
+    private void describeJar(Action.ChangeJar change) {
+        if (change.next().isRetired()) {
+            text.line("Retire the service " + change.next().service() + ", which keeps its data");
+        } else {
+            text.line("Activate " + change.next().describe());
+            text.jar(change.next());
+            text.warn("An activation cannot be undone. Give your replica the jar before you approve, or it will halt until it has it.");
+        }
+        String previous = "version " + change.previousVersion();
+        if (!change.replaced().equals(Digest.ZERO)) {
+            text.value("replaces", previous + " with sha256 " + change.replaced().toHex());
+        } else {
+            text.value("replaces", change.previousVersion() == 0 ? NONE : previous + ", if it exists and is retired or not pinned");
         }
     }
 

@@ -6,6 +6,7 @@ import io.pbft.protocol.Quorum;
 import io.pbft.protocol.governance.Charter;
 import io.pbft.protocol.governance.EraConfig;
 import io.pbft.protocol.governance.Organization;
+import io.pbft.protocol.service.JarVersion;
 import io.pbft.replica.server.doctor.CharterChecks;
 import java.io.PrintWriter;
 import java.util.ArrayList;
@@ -39,6 +40,12 @@ final class ReviewText {
 
     void warn(String text) {
         warnings.add("Warning: " + text);
+    }
+
+    /** Adds a jar's digest in the form of sha256sum, and warns about its power. */
+    void jar(JarVersion jar) {
+        value("sha256", jar.digest().toHex());
+        warn("A jar runs with all privileges of every replica. Build it from source that you have reviewed, and compare the output of sha256sum.");
     }
 
     /** Lists each organization with its keys and replicas. */

@@ -14,6 +14,7 @@ import io.pbft.protocol.governance.Organization;
 import io.pbft.protocol.governance.Proposal;
 import io.pbft.protocol.membership.Change.Approval;
 import io.pbft.protocol.membership.ParameterValues;
+import io.pbft.protocol.service.JarVersion;
 import io.pbft.protocol.wire.Addresses;
 import java.io.PrintWriter;
 import java.nio.file.Path;
@@ -101,6 +102,10 @@ record Signable(
                 text.line("Parameter " + ParameterValues.names().get(i) + " is " + values[i]
                         + " instead of the default " + defaults[i]);
             }
+        }
+        for (JarVersion jar : genesis.era().genesisJars()) {
+            text.line("Start with " + jar.describe());
+            text.jar(jar);
         }
         text.outcome(EraConfig.of(genesis));
         return text;

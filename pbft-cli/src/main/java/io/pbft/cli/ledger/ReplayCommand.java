@@ -31,12 +31,12 @@ import picocli.CommandLine.Spec;
         name = "replay",
         description = {
             "Execute the ledger again, and compare every outcome and the certified state root.",
-            "Exits with 1, and names the position, if a result differs. Only pbft ledger verify checks the client"
+            "Exits with 1, and names the position, if a result differs, and with 2 if a jar is missing. Only pbft ledger verify checks the client"
                     + " signatures."
         },
         footer = {
             "Examples:",
-            "  pbft ledger replay copy --genesis genesis.json --service bank.jar",
+            "  pbft ledger replay copy --genesis genesis.json --service jars/",
             "  pbft ledger replay copy --genesis genesis.json --backup monday.backup"
         })
 final class ReplayCommand implements Callable<Integer> {
@@ -73,7 +73,8 @@ final class ReplayCommand implements Callable<Integer> {
         try {
             return LedgerOptions.reportFailures(() -> replay(source, genesis, scheme, temporary.resolve("replay")));
         } catch (LedgerReplay.ReplayException e) {
-            throw CliException.failed("cannot reproduce the history: " + e.getMessage());
+            String message = (e.isMismatch() ? "cannot reproduce" : "cannot check") + " the history: " + e.getMessage();
+            throw e.getCause() == null ? CliException.failed(message) : CliException.usage(message, e);
         } finally {
             Directories.delete(temporary);
         }

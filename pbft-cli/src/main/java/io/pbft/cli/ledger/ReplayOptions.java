@@ -1,7 +1,7 @@
 package io.pbft.cli.ledger;
 
 import io.pbft.cli.run.BuiltInServices;
-import io.pbft.cli.service.ServiceJar;
+import io.pbft.cli.service.ServiceFiles;
 import io.pbft.cli.support.CliException;
 import io.pbft.cli.support.InputFile;
 import io.pbft.crypto.Ed25519;
@@ -23,8 +23,8 @@ import picocli.CommandLine.Option;
 public final class ReplayOptions {
     @Option(
             names = "--service",
-            paramLabel = "FILE.jar",
-            description = "A jar of services that the replicas run. Repeat it for several jars.")
+            paramLabel = "JAR|DIR",
+            description = "A service jar that the replicas have run, or a directory of pinned jars. Repeatable.")
     private List<Path> jarFiles = List.of();
 
     @Option(
@@ -37,10 +37,7 @@ public final class ReplayOptions {
     /** Opens a replay whose state is in {@code directory}. {@code checkBackup} verifies the header of the backup. */
     public LedgerReplay open(
             LedgerSource source, ClusterConfig genesis, Path directory, Consumer<BackupFile.Header> checkBackup) {
-        Services services = BuiltInServices.of(genesis);
-        for (Path file : jarFiles) {
-            services = ServiceJar.load(file).addTo(services);
-        }
+        Services services = ServiceFiles.of(jarFiles).forReplay(BuiltInServices.of(genesis));
         backupFile.map(InputFile::new).ifPresent(file -> {
             try (InputStream in = file.open()) {
                 ReplayBackup.load(in, directory, header -> {

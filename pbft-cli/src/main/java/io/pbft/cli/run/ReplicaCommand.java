@@ -53,7 +53,7 @@ import picocli.CommandLine.Spec;
             "Examples:",
             "  pbft replica --dir my-cluster --id 2",
             "  pbft replica --dir my-cluster --id 2 --rejoin     after its disk was lost",
-            "  pbft replica --dir my-bank --id 2 --service bank.jar",
+            "  pbft replica --dir my-bank --id 2 --service /usr/local/lib/pbft",
             "  pbft replica --dir /var/lib/pbft --pack replica-2.pack \\",
             "      --listen 0.0.0.0 --admin 0.0.0.0:9700",
             "",

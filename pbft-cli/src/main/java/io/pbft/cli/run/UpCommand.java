@@ -10,9 +10,11 @@ import io.pbft.cli.support.CliException;
 import io.pbft.cli.support.Exit;
 import io.pbft.cli.support.Failures;
 import io.pbft.cli.support.ShutdownSignal;
+import io.pbft.client.admin.AdminClient;
 import io.pbft.protocol.ClusterConfig;
 import io.pbft.protocol.Limits;
 import io.pbft.protocol.Quorum;
+import io.pbft.protocol.service.JarVersion;
 import io.pbft.replica.server.ReplicaFolder;
 import java.io.PrintWriter;
 import java.time.Duration;
@@ -37,7 +39,7 @@ import picocli.CommandLine.Spec;
         name = "up",
         description = {
             "Run all replicas of a cluster on this machine.",
-            "Creates the cluster first if D does not contain one.",
+            "Creates the cluster first if D does not contain one, and then activates the pinned jars that --service names as files.",
             "Each replica runs in a separate process, and Ctrl-C stops all of them. The command"
                     + " continues while a quorum is running, including replicas that you restarted with 'pbft"
                     + " replica'."
@@ -84,6 +86,9 @@ public final class UpCommand implements Callable<Integer> {
     @Mixin
     private ServiceOptions services;
 
+    /** The jars to activate once the replicas of a new cluster are up. */
+    private List<JarVersion> initialJars = List.of();
+
     /** An event for the command's thread: a replica that exited, or null for a shutdown request. */
     private record ExitEvent(@Nullable ReplicaProcess exitedReplica) {}
 
@@ -127,6 +132,7 @@ public final class UpCommand implements Callable<Integer> {
                     .withLedger(ledger));
             printMessage(
                     "created a cluster of " + InitCommand.describeQuorum(created.quorum()) + " in " + directory.path());
+            initialJars = services.firstVersions();
             return created;
         }
         ClusterConfig cluster = directory.readNewestConfig();
@@ -240,6 +246,12 @@ public final class UpCommand implements Callable<Integer> {
             if (!row.isRunning() || row.requireStatus().pid() != replica.pid()) {
                 return false;
             }
+        }
+        for (JarVersion jar : initialJars) {
+            try (AdminClient admin = AdminClient.fromDirectory(directory.path())) {
+                admin.activateJar(jar);
+            }
+            printMessage("activated " + jar.describe());
         }
         printMessage(Failures.pluralize(running.size(), "replica") + " are up. Try: pbft put --dir " + directory.path()
                 + " greeting hello");

@@ -33,7 +33,7 @@ import java.util.zip.CheckedInputStream;
 import java.util.zip.ZipException;
 
 /**
- * A jar from {@code --service} and the providers in it. Each instance has its own class loader, which stays open for
+ * A jar from {@code --service} that is not pinned, and the providers in it. Each instance has its own class loader, which stays open for
  * the life of the process. The classes of pbft and its libraries take precedence over copies in the jar.
  */
 public final class ServiceJar {
@@ -139,7 +139,7 @@ public final class ServiceJar {
      * Creates a provider's state machine with exactly one {@link Releases}. An unversioned state machine becomes
      * version 1, so that it halts instead of running on the state of a later version.
      */
-    private StateMachine createStateMachine(ServiceProvider provider) {
+    StateMachine createStateMachine(ServiceProvider provider) {
         String name = provider.name();
         StateMachine machine = Objects.requireNonNull(provider.create(), "create() returned null");
         List<String> versioned =

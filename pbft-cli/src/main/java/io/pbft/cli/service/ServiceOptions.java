@@ -1,6 +1,7 @@
 package io.pbft.cli.service;
 
 import io.pbft.cli.support.CliException;
+import io.pbft.protocol.service.JarVersion;
 import io.pbft.replica.StateMachine;
 import io.pbft.replica.kv.KvStateMachine;
 import io.pbft.replica.server.config.JarServices;
@@ -8,21 +9,25 @@ import io.pbft.replica.server.config.ServiceBuild;
 import io.pbft.replica.service.Services;
 import java.nio.file.Path;
 import java.util.ArrayList;
+import java.util.Comparator;
 import java.util.List;
+import java.util.Map;
+import java.util.TreeMap;
+import java.util.function.BinaryOperator;
 import picocli.CommandLine.Option;
 
 /** The options that add the user's services to a replica. */
 public final class ServiceOptions {
     @Option(
             names = "--service",
-            paramLabel = "FILE.jar",
-            description = "Also run the services in this jar. Repeat it for several jars. All replicas need the same"
-                    + " jars at every start.")
+            paramLabel = "JAR|DIR",
+            description = "Hold this service jar, or the pinned jars in this directory, including those added later."
+                    + " A pinned jar runs only once the cluster has activated it. Repeatable.")
     private List<Path> jarFiles = List.of();
 
     @Option(
             names = "--allow-service-change",
-            description = "Start although the jars differ from those of the last start. They must still match the"
+            description = "Start although the unpinned jars differ from those of the last start. They must still match the"
                     + " jars of the peers. Recent operations are executed again with the new code.")
     private boolean jarChangeAllowed;
 
@@ -32,9 +37,10 @@ public final class ServiceOptions {
      * @throws CliException if a jar cannot be loaded
      */
     public StateMachine load(Services builtIn) {
-        Services all = builtIn;
+        ServiceFiles files = ServiceFiles.of(jarFiles);
+        Services all = builtIn.withJars(files.store());
         List<ServiceBuild> builds = new ArrayList<>();
-        for (Path file : jarFiles) {
+        for (Path file : files.releasesJars()) {
             ServiceJar jar = ServiceJar.load(file);
             all = jar.addTo(all);
             builds.addAll(jar.builds());
@@ -45,6 +51,15 @@ public final class ServiceOptions {
     /** @throws CliException if a jar cannot be loaded */
     public void requireLoadable() {
         load(Services.of(new KvStateMachine()));
+    }
+
+    /** Returns the earliest version of each service among the pinned jars that were named as files. */
+    public List<JarVersion> firstVersions() {
+        Map<String, JarVersion> first = new TreeMap<>();
+        for (JarVersion jar : ServiceFiles.of(jarFiles).pinnedFiles()) {
+            first.merge(jar.service(), jar, BinaryOperator.minBy(Comparator.comparing(JarVersion::version)));
+        }
+        return List.copyOf(first.values());
     }
 
     /** Returns these options as arguments for a child process. */

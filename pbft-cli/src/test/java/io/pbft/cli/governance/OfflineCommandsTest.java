@@ -20,6 +20,7 @@ import io.pbft.protocol.Rights;
 import io.pbft.protocol.governance.Action;
 import io.pbft.protocol.governance.ClientRecord;
 import io.pbft.protocol.governance.Proposal;
+import io.pbft.protocol.service.JarVersion;
 import java.io.IOException;
 import java.io.PrintWriter;
 import java.io.StringWriter;
@@ -213,6 +214,7 @@ class OfflineCommandsTest {
         Action addition = new Action.AddReplica("acme", new ReplicaInfo(4, "host", 5, KEY));
         Action schedule = new Action.SetRecovery(60, 120);
         Action agent = new Action.SetRecoveryAgent(1, KEY);
+        Digest jar = Digest.of(Bytes.utf8("jar"));
         Map<List<Action>, String> expected = Map.ofEntries(
                 Map.entry(
                         List.of(new Action.Admit("erie", KEY, ClusterDirectory.placeholderKey())),
@@ -243,6 +245,12 @@ class OfflineCommandsTest {
                 Map.entry(List.of(new Action.RevokeClient(7, "acme")), "acme, whose approval is sufficient"),
                 Map.entry(List.of(new Action.SetQuota(7, 0)), "before unknown here"),
                 Map.entry(List.of(new Action.ActivateService("bank", 1, 2)), "bank before 1 after 2"),
+                Map.entry(
+                        List.of(new Action.ChangeJar(new JarVersion("bank", 2, jar), Digest.ZERO)),
+                        "Activate version 2 of the service bank sha256 " + jar.toHex() + " replaces version 1, if it exists"),
+                Map.entry(
+                        List.of(new Action.ChangeJar(JarVersion.retired("bank", 2), jar)),
+                        "keeps its data replaces version 2 with sha256 " + jar.toHex()),
                 Map.entry(List.of(new Action.ChangeSettings(0, 5, Set.of())), "after 5 bytes"),
                 Map.entry(List.of(new Action.CancelTimers(7, "rent")), "Cancel the timer \"rent\" of client 7"));
         expected.forEach((actions, text) ->

@@ -24,7 +24,7 @@ class ServiceJarTest {
     @Test
     void unusableFileIsRejectedBeforeAClusterIsCreated() throws IOException {
         assertRejected(temp.resolve("absent.jar"), "there is no such file");
-        assertRejected(temp, "it is a directory");
+        assertRejected(jar(Map.of("META-INF/MANIFEST.MF", "Pbft-Service: echo\n")), "Pbft-Service-Version: 1");
         assertRejected(Files.writeString(temp.resolve("page.jar"), "<html>"), "not an intact jar");
         byte[] whole = Files.readAllBytes(TestJars.of(temp, TestJars.First.class));
         assertRejected(Files.write(temp.resolve("cut.jar"), Arrays.copyOf(whole, whole.length - 30)), "intact jar");

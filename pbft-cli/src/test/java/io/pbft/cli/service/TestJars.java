@@ -3,18 +3,23 @@ package io.pbft.cli.service;
 import io.pbft.checkpoint.State;
 import io.pbft.checkpoint.StateView;
 import io.pbft.crypto.Bytes;
+import io.pbft.crypto.Digest;
 import io.pbft.protocol.service.Service;
 import io.pbft.replica.Operation;
 import io.pbft.replica.Releases;
 import io.pbft.replica.StateMachine;
 import io.pbft.replica.service.ServiceProvider;
 import java.io.IOException;
+import java.io.InputStream;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.LocalDateTime;
 import java.util.Map;
 import java.util.Optional;
+import java.util.TreeMap;
 import java.util.function.Supplier;
+import java.util.jar.JarFile;
 import java.util.random.RandomGenerator;
 import java.util.zip.ZipEntry;
 import java.util.zip.ZipOutputStream;
@@ -30,11 +35,37 @@ public final class TestJars {
         return write(directory.resolve(provider.getSimpleName() + ".jar"), Map.of(PROVIDERS, provider.getName()));
     }
 
+    /** Writes the pinned jar {@code echo-VERSION.jar}, whose service returns {@code answer}. */
+    public static Path pinned(Path directory, int version, String answer) throws IOException {
+        return write(Files.createDirectories(directory).resolve("echo-" + version + ".jar"), pinnedEntries(version, answer));
+    }
+
+    static Map<String, String> pinnedEntries(int version, String answer) throws IOException {
+        try (InputStream code = TestJars.class.getResourceAsStream("PinnedEcho.class")) {
+            return new TreeMap<>(Map.of(
+                    JarFile.MANIFEST_NAME,
+                    "Pbft-Service: echo\r\nPbft-Service-Version: " + version + "\r\n",
+                    PROVIDERS,
+                    "# The provider\r\n" + PinnedEcho.class.getName() + "\r\n",
+                    "io/pbft/cli/service/PinnedEcho.class",
+                    new String(code.readAllBytes(), StandardCharsets.ISO_8859_1),
+                    "answer",
+                    answer));
+        }
+    }
+
+    static String sha256(Path file) throws IOException {
+        return Digest.of(Files.readAllBytes(file)).toHex();
+    }
+
+    /** Writes a jar. Each character of an entry becomes one byte, and equal entries give an equal file. */
     static Path write(Path file, Map<String, String> entries) throws IOException {
         try (ZipOutputStream out = new ZipOutputStream(Files.newOutputStream(file))) {
             for (Map.Entry<String, String> entry : entries.entrySet()) {
-                out.putNextEntry(new ZipEntry(entry.getKey()));
-                out.write(entry.getValue().getBytes(StandardCharsets.UTF_8));
+                ZipEntry next = new ZipEntry(entry.getKey());
+                next.setTimeLocal(LocalDateTime.of(2020, 1, 1, 0, 0));
+                out.putNextEntry(next);
+                out.write(entry.getValue().getBytes(StandardCharsets.ISO_8859_1));
             }
         }
         return file;
@@ -84,6 +115,14 @@ public final class TestJars {
         @Override
         public StateMachine create() {
             return Releases.of("echo", 1, new Echo(() -> "one")).with(2, new Echo(() -> "two"), state -> {});
+        }
+    }
+
+    /** Changes a result of version 1, as a new operation in a shared type does. */
+    public static final class BothWithAChangedFirst extends First {
+        @Override
+        public StateMachine create() {
+            return Releases.of("echo", 1, new Echo(() -> "changed")).with(2, new Echo(() -> "two"), state -> {});
         }
     }
 

@@ -1,0 +1,94 @@
+package io.pbft.cli.admin;
+
+import io.pbft.cli.governance.ProposeOptions;
+import io.pbft.cli.service.ServiceFiles;
+import io.pbft.cli.service.ServiceListing;
+import io.pbft.cli.support.Exit;
+import io.pbft.cli.support.Json;
+import io.pbft.client.admin.AdminClient;
+import io.pbft.client.admin.internal.JarChanges;
+import io.pbft.protocol.governance.Action;
+import io.pbft.protocol.membership.ServiceReport;
+import io.pbft.protocol.service.JarVersion;
+import java.io.PrintWriter;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.concurrent.Callable;
+import java.util.function.Function;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
+import picocli.CommandLine.Model.CommandSpec;
+import picocli.CommandLine.Parameters;
+import picocli.CommandLine.Spec;
+
+/** {@code pbft service activate} and {@code pbft service retire}. */
+abstract class ServiceJarCommand implements Callable<Integer> {
+    @Spec
+    private CommandSpec spec;
+
+    @Mixin
+    private AdminOptions options;
+
+    @Mixin
+    private ProposeOptions proposal;
+
+    int run(Function<AdminClient, Action> proposed, Function<JarChanges, Action.ChangeJar> direct) {
+        if (proposal.isRequested()) {
+            return proposal.write(admin -> List.of(proposed.apply(admin)));
+        }
+        ServiceReport.Entry result;
+        try (AdminSession session = options.connect()) {
+            JarChanges changes = new JarChanges(session);
+            Action.ChangeJar change = direct.apply(changes);
+            changes.apply(change, options.dryRun());
+            result = ServiceReport.Entry.of(change.next());
+        }
+        PrintWriter out = spec.commandLine().getOut();
+        if (options.json()) {
+            Json.print(out, ServiceListing.toJson(result).put("changed", !options.dryRun()));
+        } else {
+            out.println(options.dryRun() ? "The change is possible. Nothing was changed." : ServiceListing.describe(result));
+        }
+        return Exit.OK;
+    }
+
+    @Command(
+            name = "activate",
+            description = {
+                "Add a service, or upgrade it to its next version, by the digest of a pinned jar.",
+                "The command neither runs nor uploads the jar. Each operator puts it where their replica's --service finds it."
+                        + " An activation cannot be undone."
+            },
+            footer = {
+                "Examples:",
+                "  pbft service activate --dir D bank-2.jar",
+                "  pbft service activate --dir D bank-2.jar --propose change.proposal"
+            })
+    static final class Activate extends ServiceJarCommand {
+        @Parameters(index = "0", paramLabel = "JAR", description = "The jar, whose manifest names the service and version.")
+        private Path file;
+
+        @Override
+        public Integer call() {
+            JarVersion jar = ServiceFiles.readPinned(file).version();
+            return run(admin -> admin.jarActivation(jar), changes -> changes.activation(jar));
+        }
+    }
+
+    @Command(
+            name = "retire",
+            description = {
+                "Make all replicas reject the requests of your own service, so that they no longer need its jar.",
+                "The service keeps its data and timers. Only a jar with its next version can bring it back."
+            },
+            footer = {"Example:", "  pbft service retire --dir D bank"})
+    static final class Retire extends ServiceJarCommand {
+        @Parameters(index = "0", paramLabel = "NAME", description = "The service.")
+        private String name;
+
+        @Override
+        public Integer call() {
+            return run(admin -> admin.retirement(name), changes -> changes.retirement(name));
+        }
+    }
+}

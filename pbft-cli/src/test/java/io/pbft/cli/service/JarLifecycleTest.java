@@ -1,0 +1,325 @@
+package io.pbft.cli.service;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import io.pbft.cli.CommandRun;
+import io.pbft.cli.Eventually;
+import io.pbft.cli.run.BuiltInServices;
+import io.pbft.cli.support.Exit;
+import io.pbft.cli.support.Json;
+import io.pbft.client.ClientConfig;
+import io.pbft.client.OperationFailedException;
+import io.pbft.client.PbftClient;
+import io.pbft.crypto.Bytes;
+import io.pbft.crypto.Digest;
+import io.pbft.crypto.Ed25519;
+import io.pbft.protocol.ClusterConfig;
+import io.pbft.protocol.ProtocolParameters;
+import io.pbft.replica.StateMachine;
+import io.pbft.replica.ledger.LedgerReader;
+import io.pbft.replica.ledger.LedgerSource;
+import io.pbft.replica.server.NewCluster;
+import io.pbft.replica.server.ReplicaServer;
+import io.pbft.replica.server.ServerOptions;
+import io.pbft.replica.server.net.FreePorts;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.TreeMap;
+import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.stream.Stream;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.api.io.TempDir;
+import picocli.CommandLine;
+
+/** Takes services through their versions with the commands, on real replicas in this process. */
+@Tag("slow")
+@Timeout(180)
+class JarLifecycleTest {
+    private static final List<String> ORGANIZATIONS = List.of("a", "b", "c", "d");
+
+    private final Map<Integer, ReplicaServer> running = new TreeMap<>();
+    private final List<Throwable> halts = new CopyOnWriteArrayList<>();
+
+    @TempDir
+    private Path temp;
+
+    private ClientConfig client;
+    private int files;
+
+    @AfterEach
+    void stopReplicas() {
+        running.values().forEach(ReplicaServer::close);
+        assertThat(halts).isEmpty();
+    }
+
+    @Test
+    void organizationsAgreeOnEachJarAndALateReplicaContinuesByItself() throws IOException {
+        Path first = TestJars.pinned(temp.resolve("audit"), 1, "one");
+        Path second = TestJars.pinned(temp.resolve("build"), 2, "two");
+        Path a = temp.resolve("a");
+        found(first);
+        assertThat(call()).isEqualTo("one");
+
+        Path proposal = propose("service", "activate", second);
+        assertThat(run("proposal", "show", "--dir", temp.resolve("b"), proposal))
+                .contains("version 2 of the service echo", TestJars.sha256(second), TestJars.sha256(first));
+        TestJars.pinned(jars(0), 2, "two");
+        TestJars.pinned(jars(1), 2, "two");
+        TestJars.pinned(jars(2), 2, "unapproved");
+        assertThat(submit(proposal).err()).contains("replica 2 lacks the jar; replica 3 lacks the jar");
+        assertThat(run("upgrade", "status", "--dir", a))
+                .contains("service echo: version 1, sha256 " + TestJars.sha256(first))
+                .contains("replicas [0, 1] hold version 2 of the service echo (sha256 " + TestJars.sha256(second));
+        assertThat(call()).isEqualTo("one");
+
+        TestJars.pinned(jars(2), 2, "two");
+        assertThat(submit(proposal).exit()).isZero();
+        assertThat(call()).isEqualTo("two");
+        awaitHalt(3, second);
+        assertThat(run("status", "--dir", a)).contains("halted: version 2", "service echo: version 2, sha256 ");
+        for (List<String> command : List.of(List.of("status"), List.of("config"), List.of("upgrade", "status"))) {
+            JsonNode services = Json.parse(run(Stream.concat(command.stream(), Stream.of("--dir", a, "--json")).toArray()))
+                    .path("services");
+            assertThat(services.findValuesAsText("name")).containsExactly("echo", "etcd", "guest", "zookeeper");
+            assertThat(services.get(0).path("sha256").asText()).isEqualTo(TestJars.sha256(second));
+        }
+
+        TestJars.pinned(jars(3), 2, "two");
+        awaitCaughtUp(3);
+        certify(a);
+        running.remove(2).close();
+        assertThat(call()).isEqualTo("two");
+        assertThat(submit(propose("service", "retire", "echo")).exit()).isZero();
+        assertThat(call()).isEqualTo("the service echo was retired");
+        assertThat(System.getProperty(PinnedEcho.RAN + "unapproved")).isNull();
+
+        certify(a);
+        CommandRun incomplete = replay(a, first.getParent());
+        assertThat(incomplete.exit()).isEqualTo(Exit.USAGE);
+        assertThat(incomplete.err()).contains("cannot check", "version 2", TestJars.sha256(second)).doesNotContain("wrong");
+        assertReplays(a, first.getParent(), second);
+    }
+
+    @Test
+    void serviceWithReleasesMovesToPinnedJarsWithoutDowntime() throws IOException {
+        Path dir = createCluster();
+        Path first = TestJars.of(temp, TestJars.First.class);
+        Path both = TestJars.of(temp, TestJars.BothWithAChangedFirst.class);
+        Path third = TestJars.pinned(jars(0), 3, "three");
+        for (int id = 0; id < 4; id++) {
+            start(dir, id, first);
+        }
+        assertThat(call()).isEqualTo("one");
+        certify(dir);
+        for (int id = 3; id >= 0; id--) {
+            start(dir, id, both, jars(0));
+        }
+        assertThat(CommandRun.of("service", "activate", "--dir", dir, third).err()).contains("must have version 2");
+        run("upgrade", "activate", "--dir", dir, "--service", "echo=2");
+        assertThat(call()).isEqualTo("two");
+        assertThat(run("config", "--dir", dir)).contains("echo: version 2, not pinned, sha256 " + TestJars.sha256(both));
+        assertThat(run("service", "activate", "--dir", dir, third)).contains(TestJars.sha256(third));
+        assertThat(call()).isEqualTo("three");
+
+        certify(dir);
+        for (int id = 3; id >= 0; id--) {
+            start(dir, id, jars(0));
+            assertThat(call()).isEqualTo("three");
+            awaitCaughtUp(id);
+            assertThat(running.get(id).status().otherConfigurations()).isEmpty();
+        }
+
+        certify(dir);
+        assertReplays(dir, both, jars(0), first);
+        for (CommandRun incomplete : List.of(replay(dir, jars(0)), replay(dir, both, jars(0)), replay(dir, first, jars(0)))) {
+            assertThat(incomplete.exit()).isNotZero();
+            assertThat(incomplete.err()).contains("cannot check", "echo").doesNotContain("wrong");
+        }
+    }
+
+    @Test
+    void addedServiceReplaysAndSurvivesARestoreAndAStateTransfer() throws IOException {
+        Path dir = createCluster();
+        Path first = TestJars.pinned(jars(0), 1, "one");
+        Files.createDirectories(jars(3));
+        for (int id = 0; id < 4; id++) {
+            start(dir, id, jars(id < 3 ? 0 : 3));
+        }
+        assertThat(call()).isEqualTo("this cluster has no service of that name");
+        assertThat(CommandRun.of("service", "activate", "--dir", dir, first).err()).contains("replica 3 lacks the jar");
+        Path late = TestJars.pinned(jars(3), 1, "one");
+        assertThat(run("service", "activate", "--dir", dir, first, "--dry-run")).contains("Nothing was changed");
+        run("service", "activate", "--dir", dir, first);
+        assertThat(call()).isEqualTo("one");
+        Path backup = certify(dir);
+        assertReplays(dir, first);
+
+        running.values().forEach(ReplicaServer::close);
+        running.clear();
+        Path restored = temp.resolve("restored");
+        List<Object> restore = new ArrayList<>(List.of("restore", "--dir", restored, backup));
+        FreePorts.reserveOn("127.0.0.1", 4).forEach(port -> restore.add("--replica=127.0.0.1:" + port));
+        run(restore.toArray());
+        client = ClientConfig.fromDirectory(restored, 0);
+        for (int id = 0; id < 3; id++) {
+            start(restored, id, jars(0));
+        }
+        assertThat(call()).isEqualTo("one");
+
+        // The activation precedes the restored cluster, so only a state transfer can reveal it to replica 3.
+        Files.delete(late);
+        Path lost = Files.move(restored.resolve("replica-3"), temp.resolve("lost"));
+        Files.move(lost.resolve("key.pem"), Files.createDirectory(restored.resolve("replica-3")).resolve("key.pem"));
+        start(restored, 3, ServerOptions.DEFAULT.withRejoin(true), jars(3));
+        Eventually.holds("replica 3 executes", () -> call().equals("one") && running.get(3).status().halted() != null);
+        awaitHalt(3, first);
+        assertThat(run("status", "--dir", restored)).contains("lacks the jar with version 1 of the service echo");
+        TestJars.pinned(jars(3), 1, "one");
+        awaitCaughtUp(3);
+    }
+
+    @Test
+    void twoReplicasCannotShareTheJarsThatTheyHaveLoaded() {
+        Path dir = createCluster();
+        StateMachine shared = new ServiceOptions().load(BuiltInServices.of(client.cluster()));
+        running.put(0, ReplicaServer.fromDirectory(dir, 0, shared));
+        assertThatThrownBy(() -> ReplicaServer.fromDirectory(dir, 1, shared)).hasMessageContaining("once for each replica");
+        running.remove(0).close();
+        running.put(1, ReplicaServer.fromDirectory(dir, 1, shared));
+    }
+
+    private Path createCluster() {
+        Path dir = temp.resolve("cluster");
+        NewCluster.local(4).withParameters(ProtocolParameters.NEW_CLUSTER.toBuilder().ledger(1).build()).in(dir);
+        client = ClientConfig.fromDirectory(dir, 0);
+        return dir;
+    }
+
+    /** Founds and starts a cluster of four organizations, and registers a client. */
+    private void found(Path jar) throws IOException {
+        List<Integer> ports = List.copyOf(FreePorts.reserveOn("127.0.0.1", 4));
+        List<Object> build = new ArrayList<>(List.of("genesis", "build", "--threshold=3", "--parameter=ledger=1", "--service", jar));
+        for (int id = 0; id < 4; id++) {
+            String name = ORGANIZATIONS.get(id);
+            build.add(save(run("org", "create", "--dir", temp.resolve(name), "--name", name, "--replica", "127.0.0.1:" + ports.get(id))));
+        }
+        Path genesis = save(run(build.toArray()));
+        assertThat(run("proposal", "show", "--dir", temp.resolve("a"), genesis)).contains(TestJars.sha256(jar));
+        List<Path> approvals = approve("genesis", genesis);
+        for (int id = 0; id < 4; id++) {
+            Path dir = temp.resolve(ORGANIZATIONS.get(id));
+            run(Stream.concat(Stream.of("genesis", "install", "--dir", dir, genesis), approvals.stream()).toArray());
+            TestJars.pinned(jars(id), 1, "one");
+            start(dir, id, jars(id));
+        }
+        Bytes secret = Digest.of(Bytes.utf8("client")).toBytes();
+        assertThat(submit(propose("client", "add", "--public-key", new Ed25519().signer(secret).publicKey())).exit()).isZero();
+        client = ClientConfig.of(config(temp.resolve("a")), 0, secret);
+    }
+
+    private Path propose(Object... command) {
+        Path file = temp.resolve("file-" + files++);
+        run(Stream.concat(Stream.of(command), Stream.of("--dir", temp.resolve("a"), "--propose", file)).toArray());
+        return file;
+    }
+
+    private List<Path> approve(String kind, Path file) throws IOException {
+        List<Path> approvals = new ArrayList<>();
+        for (String name : ORGANIZATIONS) {
+            approvals.add(save(run(kind, "approve", "--dir", temp.resolve(name), file)));
+        }
+        return approvals;
+    }
+
+    private CommandRun submit(Path proposal) throws IOException {
+        Stream<Object> command = Stream.of("proposal", "submit", "--dir", temp.resolve("a"), proposal);
+        return CommandRun.of(Stream.concat(command, approve("proposal", proposal).stream()).toArray());
+    }
+
+    private Path save(String text) throws IOException {
+        return Files.writeString(temp.resolve("file-" + files++), text);
+    }
+
+    private Path jars(int id) {
+        return temp.resolve("jars-" + id);
+    }
+
+    private static ClusterConfig config(Path dir) {
+        return ClusterConfig.read(dir.resolve("cluster.json"), new Ed25519());
+    }
+
+    private void start(Path dir, int id, Path... services) {
+        start(dir, id, ServerOptions.DEFAULT, services);
+    }
+
+    private void start(Path dir, int id, ServerOptions options, Path... services) {
+        if (running.containsKey(id)) {
+            running.remove(id).close();
+        }
+        StateMachine machine = CommandLine.populateCommand(new ServiceOptions(), serviceOptions(services))
+                .load(BuiltInServices.of(config(dir)));
+        running.put(id, ReplicaServer.fromDirectory(dir, id, machine, options.withOnHalt(halts::add)));
+    }
+
+    private static String[] serviceOptions(Path... services) {
+        return Stream.of(services).map(path -> "--service=" + path).toArray(String[]::new);
+    }
+
+    private String call() {
+        try (PbftClient connected = PbftClient.connect(client)) {
+            return connected.call(TestJars.CALL).result().toUtf8();
+        } catch (OperationFailedException e) {
+            return e.getMessage();
+        }
+    }
+
+    private void awaitHalt(int id, Path jar) throws IOException {
+        Eventually.holds("replica " + id + " halts", () -> running.get(id).status().halted() != null);
+        assertThat(running.get(id).status().halted()).contains(TestJars.sha256(jar), jars(id) + ". Obtain that jar");
+    }
+
+    private void awaitCaughtUp(int id) {
+        long executed = running.values().stream().mapToLong(replica -> replica.status().lastExecuted()).max().orElseThrow();
+        Eventually.holds(
+                "replica " + id + " catches up",
+                () -> running.get(id).status().state().equals("NORMAL") && running.get(id).status().lastExecuted() >= executed);
+    }
+
+    /** Takes a backup, and waits until all replicas have its checkpoint and replica 0 has certified its ledger. */
+    private Path certify(Path dir) {
+        Path backup = temp.resolve("file-" + files++);
+        long seq = Json.parse(run("backup", "--dir", dir, "--id", 0, backup, "--json")).required("seq").asLong();
+        Eventually.holds(
+                "the checkpoint is stable",
+                () -> running.values().stream().allMatch(replica -> replica.status().stableCheckpoint() >= seq));
+        LedgerReader ledger = new LedgerReader(LedgerSource.open(dir.resolve("replica-0/ledger").toString()));
+        Eventually.holds("the ledger has its head", () -> ledger.head().join().seq() >= seq);
+        return backup;
+    }
+
+    private CommandRun replay(Path dir, Path... services) {
+        Stream<Object> command = Stream.of(
+                "ledger", "replay", dir.resolve("replica-0/ledger"), "--genesis", dir.resolve("cluster.json"), "--work-dir", temp);
+        return CommandRun.of(Stream.concat(command, Stream.of(serviceOptions(services))).toArray());
+    }
+
+    private void assertReplays(Path dir, Path... services) {
+        CommandRun replay = replay(dir, services);
+        assertThat(replay.out()).as(replay.err()).contains("All outcomes match");
+    }
+
+    private static String run(Object... words) {
+        CommandRun run = CommandRun.of(words);
+        assertThat(run.exit()).as(run.err()).isZero();
+        return run.out();
+    }
+}
