@@ -56,8 +56,8 @@ final class ActiveSettings {
 
     ActiveSettings(StateStore store, Digest clusterId, List<JarVersion> genesisJars) {
         this.store = store;
-        this.initialSettings =
-                new StoredSettings(ClusterSettings.initial(ClusterIds.disabledServices(clusterId)), Bytes.EMPTY, false, genesisJars);
+        this.initialSettings = new StoredSettings(
+                ClusterSettings.initial(ClusterIds.disabledServices(clusterId)), Bytes.EMPTY, false, genesisJars);
         this.layerChecksNeedActivation = LayerChecks.needActivation(clusterId);
         this.storedSettings = store.systemEntry(StoredSettings.KEY)
                 .map(StoredSettings::decode)
@@ -118,7 +118,8 @@ final class ActiveSettings {
                 new ClusterSettings(
                         old.revision() + 1, change.limitBytes(), old.stateBytes(), old.measuring(), change.disabled()),
                 storedSettings.nextUnmeasuredKey(),
-                storedSettings.layerChecksActivated(), jars());
+                storedSettings.layerChecksActivated(),
+                jars());
         storedSettings = old.limitBytes() > 0 && change.limitBytes() > 0 ? next : next.withoutSize();
         isStored = true;
         return new AdminResult.ChangeResult(AdminResult.Verdict.DONE, get().revision());

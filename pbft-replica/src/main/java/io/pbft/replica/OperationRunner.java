@@ -224,7 +224,8 @@ final class OperationRunner {
     /** Omits the services that have moved to pinned jars, because only some replicas may still have their old code. */
     private List<VersionedService> unpinnedServices() {
         return stateMachine.versionedServices().stream()
-                .filter(service -> JarVersion.find(settings.jars(), service.name()).isEmpty())
+                .filter(service ->
+                        JarVersion.find(settings.jars(), service.name()).isEmpty())
                 .toList();
     }
 

@@ -146,8 +146,9 @@ public final class Releases implements StateMachine {
     private Release release(int version) {
         Release found = releases.get(version);
         if (found == null) {
-            throw new MissingReleaseError("version " + version + " of the service \"" + name
-                    + "\" is in force, and this build has " + releases.keySet() + ": install one that has it, and start again");
+            throw new MissingReleaseError(
+                    "version " + version + " of the service \"" + name + "\" is in force, and this build has "
+                            + releases.keySet() + ": install one that has it, and start again");
         }
         return found;
     }

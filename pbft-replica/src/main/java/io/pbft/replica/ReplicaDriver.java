@@ -163,8 +163,10 @@ public final class ReplicaDriver {
                 new PromiseSealer(config.self(), dependencies.sealer().in(config.era()));
         this.replySealer = new ReplySealer(config.self(), dependencies.sealer());
         this.learnerSealer = dependencies.sealer().asLearner();
-        this.settings =
-                new ActiveSettings(dependencies.store(), dependencies.sealer().clusterId(), config.era().genesisJars());
+        this.settings = new ActiveSettings(
+                dependencies.store(),
+                dependencies.sealer().clusterId(),
+                config.era().genesisJars());
         this.operationRunner = new OperationRunner(
                 dependencies.stateMachine(),
                 dependencies.store(),

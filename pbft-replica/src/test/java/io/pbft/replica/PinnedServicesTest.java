@@ -146,7 +146,8 @@ class PinnedServicesTest {
 
     private List<StateView.Entry> systemEntries() {
         return settings.addToSystemChanges(Map.of()).entrySet().stream()
-                .map(entry -> new StateView.Entry(entry.getKey(), entry.getValue().orElseThrow()))
+                .map(entry ->
+                        new StateView.Entry(entry.getKey(), entry.getValue().orElseThrow()))
                 .toList();
     }
 
@@ -155,8 +156,10 @@ class PinnedServicesTest {
         PinnedJar untouchable = PinnedJar.of("log", 1, () -> {
             throw new OutOfMemoryError("the code ran");
         });
-        for (StateMachine each :
-                List.of(Services.of(new KvStateMachine()), hosting(JarStore.of()), hosting(JarStore.of().add(untouchable)))) {
+        for (StateMachine each : List.of(
+                Services.of(new KvStateMachine()),
+                hosting(JarStore.of()),
+                hosting(JarStore.of().add(untouchable)))) {
             machine = each;
             assertThat(run(write("a"), activateRelease("log", 1, 2)))
                     .containsExactly(NO_SERVICE, "the replicas run a service without versions");
@@ -170,7 +173,8 @@ class PinnedServicesTest {
         machine = Timers.over(Bundles.over(machine));
         assertThat(run(write("a"), add(), write("b"), upgrade(), write("c")))
                 .containsExactly(NO_SERVICE, DONE, "1: b", DONE, "2: b c migrated");
-        assertThat(run(new Effect.OperationCall(0, Bundle.of(List.of(named(Bytes.utf8("d")))), Rights.ALL)).get(0))
+        assertThat(run(new Effect.OperationCall(0, Bundle.of(List.of(named(Bytes.utf8("d")))), Rights.ALL))
+                        .get(0))
                 .contains("2: b c d migrated");
     }
 
@@ -179,8 +183,13 @@ class PinnedServicesTest {
         run(add(), upgrade());
         machine = hosting(JarStore.of().add(second));
         JarVersion fourth = jar(4, state -> {}).version();
-        assertThat(run(add(), upgrade(), change(fourth, second.version().digest()), change(jar(3, state -> {}).version(), Digest.ZERO)))
-                .allMatch(text -> text.endsWith("log is at version 2 with the jar " + second.version().digest().toHex()));
+        assertThat(run(
+                        add(),
+                        upgrade(),
+                        change(fourth, second.version().digest()),
+                        change(jar(3, state -> {}).version(), Digest.ZERO)))
+                .allMatch(text -> text.endsWith("log is at version 2 with the jar "
+                        + second.version().digest().toHex()));
     }
 
     @Test
@@ -227,7 +236,8 @@ class PinnedServicesTest {
     void retiredServiceNeedsNoJarAndReturnsWithItsDataAndTimers() {
         Bytes timer = Timer.SERVICE.encode(new Timer.Set("t", Duration.ofMillis(1), Bytes.utf8("fired")));
         run(add(), write("a"), new Effect.OperationCall(0, named(timer), Rights.ALL));
-        Effect.OperationCall retire = change(JarVersion.retired("log", 1), first.version().digest());
+        Effect.OperationCall retire =
+                change(JarVersion.retired("log", 1), first.version().digest());
         assertThat(run(retire)).containsExactly(DONE);
 
         machine = hosting(JarStore.of());
@@ -235,7 +245,8 @@ class PinnedServicesTest {
         assertThat(run(retire, add(), upgrade())).allMatch(text -> text.endsWith("is at version 1 and retired"));
 
         machine = hosting(JarStore.of().add(second));
-        assertThat(run(change(second.version(), Digest.ZERO), write("c"))).containsExactly(DONE, "2: a c fired migrated");
+        assertThat(run(change(second.version(), Digest.ZERO), write("c")))
+                .containsExactly(DONE, "2: a c fired migrated");
     }
 
     @Test
@@ -244,13 +255,18 @@ class PinnedServicesTest {
         machine = hosting(JarStore.of().add(first));
         assertThatThrownBy(() -> run(upgrade()))
                 .isInstanceOf(MissingJarError.class)
-                .hasMessageContainingAll("version 2 of the service log", second.version().digest().toHex(), "--service");
+                .hasMessageContainingAll(
+                        "version 2 of the service log",
+                        second.version().digest().toHex(),
+                        "--service");
 
         machine = hosting(JarStore.of().add(second));
         assertThatThrownBy(() -> run(write("a"))).isInstanceOf(MissingJarError.class);
         assertThatThrownBy(this::query).isInstanceOf(MissingJarError.class);
         machine = Services.of(new KvStateMachine());
-        assertThatThrownBy(() -> run(write("a"))).isInstanceOf(ConfigException.class).hasMessageContaining("withJars");
+        assertThatThrownBy(() -> run(write("a")))
+                .isInstanceOf(ConfigException.class)
+                .hasMessageContaining("withJars");
     }
 
     @Test

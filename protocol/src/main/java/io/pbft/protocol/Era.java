@@ -64,7 +64,9 @@ public record Era(
     public static final long NUMBER_MAX = Long.MAX_VALUE >>> VIEW_BITS;
 
     public Era {
-        genesisJars = genesisJars.stream().sorted(Comparator.comparing(JarVersion::service)).toList();
+        genesisJars = genesisJars.stream()
+                .sorted(Comparator.comparing(JarVersion::service))
+                .toList();
         if (number < 0 || number > NUMBER_MAX) {
             throw new IllegalArgumentException("era: expected 0 to " + NUMBER_MAX + ", found " + number);
         }

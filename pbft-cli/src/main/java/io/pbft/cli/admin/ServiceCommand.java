@@ -21,7 +21,12 @@ import picocli.CommandLine.Spec;
 @Command(
         name = "service",
         description = "Try, activate or retire your own service, or disable or enable a built-in one.",
-        subcommands = {ServiceJarCommand.Activate.class, ServiceJarCommand.Retire.class, ServiceCommand.Disable.class, ServiceCommand.Enable.class})
+        subcommands = {
+            ServiceJarCommand.Activate.class,
+            ServiceJarCommand.Retire.class,
+            ServiceCommand.Disable.class,
+            ServiceCommand.Enable.class
+        })
 public final class ServiceCommand extends CommandGroup {
     abstract static class ToggleCommand implements Callable<Integer> {
         @Spec

@@ -47,7 +47,10 @@ abstract class ServiceJarCommand implements Callable<Integer> {
         if (options.json()) {
             Json.print(out, ServiceListing.toJson(result).put("changed", !options.dryRun()));
         } else {
-            out.println(options.dryRun() ? "The change is possible. Nothing was changed." : ServiceListing.describe(result));
+            out.println(
+                    options.dryRun()
+                            ? "The change is possible. Nothing was changed."
+                            : ServiceListing.describe(result));
         }
         return Exit.OK;
     }
@@ -65,7 +68,10 @@ abstract class ServiceJarCommand implements Callable<Integer> {
                 "  pbft service activate --dir D bank-2.jar --propose change.proposal"
             })
     static final class Activate extends ServiceJarCommand {
-        @Parameters(index = "0", paramLabel = "JAR", description = "The jar, whose manifest names the service and version.")
+        @Parameters(
+                index = "0",
+                paramLabel = "JAR",
+                description = "The jar, whose manifest names the service and version.")
         private Path file;
 
         @Override

@@ -109,7 +109,8 @@ public final class UpgradeCommand extends CommandGroup {
         @Option(
                 names = "--service",
                 paramLabel = "NAME=VERSION",
-                description = "Activate this version of a built-in service or of one with Releases instead. For a pinned jar, see 'pbft service activate'.")
+                description =
+                        "Activate this version of a built-in service or of one with Releases instead. For a pinned jar, see 'pbft service activate'.")
         private @Nullable String service;
 
         @Option(names = "--admin", paramLabel = "FILE", description = AdminOptions.ADMIN_KEY_HELP)

@@ -135,7 +135,10 @@ record UpgradeReadiness(int activeVersion, List<ProbeResult> probeResults, Map<I
         services().forEach(service -> out.println(ServiceListing.describe(service)));
         Map<String, List<Integer>> holders = new TreeMap<>();
         for (ProbeResult seen : probeResults) {
-            serviceReport(seen).jars().forEach(jar -> holders.computeIfAbsent(jar.describe(), key -> new ArrayList<>()).add(seen.id()));
+            serviceReport(seen)
+                    .jars()
+                    .forEach(jar -> holders.computeIfAbsent(jar.describe(), key -> new ArrayList<>())
+                            .add(seen.id()));
         }
         holders.forEach((jar, replicas) -> out.println("replicas " + replicas + " hold " + jar));
     }

@@ -251,7 +251,9 @@ public final class StatusCommand implements Callable<Integer> {
                     .forEach((replica, differences) -> out.println("         replica " + replica
                             + " has a different configuration: " + String.join("; ", differences)));
             status.concerns().forEach(concern -> out.println("         " + concern.text()));
-            status.services().missingJars().forEach(jar -> out.println("         lacks the jar with " + jar.describe()));
+            status.services()
+                    .missingJars()
+                    .forEach(jar -> out.println("         lacks the jar with " + jar.describe()));
             LedgerStatus ledger = status.ledger();
             if (ledger != null && ledger.hasGaps()) {
                 out.println("         lacks " + ledger.describeGaps());

@@ -38,7 +38,7 @@ final class Documents {
                                             genesis.clusterId(),
                                             genesis.replicas().size())
                                     .withCharter(genesis.charter())
-.withGenesisJars(genesis.era().genesisJars()))
+                                    .withGenesisJars(genesis.era().genesisJars()))
                     || !genesis.charter().exists()
                     || !genesis.clients().isEmpty()
                     || !ClusterIds.hasKnownGenesis(genesis.clusterId())) {

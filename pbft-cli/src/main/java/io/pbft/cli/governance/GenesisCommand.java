@@ -58,7 +58,10 @@ public final class GenesisCommand extends CommandGroup {
         private Map<String, Integer> parameters = new TreeMap<>();
 
         /** Not a list of paths, which would default to {@code PBFT_SERVICE}. */
-        @Option(names = "--service", paramLabel = "JAR", description = "A pinned jar that is active from the start. Repeatable.")
+        @Option(
+                names = "--service",
+                paramLabel = "JAR",
+                description = "A pinned jar that is active from the start. Repeatable.")
         private List<String> jars = List.of();
 
         @Parameters(
@@ -83,7 +86,10 @@ public final class GenesisCommand extends CommandGroup {
                         files.stream().map(Documents::descriptor).toList(),
                         threshold,
                         ParameterValues.fromArray(values),
-                        jars.stream().map(jar -> ServiceFiles.readPinned(Path.of(jar)).version()).toList());
+                        jars.stream()
+                                .map(jar ->
+                                        ServiceFiles.readPinned(Path.of(jar)).version())
+                                .toList());
             } catch (IllegalArgumentException e) {
                 throw CliException.usage("cannot build the genesis: " + e.getMessage(), e);
             }

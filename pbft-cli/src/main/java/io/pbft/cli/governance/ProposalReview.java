@@ -201,13 +201,17 @@ final class ProposalReview {
         } else {
             text.line("Activate " + change.next().describe());
             text.jar(change.next());
-            text.warn("An activation cannot be undone. Give your replica the jar before you approve, or it will halt until it has it.");
+            text.warn(
+                    "An activation cannot be undone. Give your replica the jar before you approve, or it will halt until it has it.");
         }
         String previous = "version " + change.previousVersion();
         if (!change.replaced().equals(Digest.ZERO)) {
-            text.value("replaces", previous + " with sha256 " + change.replaced().toHex());
+            text.value(
+                    "replaces", previous + " with sha256 " + change.replaced().toHex());
         } else {
-            text.value("replaces", change.previousVersion() == 0 ? NONE : previous + ", if it exists and is retired or not pinned");
+            text.value(
+                    "replaces",
+                    change.previousVersion() == 0 ? NONE : previous + ", if it exists and is retired or not pinned");
         }
     }
 

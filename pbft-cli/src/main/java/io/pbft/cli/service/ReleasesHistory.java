@@ -20,7 +20,8 @@ final class ReleasesHistory implements StateMachine {
     /** @param builds state machines with one {@code Releases} each */
     ReleasesHistory(List<StateMachine> builds) {
         this.oldestFirst = builds.stream()
-                .sorted(Comparator.comparing((StateMachine build) -> Collections.max(releases(build).versions()))
+                .sorted(Comparator.comparing((StateMachine build) ->
+                                Collections.max(releases(build).versions()))
                         .thenComparing(build -> releases(build).versions().get(0)))
                 .toList();
     }

@@ -34,7 +34,8 @@ public record ServiceFiles(JarStore store, List<JarVersion> pinnedFiles, List<Pa
         for (Path path : values.stream().flatMap(ServiceFiles::split).toList()) {
             if (Files.isDirectory(path)) {
                 if (!Files.isReadable(path) || !Files.isExecutable(path)) {
-                    throw CliException.usage("--service: cannot load " + path + ": this user cannot read the directory");
+                    throw CliException.usage(
+                            "--service: cannot load " + path + ": this user cannot read the directory");
                 }
                 locations.add(path);
             } else if (PinnedJar.isPinned(path)) {
@@ -62,7 +63,8 @@ public record ServiceFiles(JarStore store, List<JarVersion> pinnedFiles, List<Pa
             return PinnedJar.read(file);
         } catch (IOException e) {
             String reason = e instanceof FileSystemException ? Failures.describeFileError(e) : e.getMessage();
-            throw CliException.usage("cannot load " + file + ": " + String.valueOf(reason).replaceAll("[^ -~]", "?"), e);
+            throw CliException.usage(
+                    "cannot load " + file + ": " + String.valueOf(reason).replaceAll("[^ -~]", "?"), e);
         }
     }
 
@@ -78,8 +80,9 @@ public record ServiceFiles(JarStore store, List<JarVersion> pinnedFiles, List<Pa
             ServiceJar jar = ServiceJar.load(file);
             // This rejects the names of built-in services.
             jar.addTo(builtIn);
-            jar.providers().forEach(provider -> builds.computeIfAbsent(provider.name(), name -> new ArrayList<>())
-                    .add(jar.createStateMachine(provider)));
+            jar.providers()
+                    .forEach(provider -> builds.computeIfAbsent(provider.name(), name -> new ArrayList<>())
+                            .add(jar.createStateMachine(provider)));
         }
         Services all = builtIn.withJars(store);
         for (Map.Entry<String, List<StateMachine>> service : builds.entrySet()) {

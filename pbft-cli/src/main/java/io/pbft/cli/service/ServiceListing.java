@@ -14,7 +14,8 @@ public final class ServiceListing {
 
     /** Returns the services that f + 1 replicas report alike, or all replicas if fewer have reported any. */
     public static List<Entry> of(List<ServiceReport> reports, Quorum quorum) {
-        long reporting = reports.stream().filter(report -> !report.active().isEmpty()).count();
+        long reporting =
+                reports.stream().filter(report -> !report.active().isEmpty()).count();
         return ServiceReport.confirmed(reports, (int) Math.min(quorum.weak(), reporting));
     }
 

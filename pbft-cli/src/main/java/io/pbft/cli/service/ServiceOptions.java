@@ -27,8 +27,9 @@ public final class ServiceOptions {
 
     @Option(
             names = "--allow-service-change",
-            description = "Start although the unpinned jars differ from those of the last start. They must still match the"
-                    + " jars of the peers. Recent operations are executed again with the new code.")
+            description =
+                    "Start although the unpinned jars differ from those of the last start. They must still match the"
+                            + " jars of the peers. Recent operations are executed again with the new code.")
     private boolean jarChangeAllowed;
 
     /**

@@ -247,7 +247,8 @@ class OfflineCommandsTest {
                 Map.entry(List.of(new Action.ActivateService("bank", 1, 2)), "bank before 1 after 2"),
                 Map.entry(
                         List.of(new Action.ChangeJar(new JarVersion("bank", 2, jar), Digest.ZERO)),
-                        "Activate version 2 of the service bank sha256 " + jar.toHex() + " replaces version 1, if it exists"),
+                        "Activate version 2 of the service bank sha256 " + jar.toHex()
+                                + " replaces version 1, if it exists"),
                 Map.entry(
                         List.of(new Action.ChangeJar(JarVersion.retired("bank", 2), jar)),
                         "keeps its data replaces version 2 with sha256 " + jar.toHex()),

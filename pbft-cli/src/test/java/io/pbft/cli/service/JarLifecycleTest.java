@@ -87,7 +87,8 @@ class JarLifecycleTest {
         awaitHalt(3, second);
         assertThat(run("status", "--dir", a)).contains("halted: version 2", "service echo: version 2, sha256 ");
         for (List<String> command : List.of(List.of("status"), List.of("config"), List.of("upgrade", "status"))) {
-            JsonNode services = Json.parse(run(Stream.concat(command.stream(), Stream.of("--dir", a, "--json")).toArray()))
+            JsonNode services = Json.parse(run(Stream.concat(command.stream(), Stream.of("--dir", a, "--json"))
+                            .toArray()))
                     .path("services");
             assertThat(services.findValuesAsText("name")).containsExactly("echo", "etcd", "guest", "zookeeper");
             assertThat(services.get(0).path("sha256").asText()).isEqualTo(TestJars.sha256(second));
@@ -105,7 +106,9 @@ class JarLifecycleTest {
         certify(a);
         CommandRun incomplete = replay(a, first.getParent());
         assertThat(incomplete.exit()).isEqualTo(Exit.USAGE);
-        assertThat(incomplete.err()).contains("cannot check", "version 2", TestJars.sha256(second)).doesNotContain("wrong");
+        assertThat(incomplete.err())
+                .contains("cannot check", "version 2", TestJars.sha256(second))
+                .doesNotContain("wrong");
         assertReplays(a, first.getParent(), second);
     }
 
@@ -123,10 +126,12 @@ class JarLifecycleTest {
         for (int id = 3; id >= 0; id--) {
             start(dir, id, both, jars(0));
         }
-        assertThat(CommandRun.of("service", "activate", "--dir", dir, third).err()).contains("must have version 2");
+        assertThat(CommandRun.of("service", "activate", "--dir", dir, third).err())
+                .contains("must have version 2");
         run("upgrade", "activate", "--dir", dir, "--service", "echo=2");
         assertThat(call()).isEqualTo("two");
-        assertThat(run("config", "--dir", dir)).contains("echo: version 2, not pinned, sha256 " + TestJars.sha256(both));
+        assertThat(run("config", "--dir", dir))
+                .contains("echo: version 2, not pinned, sha256 " + TestJars.sha256(both));
         assertThat(run("service", "activate", "--dir", dir, third)).contains(TestJars.sha256(third));
         assertThat(call()).isEqualTo("three");
 
@@ -140,7 +145,8 @@ class JarLifecycleTest {
 
         certify(dir);
         assertReplays(dir, both, jars(0), first);
-        for (CommandRun incomplete : List.of(replay(dir, jars(0)), replay(dir, both, jars(0)), replay(dir, first, jars(0)))) {
+        for (CommandRun incomplete :
+                List.of(replay(dir, jars(0)), replay(dir, both, jars(0)), replay(dir, first, jars(0)))) {
             assertThat(incomplete.exit()).isNotZero();
             assertThat(incomplete.err()).contains("cannot check", "echo").doesNotContain("wrong");
         }
@@ -155,7 +161,8 @@ class JarLifecycleTest {
             start(dir, id, jars(id < 3 ? 0 : 3));
         }
         assertThat(call()).isEqualTo("this cluster has no service of that name");
-        assertThat(CommandRun.of("service", "activate", "--dir", dir, first).err()).contains("replica 3 lacks the jar");
+        assertThat(CommandRun.of("service", "activate", "--dir", dir, first).err())
+                .contains("replica 3 lacks the jar");
         Path late = TestJars.pinned(jars(3), 1, "one");
         assertThat(run("service", "activate", "--dir", dir, first, "--dry-run")).contains("Nothing was changed");
         run("service", "activate", "--dir", dir, first);
@@ -178,9 +185,13 @@ class JarLifecycleTest {
         // The activation precedes the restored cluster, so only a state transfer can reveal it to replica 3.
         Files.delete(late);
         Path lost = Files.move(restored.resolve("replica-3"), temp.resolve("lost"));
-        Files.move(lost.resolve("key.pem"), Files.createDirectory(restored.resolve("replica-3")).resolve("key.pem"));
+        Files.move(
+                lost.resolve("key.pem"),
+                Files.createDirectory(restored.resolve("replica-3")).resolve("key.pem"));
         start(restored, 3, ServerOptions.DEFAULT.withRejoin(true), jars(3));
-        Eventually.holds("replica 3 executes", () -> call().equals("one") && running.get(3).status().halted() != null);
+        Eventually.holds(
+                "replica 3 executes",
+                () -> call().equals("one") && running.get(3).status().halted() != null);
         awaitHalt(3, first);
         assertThat(run("status", "--dir", restored)).contains("lacks the jar with version 1 of the service echo");
         TestJars.pinned(jars(3), 1, "one");
@@ -192,14 +203,18 @@ class JarLifecycleTest {
         Path dir = createCluster();
         StateMachine shared = new ServiceOptions().load(BuiltInServices.of(client.cluster()));
         running.put(0, ReplicaServer.fromDirectory(dir, 0, shared));
-        assertThatThrownBy(() -> ReplicaServer.fromDirectory(dir, 1, shared)).hasMessageContaining("once for each replica");
+        assertThatThrownBy(() -> ReplicaServer.fromDirectory(dir, 1, shared))
+                .hasMessageContaining("once for each replica");
         running.remove(0).close();
         running.put(1, ReplicaServer.fromDirectory(dir, 1, shared));
     }
 
     private Path createCluster() {
         Path dir = temp.resolve("cluster");
-        NewCluster.local(4).withParameters(ProtocolParameters.NEW_CLUSTER.toBuilder().ledger(1).build()).in(dir);
+        NewCluster.local(4)
+                .withParameters(
+                        ProtocolParameters.NEW_CLUSTER.toBuilder().ledger(1).build())
+                .in(dir);
         client = ClientConfig.fromDirectory(dir, 0);
         return dir;
     }
@@ -207,28 +222,45 @@ class JarLifecycleTest {
     /** Founds and starts a cluster of four organizations, and registers a client. */
     private void found(Path jar) throws IOException {
         List<Integer> ports = List.copyOf(FreePorts.reserveOn("127.0.0.1", 4));
-        List<Object> build = new ArrayList<>(List.of("genesis", "build", "--threshold=3", "--parameter=ledger=1", "--service", jar));
+        List<Object> build =
+                new ArrayList<>(List.of("genesis", "build", "--threshold=3", "--parameter=ledger=1", "--service", jar));
         for (int id = 0; id < 4; id++) {
             String name = ORGANIZATIONS.get(id);
-            build.add(save(run("org", "create", "--dir", temp.resolve(name), "--name", name, "--replica", "127.0.0.1:" + ports.get(id))));
+            build.add(save(run(
+                    "org",
+                    "create",
+                    "--dir",
+                    temp.resolve(name),
+                    "--name",
+                    name,
+                    "--replica",
+                    "127.0.0.1:" + ports.get(id))));
         }
         Path genesis = save(run(build.toArray()));
         assertThat(run("proposal", "show", "--dir", temp.resolve("a"), genesis)).contains(TestJars.sha256(jar));
         List<Path> approvals = approve("genesis", genesis);
         for (int id = 0; id < 4; id++) {
             Path dir = temp.resolve(ORGANIZATIONS.get(id));
-            run(Stream.concat(Stream.of("genesis", "install", "--dir", dir, genesis), approvals.stream()).toArray());
+            run(Stream.concat(Stream.of("genesis", "install", "--dir", dir, genesis), approvals.stream())
+                    .toArray());
             TestJars.pinned(jars(id), 1, "one");
             start(dir, id, jars(id));
         }
         Bytes secret = Digest.of(Bytes.utf8("client")).toBytes();
-        assertThat(submit(propose("client", "add", "--public-key", new Ed25519().signer(secret).publicKey())).exit()).isZero();
+        assertThat(submit(propose(
+                                "client",
+                                "add",
+                                "--public-key",
+                                new Ed25519().signer(secret).publicKey()))
+                        .exit())
+                .isZero();
         client = ClientConfig.of(config(temp.resolve("a")), 0, secret);
     }
 
     private Path propose(Object... command) {
         Path file = temp.resolve("file-" + files++);
-        run(Stream.concat(Stream.of(command), Stream.of("--dir", temp.resolve("a"), "--propose", file)).toArray());
+        run(Stream.concat(Stream.of(command), Stream.of("--dir", temp.resolve("a"), "--propose", file))
+                .toArray());
         return file;
     }
 
@@ -242,7 +274,8 @@ class JarLifecycleTest {
 
     private CommandRun submit(Path proposal) throws IOException {
         Stream<Object> command = Stream.of("proposal", "submit", "--dir", temp.resolve("a"), proposal);
-        return CommandRun.of(Stream.concat(command, approve("proposal", proposal).stream()).toArray());
+        return CommandRun.of(
+                Stream.concat(command, approve("proposal", proposal).stream()).toArray());
     }
 
     private Path save(String text) throws IOException {
@@ -283,33 +316,49 @@ class JarLifecycleTest {
     }
 
     private void awaitHalt(int id, Path jar) throws IOException {
-        Eventually.holds("replica " + id + " halts", () -> running.get(id).status().halted() != null);
+        Eventually.holds(
+                "replica " + id + " halts", () -> running.get(id).status().halted() != null);
         assertThat(running.get(id).status().halted()).contains(TestJars.sha256(jar), jars(id) + ". Obtain that jar");
     }
 
     private void awaitCaughtUp(int id) {
-        long executed = running.values().stream().mapToLong(replica -> replica.status().lastExecuted()).max().orElseThrow();
+        long executed = running.values().stream()
+                .mapToLong(replica -> replica.status().lastExecuted())
+                .max()
+                .orElseThrow();
         Eventually.holds(
                 "replica " + id + " catches up",
-                () -> running.get(id).status().state().equals("NORMAL") && running.get(id).status().lastExecuted() >= executed);
+                () -> running.get(id).status().state().equals("NORMAL")
+                        && running.get(id).status().lastExecuted() >= executed);
     }
 
     /** Takes a backup, and waits until all replicas have its checkpoint and replica 0 has certified its ledger. */
     private Path certify(Path dir) {
         Path backup = temp.resolve("file-" + files++);
-        long seq = Json.parse(run("backup", "--dir", dir, "--id", 0, backup, "--json")).required("seq").asLong();
+        long seq = Json.parse(run("backup", "--dir", dir, "--id", 0, backup, "--json"))
+                .required("seq")
+                .asLong();
         Eventually.holds(
                 "the checkpoint is stable",
-                () -> running.values().stream().allMatch(replica -> replica.status().stableCheckpoint() >= seq));
-        LedgerReader ledger = new LedgerReader(LedgerSource.open(dir.resolve("replica-0/ledger").toString()));
+                () -> running.values().stream()
+                        .allMatch(replica -> replica.status().stableCheckpoint() >= seq));
+        LedgerReader ledger = new LedgerReader(
+                LedgerSource.open(dir.resolve("replica-0/ledger").toString()));
         Eventually.holds("the ledger has its head", () -> ledger.head().join().seq() >= seq);
         return backup;
     }
 
     private CommandRun replay(Path dir, Path... services) {
         Stream<Object> command = Stream.of(
-                "ledger", "replay", dir.resolve("replica-0/ledger"), "--genesis", dir.resolve("cluster.json"), "--work-dir", temp);
-        return CommandRun.of(Stream.concat(command, Stream.of(serviceOptions(services))).toArray());
+                "ledger",
+                "replay",
+                dir.resolve("replica-0/ledger"),
+                "--genesis",
+                dir.resolve("cluster.json"),
+                "--work-dir",
+                temp);
+        return CommandRun.of(
+                Stream.concat(command, Stream.of(serviceOptions(services))).toArray());
     }
 
     private void assertReplays(Path dir, Path... services) {

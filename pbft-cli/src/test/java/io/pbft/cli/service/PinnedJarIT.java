@@ -33,11 +33,13 @@ class PinnedJarIT {
         Path dir = temp.resolve("cluster");
         Path jars = Files.createDirectory(temp.resolve("jars"));
         Path first = TestJars.pinned(temp, 1, "one");
-        try (PbftProcess up = PbftProcess.start("up", "--dir", dir, "--base-port", reserveFourPorts(), "--service", first + ":" + jars)) {
+        try (PbftProcess up = PbftProcess.start(
+                "up", "--dir", dir, "--base-port", reserveFourPorts(), "--service", first + ":" + jars)) {
             up.awaitErr(line -> line.contains("4 replicas are up"));
             try (PbftClient client = PbftClient.connect(ClientConfig.fromDirectory(dir, 0))) {
                 assertThat(client.call(TestJars.CALL).result().toUtf8()).isEqualTo("one");
-                CommandRun activation = CommandRun.of("service", "activate", "--dir", dir, TestJars.pinned(jars, 2, "two"));
+                CommandRun activation =
+                        CommandRun.of("service", "activate", "--dir", dir, TestJars.pinned(jars, 2, "two"));
                 assertThat(activation.exit()).as(activation.err()).isZero();
                 assertThat(client.call(TestJars.CALL).result().toUtf8()).isEqualTo("two");
             }

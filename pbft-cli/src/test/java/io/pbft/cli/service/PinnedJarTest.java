@@ -109,7 +109,10 @@ class PinnedJarTest {
 
     @Test
     void classPathSuppliesOnlyPbftAndTheLibrariesOfItsApi() throws Exception {
-        ClassLoader loader = PinnedJar.read(TestJars.pinned(temp, 1, "one")).newProvider().getClass().getClassLoader();
+        ClassLoader loader = PinnedJar.read(TestJars.pinned(temp, 1, "one"))
+                .newProvider()
+                .getClass()
+                .getClassLoader();
         assertThat(loader).isNotSameAs(PinnedEcho.class.getClassLoader());
         assertThat(loader.loadClass(Bytes.class.getName())).isSameAs(Bytes.class);
         assertThatThrownBy(() -> loader.loadClass(Test.class.getName())).isInstanceOf(ClassNotFoundException.class);

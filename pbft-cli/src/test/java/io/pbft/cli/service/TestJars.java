@@ -37,7 +37,8 @@ public final class TestJars {
 
     /** Writes the pinned jar {@code echo-VERSION.jar}, whose service returns {@code answer}. */
     public static Path pinned(Path directory, int version, String answer) throws IOException {
-        return write(Files.createDirectories(directory).resolve("echo-" + version + ".jar"), pinnedEntries(version, answer));
+        return write(
+                Files.createDirectories(directory).resolve("echo-" + version + ".jar"), pinnedEntries(version, answer));
     }
 
     static Map<String, String> pinnedEntries(int version, String answer) throws IOException {

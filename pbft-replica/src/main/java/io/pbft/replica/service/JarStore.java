@@ -89,8 +89,10 @@ public final class JarStore {
     }
 
     private String advice() {
-        String directories =
-                locations.stream().filter(Files::isDirectory).map(Path::toString).collect(Collectors.joining(" or "));
+        String directories = locations.stream()
+                .filter(Files::isDirectory)
+                .map(Path::toString)
+                .collect(Collectors.joining(" or "));
         return directories.isEmpty()
                 ? ". Obtain that jar, and start again with --service naming it or its directory"
                 : ", which is not in " + directories + ". Obtain that jar and copy it there";
@@ -106,7 +108,9 @@ public final class JarStore {
                         + Files.isReadable(file);
                 ScannedFile known = before.get(file);
                 boolean unchanged = known != null && known.stamp().equals(stamp);
-                files.put(file, unchanged ? known : new ScannedFile(stamp, read(file).map(PinnedJar::version)));
+                files.put(
+                        file,
+                        unchanged ? known : new ScannedFile(stamp, read(file).map(PinnedJar::version)));
             } catch (IOException e) {
                 LOG.debug("Cannot inspect {}", file, e);
             }

@@ -12,7 +12,8 @@ public final class MissingJarError extends Error {
     private final transient JarVersion jar;
 
     MissingJarError(JarVersion jar, String advice) {
-        super(jar.describe() + " needs the jar with the SHA-256 digest " + jar.digest().toHex() + advice);
+        super(jar.describe() + " needs the jar with the SHA-256 digest "
+                + jar.digest().toHex() + advice);
         this.jar = jar;
     }
 

@@ -99,7 +99,8 @@ public final class PinnedJar {
     }
 
     private static IOException tooLarge() {
-        return new IOException("it has more than " + (BYTES_MAX >> 20) + " MiB, packed or unpacked. Bundle less into it");
+        return new IOException(
+                "it has more than " + (BYTES_MAX >> 20) + " MiB, packed or unpacked. Bundle less into it");
     }
 
     private static Map<String, byte[]> unpack(byte[] content) throws IOException {
@@ -142,8 +143,10 @@ public final class PinnedJar {
         String name = attributes.getValue(NAME_ATTRIBUTE);
         String version = attributes.getValue(VERSION_ATTRIBUTE);
         if (name == null || version == null || !version.strip().matches("[0-9]{1,9}")) {
-            throw new IOException("its manifest must name the service and a whole version number, for example with the lines \""
-                    + NAME_ATTRIBUTE + ": bank\" and \"" + VERSION_ATTRIBUTE + ": 1\", each followed by a line break");
+            throw new IOException(
+                    "its manifest must name the service and a whole version number, for example with the lines \""
+                            + NAME_ATTRIBUTE + ": bank\" and \"" + VERSION_ATTRIBUTE
+                            + ": 1\", each followed by a line break");
         }
         if (attributes.containsKey(Attributes.Name.CLASS_PATH)) {
             throw new IOException("its manifest has a Class-Path, which its digest does not cover. Remove the attribute"
@@ -197,7 +200,8 @@ public final class PinnedJar {
             }
             // This message becomes a replicated result, so it must not change.
             throw new IllegalStateException(
-                    "the jar's provider must be a public ServiceProvider with a working constructor without parameters", e);
+                    "the jar's provider must be a public ServiceProvider with a working constructor without parameters",
+                    e);
         }
     }
 

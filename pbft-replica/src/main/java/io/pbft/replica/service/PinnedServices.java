@@ -136,7 +136,9 @@ public final class PinnedServices {
                 || before.equals(Optional.of(next))) {
             throw new IllegalStateException("the change does not apply, because the service " + next.service()
                     + (previous == 0 ? " does not exist" : " is at version " + previous)
-                    + before.map(jar -> jar.isRetired() ? " and retired" : " with the jar " + jar.digest().toHex())
+                    + before.map(jar -> jar.isRetired()
+                                    ? " and retired"
+                                    : " with the jar " + jar.digest().toHex())
                             .orElse(""));
         }
         if (before.isEmpty() && active.size() == JarVersion.SERVICES_MAX) {

@@ -55,7 +55,16 @@ public final class ClusterConfigJson {
     public ClusterConfig parse(byte[] json) {
         JsonNode root = parseTree(json);
         checkKnownFields(
-                "", root, "clusterId", "replicas", "clients", "parameters", "administrators", "era", "charter", "services");
+                "",
+                root,
+                "clusterId",
+                "replicas",
+                "clients",
+                "parameters",
+                "administrators",
+                "era",
+                "charter",
+                "services");
         Digest clusterId = parseDigest("clusterId", requireField("", root, "clusterId"));
         List<ReplicaInfo> replicas = new ArrayList<>();
         List<JsonNode> replicaNodes = requireArray("replicas", requireField("", root, "replicas"), Limits.REPLICAS_MAX);

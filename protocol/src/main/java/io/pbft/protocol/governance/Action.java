@@ -26,7 +26,10 @@ public sealed interface Action {
                 || this instanceof SetQuota) {
             return Kind.CLIENT;
         }
-        return this instanceof ActivateService || this instanceof ChangeJar || this instanceof ChangeSettings || this instanceof CancelTimers
+        return this instanceof ActivateService
+                        || this instanceof ChangeJar
+                        || this instanceof ChangeSettings
+                        || this instanceof CancelTimers
                 ? Kind.SERVICE
                 : Kind.ERA;
     }

@@ -57,9 +57,12 @@ public final class Genesis {
                     IntStream.range(first, replicas.size()).boxed().toList()));
         }
         Fields.requireRange("number of replicas", replicas.size(), Limits.REPLICAS_MIN, Limits.REPLICAS_MAX);
-        Digest fingerprint = includeJars(fingerprint(new Charter(Digest.ZERO, threshold, organizations), replicas, parameters), jars);
+        Digest fingerprint = includeJars(
+                fingerprint(new Charter(Digest.ZERO, threshold, organizations), replicas, parameters), jars);
         Digest clusterId = ClusterIds.ofGenesis(fingerprint);
-        Era era = Era.first(clusterId, replicas.size()).withCharter(new Charter(fingerprint, threshold, organizations)).withGenesisJars(jars);
+        Era era = Era.first(clusterId, replicas.size())
+                .withCharter(new Charter(fingerprint, threshold, organizations))
+                .withGenesisJars(jars);
         try {
             return new ClusterConfig(clusterId, replicas, List.of(), parameters, Administrators.NONE, era);
         } catch (ConfigException e) {
@@ -85,7 +88,11 @@ public final class Genesis {
         }
         return Fields.digest("pbft.fingerprint.jars.v1", out -> {
             out.digest(fingerprint);
-            JarVersion.putAll(out, jars.stream().sorted(Comparator.comparing(JarVersion::service)).toList());
+            JarVersion.putAll(
+                    out,
+                    jars.stream()
+                            .sorted(Comparator.comparing(JarVersion::service))
+                            .toList());
         });
     }
 
@@ -94,8 +101,7 @@ public final class Genesis {
      *
      * @throws IllegalArgumentException otherwise
      */
-    public static void check(
-            Digest clusterId, Era era, List<ReplicaInfo> replicas, ProtocolParameters parameters) {
+    public static void check(Digest clusterId, Era era, List<ReplicaInfo> replicas, ProtocolParameters parameters) {
         Charter charter = era.charter();
         replicas.forEach(replica -> Fields.requireAddress(replica.host(), replica.port()));
         if (!charter.id().equals(includeJars(fingerprint(charter, replicas, parameters), era.genesisJars()))

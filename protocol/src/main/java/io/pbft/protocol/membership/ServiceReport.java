@@ -38,7 +38,9 @@ public record ServiceReport(List<Entry> active, List<Entry> jars, boolean hostsJ
     @JsonIgnoreProperties(ignoreUnknown = true)
     public record Entry(String name, int version, String kind, String sha256) {
         public Entry {
-            if (!name.matches("[a-z0-9-]{1,32}") || !kind.matches("[a-z-]{1,16}") || !sha256.matches("([0-9a-f]{64})?")) {
+            if (!name.matches("[a-z0-9-]{1,32}")
+                    || !kind.matches("[a-z-]{1,16}")
+                    || !sha256.matches("([0-9a-f]{64})?")) {
                 throw new IllegalArgumentException("the description of a service is malformed");
             }
         }
@@ -46,7 +48,8 @@ public record ServiceReport(List<Entry> active, List<Entry> jars, boolean hostsJ
         public static Entry of(JarVersion jar) {
             return jar.isRetired()
                     ? new Entry(jar.service(), jar.version(), RETIRED, "")
-                    : new Entry(jar.service(), jar.version(), PINNED, jar.digest().toHex());
+                    : new Entry(
+                            jar.service(), jar.version(), PINNED, jar.digest().toHex());
         }
 
         /** Reverses {@link #of}, or returns empty for a service that has never had a pinned jar. */

@@ -134,7 +134,8 @@ class CharterTest {
         assertThat(AdminOperation.decode(operation.encode())).isEqualTo(operation);
         assertThat(signed.isSigned(genesis.clusterId(), SCHEME)).isTrue();
         Action.ChangeJar other = new Action.ChangeJar(new JarVersion("bank", 2, genesis.clusterId()), Digest.ZERO);
-        assertThat(new JarChange.Approved(new JarChange(other, EXPIRY), signed.approvals()).isSigned(genesis.clusterId(), SCHEME))
+        assertThat(new JarChange.Approved(new JarChange(other, EXPIRY), signed.approvals())
+                        .isSigned(genesis.clusterId(), SCHEME))
                 .isFalse();
     }
 
@@ -144,12 +145,16 @@ class CharterTest {
         JarVersion bank = new JarVersion("bank", 1, Digest.fromHex("11".repeat(Digest.SIZE)));
         JarVersion shop = new JarVersion("shop", 4, Digest.fromHex("22".repeat(Digest.SIZE)));
         ClusterConfig named = Genesis.build(founders, 3, ProtocolParameters.DEFAULT, List.of(shop, bank));
-        Function<String, ClusterConfig> parse = json -> ClusterConfig.parse("f", Bytes.utf8(json).toByteArray(), SCHEME);
+        Function<String, ClusterConfig> parse =
+                json -> ClusterConfig.parse("f", Bytes.utf8(json).toByteArray(), SCHEME);
 
         assertThat(parse.apply(named.toJson()))
                 .isEqualTo(Genesis.build(founders, 3, ProtocolParameters.DEFAULT, List.of(bank, shop)));
-        assertThat(named.clusterId()).isNotEqualTo(Genesis.build(founders, 3, ProtocolParameters.DEFAULT).clusterId());
-        assertThatThrownBy(() -> parse.apply(named.toJson().replace(bank.digest().toHex(), shop.digest().toHex())))
+        assertThat(named.clusterId())
+                .isNotEqualTo(
+                        Genesis.build(founders, 3, ProtocolParameters.DEFAULT).clusterId());
+        assertThatThrownBy(() -> parse.apply(named.toJson()
+                        .replace(bank.digest().toHex(), shop.digest().toHex())))
                 .hasMessageContaining("services differ from the genesis");
         assertThatThrownBy(() -> parse.apply(named.toJson().replaceFirst("(?s),\\s*\"services\".*", "}")))
                 .hasMessageContaining("services differ from the genesis");

@@ -47,14 +47,16 @@ public final class JarChanges {
             throw new AdminException(
                     Reason.INVALID_REQUEST,
                     "cannot activate " + jar.describe() + ", because the service is at version "
-                            + active.get().version() + ". The next jar must have version " + (active.get().version() + 1));
+                            + active.get().version() + ". The next jar must have version "
+                            + (active.get().version() + 1));
         }
         return change(jar, active);
     }
 
     public Action.ChangeJar retirement(String service) {
-        Optional<Entry> active =
-                find(service).filter(entry -> List.of(ServiceReport.PINNED, ServiceReport.RELEASES).contains(entry.kind()));
+        Optional<Entry> active = find(service)
+                .filter(entry ->
+                        List.of(ServiceReport.PINNED, ServiceReport.RELEASES).contains(entry.kind()));
         if (active.isEmpty()) {
             throw new AdminException(
                     Reason.INVALID_REQUEST,
@@ -65,7 +67,8 @@ public final class JarChanges {
 
     private static Action.ChangeJar change(JarVersion next, Optional<Entry> active) {
         return new Action.ChangeJar(
-                next, active.flatMap(Entry::toJarVersion).map(JarVersion::digest).orElse(Digest.ZERO));
+                next,
+                active.flatMap(Entry::toJarVersion).map(JarVersion::digest).orElse(Digest.ZERO));
     }
 
     /** Applies a change with the administrators' signatures, or only checks it in a dry run. */
@@ -83,15 +86,20 @@ public final class JarChanges {
      */
     void requireReady(JarVersion next) {
         List<String> problems = activeConfig.replicas().stream()
-                .flatMap(replica -> problem(summaries.get(replica.id()), next)
-                        .map(problem -> "replica " + replica.id() + " " + problem)
-                        .stream())
+                .flatMap(
+                        replica -> problem(summaries.get(replica.id()), next)
+                                .map(problem -> "replica " + replica.id() + " " + problem)
+                                .stream())
                 .toList();
-        if (problems.size() > (activeConfig.charter().exists() ? activeConfig.quorum().faulty() : 0)) {
+        if (problems.size()
+                > (activeConfig.charter().exists() ? activeConfig.quorum().faulty() : 0)) {
             throw new AdminException(
                     Reason.UNSAFE,
-                    "cannot " + (next.isRetired() ? "retire " + next.describe() : "activate " + Entry.of(next).describe())
-                            + ": " + String.join("; ", problems) + ". Correct that and retry. Nothing was changed");
+                    "cannot "
+                            + (next.isRetired()
+                                    ? "retire " + next.describe()
+                                    : "activate " + Entry.of(next).describe()) + ": " + String.join("; ", problems)
+                            + ". Correct that and retry. Nothing was changed");
         }
     }
 

@@ -41,7 +41,7 @@ public record StoredSettings(
                 ClusterSettings.read(in),
                 in.bytes("cursor", Limits.KEY_BYTES_MAX),
                 in.remaining() > 0 && in.bool("layerChecks"),
- in.remaining() > 0 ? JarVersion.readAll(in) : List.of());
+                in.remaining() > 0 ? JarVersion.readAll(in) : List.of());
         in.requireEnd();
         return stored;
     }
@@ -56,7 +56,8 @@ public record StoredSettings(
                 new ClusterSettings(
                         settings.revision(), settings.limitBytes(), stateBytes, measuring, settings.disabled()),
                 nextKey,
-                layerChecksActivated, jars);
+                layerChecksActivated,
+                jars);
     }
 
     /** Returns whether the size includes this key. */

@@ -73,7 +73,8 @@ public final class LedgerReplay implements AutoCloseable {
             this(message, null, false, null);
         }
 
-        private ReplayException(String message, @Nullable String difference, boolean mismatch, @Nullable Throwable cause) {
+        private ReplayException(
+                String message, @Nullable String difference, boolean mismatch, @Nullable Throwable cause) {
             super(message, cause);
             this.difference = difference;
             this.mismatch = mismatch;
@@ -184,8 +185,10 @@ public final class LedgerReplay implements AutoCloseable {
             LedgerEntry entry = record.entry();
             executeNullRequests(entry.seq() - 1, lastEra);
             if (!execute(entry.batch(), body.batch(), lastEra).equals(Optional.of(entry))) {
-                throw mismatch("the outcomes of entry " + record.index() + " at sequence number " + entry.seq()
-                        + " differ from the certified ones", body.operations(record));
+                throw mismatch(
+                        "the outcomes of entry " + record.index() + " at sequence number " + entry.seq()
+                                + " differ from the certified ones",
+                        body.operations(record));
             }
             nextEntry++;
             progress.accept(record);
@@ -262,20 +265,29 @@ public final class LedgerReplay implements AutoCloseable {
 
     private void requireRoot(CheckpointCertificate certified) {
         if (!store.durableRoot().equals(certified.state())) {
-            throw mismatch("the state root at sequence number " + certified.seq() + " differs from the certified one", List.of());
+            throw mismatch(
+                    "the state root at sequence number " + certified.seq() + " differs from the certified one",
+                    List.of());
         }
     }
 
     private ReplayException mismatch(String difference, List<LedgerBody.Operation> operations) {
         List<String> unpinned = UnpinnedCode.services(stateMachine, operations, jarsBeforeBatch);
         if (!unpinned.isEmpty()) {
-            return new ReplayException(difference + ", but the ledger does not name the code of the services "
-                    + unpinned + ". Pass every jar that they have run with --service. If a service was added or removed with"
-                    + " --allow-service-change, also pass a later backup as --backup", difference, false, null);
+            return new ReplayException(
+                    difference + ", but the ledger does not name the code of the services "
+                            + unpinned
+                            + ". Pass every jar that they have run with --service. If a service was added or removed with"
+                            + " --allow-service-change, also pass a later backup as --backup",
+                    difference,
+                    false,
+                    null);
         }
         return new ReplayException(
-                difference + ". Unless the replicas are embedded in an application with different code, a service is not"
-                        + " deterministic, or the replicas certified a wrong result", difference,
+                difference
+                        + ". Unless the replicas are embedded in an application with different code, a service is not"
+                        + " deterministic, or the replicas certified a wrong result",
+                difference,
                 true,
                 null);
     }

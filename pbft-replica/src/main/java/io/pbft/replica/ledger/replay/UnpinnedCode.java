@@ -39,7 +39,8 @@ final class UnpinnedCode {
                 .filter(name -> JarVersion.find(pinned, name).isEmpty());
         return Stream.concat(machine.versionedServices().stream().map(VersionedService::name), called)
                 .filter(name -> name.matches("[a-z0-9-]{1,32}") && !name.equals(LayerChecks.SERVICE))
-                .filter(name -> Stream.of(BuiltInService.values()).noneMatch(own -> own.serviceName().equals(name)))
+                .filter(name -> Stream.of(BuiltInService.values())
+                        .noneMatch(own -> own.serviceName().equals(name)))
                 .distinct()
                 .sorted()
                 .toList();

@@ -140,7 +140,8 @@ public final class Greeting {
 
     /** Returns the jars of the services that neither greeting reports as pinned. */
     private Optional<Set<ServiceBuild>> jarsInUse(Greeting other) {
-        return jars().map(all -> Set.copyOf(ServiceBuild.except(ServiceBuild.except(all, pinnedServices()), other.pinnedServices())));
+        return jars().map(all ->
+                Set.copyOf(ServiceBuild.except(ServiceBuild.except(all, pinnedServices()), other.pinnedServices())));
     }
 
     /** Returns the service jars, or empty if their list is malformed. */

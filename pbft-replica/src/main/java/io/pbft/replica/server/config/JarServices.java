@@ -49,7 +49,9 @@ public record JarServices(StateMachine machine, List<ServiceBuild> builds, boole
                 .or(() -> Files.exists(folder.terms()) ? Optional.of(List.of()) : Optional.empty());
         // Whether a jar may be dropped depends on the state, which is not open yet.
         before.ifPresent(recorded -> requireCompatible(
-                folder, recorded, name -> builds.stream().anyMatch(build -> build.name().equals(name))));
+                folder,
+                recorded,
+                name -> builds.stream().anyMatch(build -> build.name().equals(name))));
     }
 
     private void requireCompatible(ReplicaFolder folder, List<ServiceBuild> before, Predicate<String> compared) {

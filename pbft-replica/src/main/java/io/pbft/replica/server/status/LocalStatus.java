@@ -52,7 +52,7 @@ public final class LocalStatus {
             DiskStatus disk,
             Map<Integer, List<String>> otherConfigurations,
             Optional<LedgerStatus> ledger,
- ServiceReport services) {
+            ServiceReport services) {
         Throwable cause = haltCause;
         return new ReplicaStatus(
                 id,
@@ -78,7 +78,8 @@ public final class LocalStatus {
                 cause == null ? null : HaltCause.text(cause),
                 report.concerns(),
                 cluster.era().number(),
-                ledger.orElse(null), services);
+                ledger.orElse(null),
+                services);
     }
 
     private String role(ReplicaReport report) {

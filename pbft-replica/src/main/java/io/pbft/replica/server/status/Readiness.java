@@ -62,7 +62,8 @@ public final class Readiness {
             return "it is fetching the state of checkpoint " + local.transfer().seq();
         }
         if (!local.services().missingJars().isEmpty()) {
-            return "it lacks the jar with " + local.services().missingJars().get(0).describe();
+            return "it lacks the jar with "
+                    + local.services().missingJars().get(0).describe();
         }
         if (local.state().equals("JOINING")) {
             return "it is joining and cannot vote until it has fetched the state";

@@ -45,14 +45,16 @@ public final class ServiceReporter {
     }
 
     private Entry describe(VersionedService service, State state) {
-        // A state without a version reads as version 1, but an empty service starts at the earliest version of the build.
+        // A state without a version reads as version 1, but an empty service starts at the earliest version of the
+        // build.
         int version = Math.max(service.activeVersion(state), service.versions().get(0));
         Optional<String> digest = machine.builds().stream()
                 .filter(build -> build.name().equals(service.name()))
                 .map(ServiceBuild::digest)
                 .findFirst();
-        boolean builtIn =
-                Stream.of(BuiltInService.values()).map(BuiltInService::serviceName).anyMatch(service.name()::equals);
+        boolean builtIn = Stream.of(BuiltInService.values())
+                .map(BuiltInService::serviceName)
+                .anyMatch(service.name()::equals);
         return new Entry(
                 service.name(), version, builtIn ? ServiceReport.BUILT_IN : ServiceReport.RELEASES, digest.orElse(""));
     }
@@ -69,6 +71,7 @@ public final class ServiceReporter {
                 .limit(JARS_MAX)
                 .map(Entry::of)
                 .toList();
-        return new ServiceReport(List.copyOf(active.values()), jars, machine.pinnedServices().isPresent());
+        return new ServiceReport(
+                List.copyOf(active.values()), jars, machine.pinnedServices().isPresent());
     }
 }
