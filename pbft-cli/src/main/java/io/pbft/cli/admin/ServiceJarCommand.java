@@ -59,7 +59,8 @@ abstract class ServiceJarCommand implements Callable<Integer> {
             name = "activate",
             description = {
                 "Add a service, or upgrade it to its next version, by the digest of a pinned jar.",
-                "The command neither runs nor uploads the jar. Each operator puts it where their replica's --service finds it."
+                "The command neither runs nor uploads the jar. Each operator puts it where their"
+                        + " replica's --service finds it."
                         + " An activation cannot be undone."
             },
             footer = {

@@ -42,7 +42,8 @@ public final class UpgradeCommand extends CommandGroup {
     @Command(
             name = "status",
             description = {
-                "Show each replica's protocol versions and jars, the active version of each service, and whether the next protocol version can be activated.",
+                "Show each replica's protocol versions and jars, the active version of each service,"
+                        + " and whether the next protocol version can be activated.",
                 "Exits with 3 if no replica responds."
             },
             footer = {"Examples:", "  pbft upgrade status --dir D", "  pbft upgrade status --dir D --json"})
@@ -109,8 +110,8 @@ public final class UpgradeCommand extends CommandGroup {
         @Option(
                 names = "--service",
                 paramLabel = "NAME=VERSION",
-                description =
-                        "Activate this version of a built-in service or of one with Releases instead. For a pinned jar, see 'pbft service activate'.")
+                description = "Activate this version of a built-in service or of one with Releases instead."
+                        + " For a pinned jar, see 'pbft service activate'.")
         private @Nullable String service;
 
         @Option(names = "--admin", paramLabel = "FILE", description = AdminOptions.ADMIN_KEY_HELP)

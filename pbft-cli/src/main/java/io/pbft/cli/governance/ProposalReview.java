@@ -201,8 +201,8 @@ final class ProposalReview {
         } else {
             text.line("Activate " + change.next().describe());
             text.jar(change.next());
-            text.warn(
-                    "An activation cannot be undone. Give your replica the jar before you approve, or it will halt until it has it.");
+            text.warn("An activation cannot be undone. Give your replica the jar before you approve,"
+                    + " or it will halt until it has it.");
         }
         String previous = "version " + change.previousVersion();
         if (!change.replaced().equals(Digest.ZERO)) {

@@ -45,8 +45,8 @@ final class ReviewText {
     /** Adds a jar's digest in the form of sha256sum, and warns about its power. */
     void jar(JarVersion jar) {
         value("sha256", jar.digest().toHex());
-        warn(
-                "A jar runs with all privileges of every replica. Build it from source that you have reviewed, and compare the output of sha256sum.");
+        warn("A jar runs with all privileges of every replica. Build it from source that you have"
+                + " reviewed, and compare the output of sha256sum.");
     }
 
     /** Lists each organization with its keys and replicas. */

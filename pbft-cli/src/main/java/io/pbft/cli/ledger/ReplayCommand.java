@@ -31,8 +31,8 @@ import picocli.CommandLine.Spec;
         name = "replay",
         description = {
             "Execute the ledger again, and compare every outcome and the certified state root.",
-            "Exits with 1, and names the position, if a result differs, and with 2 if a jar is missing. Only pbft ledger verify checks the client"
-                    + " signatures."
+            "Exits with 1, and names the position, if a result differs, and with 2 if a jar is missing."
+                    + " Only pbft ledger verify checks the client signatures."
         },
         footer = {
             "Examples:",

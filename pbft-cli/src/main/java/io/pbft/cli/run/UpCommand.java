@@ -39,7 +39,8 @@ import picocli.CommandLine.Spec;
         name = "up",
         description = {
             "Run all replicas of a cluster on this machine.",
-            "Creates the cluster first if D does not contain one, and then activates the pinned jars that --service names as files.",
+            "Creates the cluster first if D does not contain one, and then activates the pinned jars"
+                    + " that --service names as files.",
             "Each replica runs in a separate process, and Ctrl-C stops all of them. The command"
                     + " continues while a quorum is running, including replicas that you restarted with 'pbft"
                     + " replica'."

@@ -33,8 +33,9 @@ import java.util.zip.CheckedInputStream;
 import java.util.zip.ZipException;
 
 /**
- * A jar from {@code --service} that is not pinned, and the providers in it. Each instance has its own class loader, which stays open for
- * the life of the process. The classes of pbft and its libraries take precedence over copies in the jar.
+ * A jar from {@code --service} that is not pinned, and the providers in it. Each instance has its own class loader,
+ * which stays open for the life of the process. The classes of pbft and its libraries take precedence over copies
+ * in the jar.
  */
 public final class ServiceJar {
     private final Path file;

@@ -277,7 +277,8 @@ public final class LedgerReplay implements AutoCloseable {
             return new ReplayException(
                     difference + ", but the ledger does not name the code of the services "
                             + unpinned
-                            + ". Pass every jar that they have run with --service. If a service was added or removed with"
+                            + ". Pass every jar that they have run with --service."
+                            + " If a service was added or removed with"
                             + " --allow-service-change, also pass a later backup as --backup",
                     difference,
                     false,

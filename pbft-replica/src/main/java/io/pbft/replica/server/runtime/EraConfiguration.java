@@ -65,8 +65,8 @@ final class EraConfiguration {
         return peerConfigs;
     }
 
-    /** Checks the service jars against the recovered state, and returns their comparison with those of the peers. */
-    PeerJars checkAndRecordJars(StateStore store, Recovered recovered, BooleanSupplier emptyState) {
+    /** Checks the service jars against the recovered state, records them, and returns their comparison with the peers. */
+    PeerJars checkJars(StateStore store, Recovered recovered, BooleanSupplier emptyState) {
         List<JarVersion> pinned = StoredSettings.jarsIn(store.systemEntry(StoredSettings.KEY));
         services.checkAndRecord(directory, store.state(), pinned);
         Set<String> names = pinned.stream().map(JarVersion::service).collect(Collectors.toSet());

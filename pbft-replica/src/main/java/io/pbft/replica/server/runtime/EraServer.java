@@ -97,8 +97,7 @@ public final class EraServer implements AutoCloseable {
             this.eraStorage = new EraStorage(id, folder, before, context.inbox, context::halt);
             Recovered recovered = recover(config, verifier, storage, before != null);
             Storage.OpenStores disk = eraStorage.openStores();
-            PeerJars peerJars =
-                    configuration.checkAndRecordJars(disk.store(), recovered, () -> hasNoCheckpoint(recovered));
+            PeerJars peerJars = configuration.checkJars(disk.store(), recovered, () -> hasNoCheckpoint(recovered));
             JarVersionCheck jars = new JarVersionCheck(context, eraStorage, services, peerJars);
             ReplyThreads replies = context.resources.add(
                     new ReplyThreads(options.replyThreads(), context.threadNamePrefix(), context::halt));
