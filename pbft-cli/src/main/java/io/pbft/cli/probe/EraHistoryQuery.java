@@ -3,6 +3,7 @@ package io.pbft.cli.probe;
 import io.pbft.client.discovery.EraDiscovery;
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Ed25519;
+import io.pbft.crypto.PublicKey;
 import io.pbft.protocol.ClusterConfig;
 import io.pbft.protocol.Link;
 import io.pbft.protocol.MalformedMessage;
@@ -61,8 +62,9 @@ public final class EraHistoryQuery implements FrameHandler {
         ClusterConfig current = knownConfig.era().number() < toEra
                 ? EraDiscovery.newestConfig(knownConfig, client.id(), client.privateKey())
                 : knownConfig;
-        this.transport = new Transport(
-                TransportConfig.client(current, self, knownConfig.key(self), client.privateKey()), this, threads);
+        // A genesis lists no clients, so the public key cannot come from the configuration.
+        PublicKey ownKey = new Ed25519().signer(client.privateKey()).publicKey();
+        this.transport = new Transport(TransportConfig.client(current, self, ownKey, client.privateKey()), this, threads);
     }
 
     /**
