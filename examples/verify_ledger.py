@@ -12,81 +12,17 @@ A transition between eras is accepted if a quorum of the earlier era signed it. 
 not check the approvals of administrators, organizations or recovery agents.
 """
 
-import functools
 import json
 import struct
 import sys
-from collections import namedtuple
 
-from verify_receipt import BYTES_MAX, LEAVES_MAX, OUTCOMES, REPLICAS_MAX, NotValid, Reader, root_of, sha256
-from verify_receipt import signature_holds
+from verify_receipt import BYTES_MAX, LEAVES_MAX, OUTCOMES, U32_MAX, Fields, NotValid, check_quorum, first_era, next_era
+from verify_receipt import read_bytes, read_certificate, read_links, require, root_of, sha256
 
-CHECKPOINT, STABLE_PROOF, LINK, HISTORY = 5, 28, 33, 67
-HAS_ERA, HAS_LEDGER = 0x80, 0x40
-U32_MAX = 2**31 - 1
-FRAME_BYTES_MAX = 32 << 20
-
-Era = namedtuple("Era", "number id base keys")
-Head = namedtuple("Head", "seq state era boundary plan size root")
-
-is_signed = functools.lru_cache(maxsize=4096)(signature_holds)
+STABLE_PROOF = 28
 
 
-def require(condition, reason):
-    if not condition:
-        raise NotValid(reason)
-
-
-class Fields(Reader):
-    """Reads the types of docs/reference/wire-format.md."""
-
-    def number(self):
-        number = self.i64()
-        require(number >= 0, "a number is negative")
-        return number
-
-    def flag(self):
-        return self.count("flag", 1) == 1
-
-    def bytes(self, high=U32_MAX):
-        return self.raw(self.u32("length", 0, high))
-
-    def list(self, read, high):
-        return [read() for _ in range(self.u32("count", 0, high))]
-
-    def hashes(self):
-        return self.list(lambda: self.raw(32), 64)
-
-    def since(self, start):
-        return self.content[start : self.at]
-
-    def end(self):
-        require(self.at == len(self.content), "bytes follow the last field")
-
-
-# Heads and eras.
-
-
-def read_checkpoint(fields):
-    """Returns the head that a CHECKPOINT names, its signer, its encoding and its signature."""
-    start = fields.at
-    seq, state, flags = fields.number(), fields.raw(32), fields.u8()
-    era = fields.number() if flags & HAS_ERA else 0
-    boundary, plan = (fields.number(), fields.raw(32)) if flags & HAS_ERA and fields.flag() else (None, None)
-    size, root = (fields.number(), fields.raw(32)) if flags & HAS_LEDGER else (None, None)
-    head = Head(seq, state, era, boundary, plan, size, root)
-    return head, flags & ~(HAS_ERA | HAS_LEDGER), fields.since(start), fields.raw(64)
-
-
-def read_certificate(fields):
-    """Returns the head of a checkpoint certificate, and its votes."""
-    seq, state = fields.number(), fields.raw(32)
-    votes = fields.list(lambda: read_checkpoint(fields), REPLICAS_MAX)
-    fields.end()
-    require(len({vote[0] for vote in votes}) == 1, "the CHECKPOINTs of a head differ")
-    head = votes[0][0]
-    require((head.seq, head.state) == (seq, state), "a head differs from its CHECKPOINTs")
-    return head, votes
+# Heads.
 
 
 def read_head(frame):
@@ -97,65 +33,9 @@ def read_head(frame):
     return head, votes
 
 
-def quorum(era):
-    return (len(era.keys) + (len(era.keys) - 1) // 3 + 2) // 2
-
-
-def check_quorum(era, head, votes):
-    signers = [vote[1] for vote in votes]
-    require(head.era == era.number and head.seq > era.base, "a head is outside its era")
-    require(signers == sorted(set(signers)) and len(signers) == quorum(era), "a head has no quorum")
-    for _, replica, statement, signature in votes:
-        payload = b"pbft.v1" + bytes([CHECKPOINT]) + era.id + sha256(statement)
-        valid = replica in era.keys and is_signed(era.keys[replica], payload, signature)
-        require(valid, "the signature of replica %d in era %d is not valid" % (replica, era.number))
-
-
-def split_link(era, link):
-    """Returns the plan, the head and the votes of a LINK, without parsing its charter, proposal or approvals."""
-    for vote_bytes in (154, 194):  # a signed CHECKPOINT with a boundary, without and with a ledger
-        start = len(link) - 44 - quorum(era) * vote_bytes
-        try:
-            head, votes = read_certificate(Fields(link[max(start, 0) :]))
-        except NotValid:
-            continue
-        # The plan is followed by a list of up to 64 approvals, unless it contains a proposal.
-        for end in [start] + [start - 4 - 96 * approvals for approvals in range(65)]:
-            if sha256(link[:end]) == head.plan and head.boundary == head.seq:
-                return link[:end], head, votes
-    raise NotValid("the transition to era %d has no quorum at the boundary for its plan" % (era.number + 1))
-
-
-def next_era(era, frame):
-    """Returns the era to which a LINK leads, or the same era if the LINK does not start there."""
-    if frame[:9] != struct.pack(">Bq", LINK, era.number + 1):
-        return era
-    plan, head, votes = split_link(era, frame[1:])
-    check_quorum(era, head, votes)
-    fields = Fields(plan[8:])
-    replicas = fields.list(lambda: (fields.u8(), fields.bytes(255), fields.raw(4), fields.raw(32)), REPLICAS_MAX)
-    era_id = sha256(b"pbft.era.v1", era.id, struct.pack(">q", head.seq), head.state, head.plan)
-    return Era(era.number + 1, era_id, head.seq, {replica[0]: replica[3] for replica in replicas})
-
-
-def read_bytes(file, high):
-    size = Fields(file.read(4)).u32("length", 0, high)
-    return Fields(file.read(size)).raw(size)
-
-
-def read_links(file):
-    """Yields the LINK frames of a paged history."""
-    for page in iter(lambda: read_bytes(file, FRAME_BYTES_MAX), b""):
-        fields = Fields(page)
-        require(file.read(32) == sha256(page) and fields.u8() == HISTORY, "a page of the history is corrupt")
-        yield from fields.list(fields.bytes, 4096)
-
-
 def check_heads(config, file, heads):
     """Follows the history, and checks that every head belongs to it. The first head is the newest."""
-    keys = {replica["id"]: bytes.fromhex(replica["publicKey"]) for replica in config["replicas"]}
-    start = config.get("era", {"number": 0, "id": config["clusterId"], "base": 0})
-    era, newest = Era(start["number"], bytes.fromhex(start["id"]), start["base"], keys), heads[0][0]
+    era, newest = first_era(config), heads[0][0]
     eras = {era.number: era}
     for frame in read_links(file):
         if era.number < newest.era:
@@ -288,7 +168,7 @@ def main(arguments):
     if not names:
         print(__doc__, file=sys.stderr)
         return 2
-    with open(arguments[1], encoding="utf-8") as file:
+    with open(arguments[1], encoding="utf-8-sig") as file:
         config = json.load(file)
     if has_head:
         with open(arguments[3], "rb") as file:

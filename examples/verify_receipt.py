@@ -3,22 +3,38 @@
 
     verify_receipt.py cluster.json FILE...
 
-Prints one line per receipt: its verified contents as JSON, or the reason why it is invalid. Exits with 0 if all
-receipts are valid, 1 if any is invalid, and 2 on a usage error.
+FILE is a receipt, or an answer of the HTTP gateway that contains one. Prints one line per file: its verified contents
+as JSON, or the reason why it is invalid. Exits with 0 if all are valid, 1 if any is invalid, and 2 on a usage error.
+
+A receipt from a later era than cluster.json needs the transition proofs in FILE.eras or in the answer. A transition is
+accepted if a quorum of the earlier era signed it. Unlike `pbft verify`, this script does not check the approvals of
+administrators, organizations or recovery agents.
 """
 
+import base64
+import functools
 import hashlib
+import io
 import json
+import os
 import struct
 import sys
+from collections import namedtuple
 
 OUTCOMES = {1: "EXECUTED", 2: "SESSION_EXPIRED", 3: "SESSION_IN_FUTURE", 4: "OUT_OF_WINDOW", 5: "FAILED", 6: "RESULTS_FULL"}
-REPLY_ROOT = 8
+CHECKPOINT, REPLY_ROOT, LINK, HISTORY = 5, 8, 33, 67
+HAS_ERA, HAS_LEDGER = 0x80, 0x40
+VIEW_BITS = 40
+U32_MAX = 2**31 - 1
+FRAME_BYTES_MAX = 32 << 20
 CLIENTS_MAX = 65536
 BYTES_MAX = 256 << 10
 LEAVES_MAX = 65536
 PATH_MAX = 32
 REPLICAS_MAX = 31
+
+Era = namedtuple("Era", "number id base keys")
+Head = namedtuple("Head", "seq state era boundary plan size root")
 
 
 class NotValid(Exception):
@@ -75,6 +91,7 @@ def point_of(encoded):
 BASE = point_of((4 * pow(5, P - 2, P) % P).to_bytes(32, "little"))
 
 
+@functools.lru_cache(maxsize=4096)
 def signature_holds(key, payload, signature):
     a, r, s = point_of(key), point_of(signature[:32]), int.from_bytes(signature[32:], "little")
     if a is None or r is None or s >= L:
@@ -108,7 +125,7 @@ def root_of(leaf_hash, index, leaves, path):
     return digest if last == 0 else None
 
 
-# The receipt.
+# The binary encoding.
 
 
 class Reader:
@@ -140,8 +157,161 @@ class Reader:
         return count
 
 
-def verify(config, content):
-    """Returns the verified contents of the receipt, or raises NotValid."""
+def require(condition, reason):
+    if not condition:
+        raise NotValid(reason)
+
+
+class Fields(Reader):
+    """Reads the types of docs/reference/wire-format.md."""
+
+    def number(self):
+        number = self.i64()
+        require(number >= 0, "a number is negative")
+        return number
+
+    def flag(self):
+        return self.count("flag", 1) == 1
+
+    def bytes(self, high=U32_MAX):
+        return self.raw(self.u32("length", 0, high))
+
+    def list(self, read, high):
+        return [read() for _ in range(self.u32("count", 0, high))]
+
+    def hashes(self):
+        return self.list(lambda: self.raw(32), 64)
+
+    def since(self, start):
+        return self.content[start : self.at]
+
+    def end(self):
+        require(self.at == len(self.content), "bytes follow the last field")
+
+
+# Transitions between eras (docs/reference/ledger.md).
+
+
+def first_era(config):
+    keys = {replica["id"]: bytes.fromhex(replica["publicKey"]) for replica in config["replicas"]}
+    start = config.get("era", {"number": 0, "id": config["clusterId"], "base": 0})
+    return Era(start["number"], bytes.fromhex(start["id"]), start["base"], keys)
+
+
+def read_checkpoint(fields):
+    """Returns the head that a CHECKPOINT names, its signer, its encoding and its signature."""
+    start = fields.at
+    seq, state, flags = fields.number(), fields.raw(32), fields.u8()
+    era = fields.number() if flags & HAS_ERA else 0
+    boundary, plan = (fields.number(), fields.raw(32)) if flags & HAS_ERA and fields.flag() else (None, None)
+    size, root = (fields.number(), fields.raw(32)) if flags & HAS_LEDGER else (None, None)
+    head = Head(seq, state, era, boundary, plan, size, root)
+    return head, flags & ~(HAS_ERA | HAS_LEDGER), fields.since(start), fields.raw(64)
+
+
+def read_certificate(fields):
+    """Returns the head of a checkpoint certificate, and its votes."""
+    seq, state = fields.number(), fields.raw(32)
+    votes = fields.list(lambda: read_checkpoint(fields), REPLICAS_MAX)
+    fields.end()
+    require(len({vote[0] for vote in votes}) == 1, "the CHECKPOINTs of a head differ")
+    head = votes[0][0]
+    require((head.seq, head.state) == (seq, state), "a head differs from its CHECKPOINTs")
+    return head, votes
+
+
+def quorum(era):
+    return (len(era.keys) + (len(era.keys) - 1) // 3 + 2) // 2
+
+
+def check_quorum(era, head, votes):
+    signers = [vote[1] for vote in votes]
+    require(head.era == era.number and head.seq > era.base, "a head is outside its era")
+    require(signers == sorted(set(signers)) and len(signers) == quorum(era), "a head has no quorum")
+    for _, replica, statement, signature in votes:
+        payload = b"pbft.v1" + bytes([CHECKPOINT]) + era.id + sha256(statement)
+        valid = replica in era.keys and signature_holds(era.keys[replica], payload, signature)
+        require(valid, "the signature of replica %d in era %d is not valid" % (replica, era.number))
+
+
+def split_link(era, link):
+    """Returns the plan, the head and the votes of a LINK, without parsing its charter, proposal or approvals."""
+    for vote_bytes in (154, 194):  # a signed CHECKPOINT with a boundary, without and with a ledger
+        start = len(link) - 44 - quorum(era) * vote_bytes
+        try:
+            head, votes = read_certificate(Fields(link[max(start, 0) :]))
+        except NotValid:
+            continue
+        # The plan is followed by a list of up to 64 approvals, unless it contains a proposal.
+        for end in [start] + [start - 4 - 96 * approvals for approvals in range(65)]:
+            if sha256(link[:end]) == head.plan and head.boundary == head.seq:
+                return link[:end], head, votes
+    raise NotValid("the transition to era %d has no quorum at the boundary for its plan" % (era.number + 1))
+
+
+def next_era(era, frame):
+    """Returns the era to which a LINK leads, or the same era if the LINK does not start there."""
+    if frame[:9] != struct.pack(">Bq", LINK, era.number + 1):
+        return era
+    plan, head, votes = split_link(era, frame[1:])
+    check_quorum(era, head, votes)
+    fields = Fields(plan[8:])
+    replicas = fields.list(lambda: (fields.u8(), fields.bytes(255), fields.raw(4), fields.raw(32)), REPLICAS_MAX)
+    era_id = sha256(b"pbft.era.v1", era.id, struct.pack(">q", head.seq), head.state, head.plan)
+    return Era(era.number + 1, era_id, head.seq, {replica[0]: replica[3] for replica in replicas})
+
+
+def read_bytes(file, high):
+    size = Fields(file.read(4)).u32("length", 0, high)
+    return Fields(file.read(size)).raw(size)
+
+
+def read_links(file):
+    """Yields the LINK frames of a paged history."""
+    for page in iter(lambda: read_bytes(file, FRAME_BYTES_MAX), b""):
+        fields = Fields(page)
+        require(file.read(32) == sha256(page) and fields.u8() == HISTORY, "a page of the history is corrupt")
+        yield from fields.list(fields.bytes, 4096)
+
+
+def follow_eras(era, file, number):
+    """Returns the era with this number, using the proofs of an .eras file, which has one page or a paged history."""
+    if file.read(1) == bytes([HISTORY]):
+        page = Fields(file.read(FRAME_BYTES_MAX))
+        links = iter(page.list(page.bytes, 4096))
+    else:
+        file.seek(0)
+        links = read_links(file)
+    while era.number < number:
+        frame = next(links, None)
+        require(frame is not None, "the transition proofs do not lead from era %d to era %d" % (era.number, number))
+        era = next_era(era, frame)
+    return era
+
+
+# The receipt.
+
+
+def check_signatures(era, signatures, eras):
+    """Checks that f + 1 replicas of the receipt's era have signed, and returns their IDs."""
+    number = max((signature[1] for signature in signatures), default=era.number)
+    if eras is not None and number > era.number:
+        era = follow_eras(era, eras, number)
+    hint = "" if number == era.number else "; the receipt is from era %d, but the keys from era %d" % (number, era.number)
+    signed = []
+    for replica, _, payload, signature in signatures:
+        require(replica in era.keys, "the cluster has no replica %d%s" % (replica, hint))
+        require(replica not in signed, "replica %d is listed twice" % replica)
+        valid = signature_holds(era.keys[replica], payload, signature)
+        require(valid, "the signature of replica %d is not valid%s" % (replica, hint))
+        signed.append(replica)
+    needed = (len(era.keys) - 1) // 3 + 1
+    require(len(signed) >= needed, "it has %d signatures; %d are needed%s" % (len(signed), needed, hint))
+    return signed
+
+
+def verify(config, content, eras=None):
+    """Returns the verified contents of the receipt, or raises NotValid. eras is a binary file of transition proofs."""
     receipt = Reader(content)
     if receipt.raw(8) != b"PBFTRCPT":
         raise NotValid("not a receipt: it does not begin with PBFTRCPT")
@@ -168,8 +338,7 @@ def verify(config, content):
     if sha256(result) != result_digest:
         raise NotValid("the result's bytes do not have the digest in the leaf")
 
-    keys = [bytes.fromhex(replica["publicKey"]) for replica in config["replicas"]]
-    signed = []
+    signatures = []
     for _ in range(receipt.count("trees", REPLICAS_MAX)):
         leaves = receipt.u32("leaves", 1, LEAVES_MAX)
         index = receipt.u32("index", 0, leaves - 1)
@@ -180,20 +349,12 @@ def verify(config, content):
         for _ in range(receipt.count("signatures", REPLICAS_MAX)):
             replica, view = receipt.u8(), receipt.raw(8)
             signature = receipt.raw(64)
-            if replica >= len(keys):
-                raise NotValid("the cluster has no replica %d" % replica)
-            if replica in signed:
-                raise NotValid("replica %d stands in it twice" % replica)
             statement = sha256(view, root, struct.pack(">I", leaves), bytes([replica]))
             payload = b"pbft.v1" + bytes([REPLY_ROOT]) + cluster_id + statement
-            if not signature_holds(keys[replica], payload, signature):
-                raise NotValid("the signature of replica %d is not valid" % replica)
-            signed.append(replica)
+            signatures.append((replica, int.from_bytes(view, "big") >> VIEW_BITS, payload, signature))
     if receipt.at != len(content):
         raise NotValid("%d bytes follow after the receipt's end" % (len(content) - receipt.at))
-    needed = (len(keys) - 1) // 3 + 1
-    if len(signed) < needed:
-        raise NotValid("it has %d signatures; %d are needed" % (len(signed), needed))
+    signed = check_signatures(first_era(config), signatures, eras)
     return {
         "client": client,
         "epoch": epoch,
@@ -207,18 +368,61 @@ def verify(config, content):
     }
 
 
+# An answer of the gateway.
+
+
+def parse_exactly(content):
+    """Parses JSON so that values are equal only if they have the same digits and the same fields in the same order."""
+
+    def number(digits):
+        return digits.encode()
+
+    return json.loads(content, parse_int=number, parse_float=number, object_pairs_hook=tuple)
+
+
+def verify_answer(config, content):
+    """Verifies the receipt in an answer, and that it proves every other field of the answer."""
+    try:
+        pairs = parse_exactly(content)
+        answer = dict(pairs)
+        require(len(answer) == len(pairs), "the answer repeats a field")
+        require("receipt" in answer, "the answer has no receipt; request one with ?receipt=true")
+        eras = io.BytesIO(base64.b64decode(answer["eras"])) if "eras" in answer else None
+        contents = verify(config, base64.b64decode(answer["receipt"]), eras)
+        result = bytes.fromhex(contents["result"])
+        proven = {"outcome": contents["outcome"].lower(), "resultHex": result.hex()}
+        proven.update({name: b"%d" % contents[name] for name in ("seq", "timeMillis")})
+        proven["resultText" if contents["outcome"] == "EXECUTED" else "error"] = result.decode(errors="replace")
+        if "result" in answer:
+            proven["result"] = parse_exactly(result)
+    except (ValueError, TypeError, RecursionError) as error:
+        raise NotValid("the answer is malformed: %s" % error) from error
+    for name in answer.keys() - {"receipt", "eras", "erasError"}:
+        require(name in proven and answer[name] == proven[name], "the receipt does not prove the field %a" % name)
+    return contents
+
+
+def verify_file(config, name):
+    with open(name, "rb") as file:
+        content = file.read()
+    if json.detect_encoding(content) != "utf-8" or content.lstrip().startswith(b"{"):
+        return verify_answer(config, content)
+    if not os.path.exists(name + ".eras"):
+        return verify(config, content)
+    with open(name + ".eras", "rb") as eras:
+        return verify(config, content, eras)
+
+
 def main(arguments):
     if len(arguments) < 3:
         print(__doc__, file=sys.stderr)
         return 2
-    with open(arguments[1], encoding="utf-8") as file:
+    with open(arguments[1], encoding="utf-8-sig") as file:
         config = json.load(file)
     exit_code = 0
     for name in arguments[2:]:
-        with open(name, "rb") as file:
-            content = file.read()
         try:
-            print(json.dumps(verify(config, content)))
+            print(json.dumps(verify_file(config, name)))
         except NotValid as why:
             print("not valid: %s" % why)
             exit_code = 1
@@ -226,4 +430,8 @@ def main(arguments):
 
 
 if __name__ == "__main__":
-    sys.exit(main(sys.argv))
+    try:
+        sys.exit(main(sys.argv))
+    except (OSError, json.JSONDecodeError) as error:
+        print("cannot read a file: %s" % error, file=sys.stderr)
+        sys.exit(2)
