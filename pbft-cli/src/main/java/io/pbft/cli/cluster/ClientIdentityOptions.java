@@ -9,12 +9,16 @@ import io.pbft.client.NotAuthorisedException;
 import io.pbft.protocol.ClusterConfig;
 import io.pbft.protocol.NodeId;
 import io.pbft.replica.server.status.ProbeResult;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.Arrays;
+import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.TreeMap;
 import java.util.stream.Collectors;
+import java.util.stream.Stream;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 
@@ -28,9 +32,8 @@ public final class ClientIdentityOptions {
     @Option(
             names = "--client",
             paramLabel = "J",
-            defaultValue = "0",
-            description = "The client to act as (${DEFAULT-VALUE}).")
-    private int client;
+            description = "The client to act as (default: the only one with a key in D, or else 0).")
+    private Optional<Integer> chosenClient = Optional.empty();
 
     public ClusterDirectory clusterDirectory() {
         return dir.clusterDirectory();
@@ -40,6 +43,7 @@ public final class ClientIdentityOptions {
     public ClientConfig config() {
         ClusterDirectory directory = dir.clusterDirectory();
         ClusterConfig cluster = directory.readNewestConfig();
+        int client = chosenClient.orElseGet(() -> defaultClient(directory));
         if (!cluster.has(NodeId.client(client)) && !cluster.charter().exists()) {
             throw CliException.usage("--client: there is no client " + client + " in " + directory.configFile()
                     + ", which lists " + Failures.pluralize(cluster.clients().size(), "client") + " (IDs start at 0)");
@@ -57,6 +61,22 @@ public final class ClientIdentityOptions {
         }
     }
 
+    private static int defaultClient(ClusterDirectory directory) {
+        List<Integer> clients = Stream.ofNullable(directory.path().toFile().list())
+                .flatMap(Arrays::stream)
+                .filter(name -> name.matches("client-(0|[1-9][0-9]{0,8})"))
+                // A key that this user may not read counts too, so that the identity does not depend on permissions.
+                .filter(name -> !Files.notExists(directory.path().resolve(name).resolve(ClientConfig.KEY_FILE)))
+                .map(name -> Integer.valueOf(name.substring("client-".length())))
+                .sorted()
+                .toList();
+        if (clients.size() > 1 && clients.get(0) != 0) {
+            throw CliException.usage(
+                    directory.path() + " has the keys of the clients " + clients + ". Choose one with --client");
+        }
+        return clients.isEmpty() ? 0 : clients.get(0);
+    }
+
     /**
      * Returns a connection problem that affects enough replicas to prevent a quorum, or empty if no single problem
      * does.
@@ -64,7 +84,7 @@ public final class ClientIdentityOptions {
     public Optional<String> connectionProblem() {
         ClientConfig config = config();
         Map<String, Long> problems =
-                ClusterProbe.queryAll(new ClientKey(client, config.privateKey()), config.cluster(), PROBE_TIMEOUT)
+                ClusterProbe.queryAll(new ClientKey(config.clientId(), config.privateKey()), config.cluster(), PROBE_TIMEOUT)
                         .stream()
                         .filter(seen -> seen.news() == null)
                         .collect(Collectors.groupingBy(ProbeResult::problem, TreeMap::new, Collectors.counting()));

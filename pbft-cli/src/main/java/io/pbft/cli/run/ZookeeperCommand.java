@@ -1,17 +1,13 @@
 package io.pbft.cli.run;
 
-import io.pbft.cli.cluster.ClusterDirOption;
-import io.pbft.cli.cluster.ClusterDirectory;
+import io.pbft.cli.cluster.ClientIdentityOptions;
 import io.pbft.cli.cluster.TrustOption;
 import io.pbft.cli.support.CliException;
 import io.pbft.cli.support.Exit;
-import io.pbft.cli.support.Failures;
 import io.pbft.cli.support.HostPort;
 import io.pbft.cli.support.ShutdownSignal;
 import io.pbft.client.ClientConfig;
 import io.pbft.crypto.NativeProvider;
-import io.pbft.protocol.ClusterConfig;
-import io.pbft.protocol.NodeId;
 import io.pbft.protocol.wire.Addresses;
 import io.pbft.zookeeper.ZookeeperFrontEnd;
 import java.io.IOException;
@@ -32,6 +28,7 @@ import picocli.CommandLine.Spec;
             "Run a ZooKeeper-compatible front end for the cluster.",
             "The front end returns only results that f + 1 replicas agree on. ZooKeeper clients"
                     + " trust it, so run it on the same machine as they do."
+                    + " The client that it acts as needs unrestricted permissions."
         },
         footer = {
             "Examples:",
@@ -47,14 +44,7 @@ public final class ZookeeperCommand implements Callable<Integer> {
     private CommandSpec spec;
 
     @Mixin
-    private ClusterDirOption dir;
-
-    @Option(
-            names = "--client",
-            paramLabel = "J",
-            defaultValue = "0",
-            description = "The client to act as (${DEFAULT-VALUE}). It needs unrestricted permissions.")
-    private int client;
+    private ClientIdentityOptions identity;
 
     @Mixin
     private TrustOption trust;
@@ -75,7 +65,7 @@ public final class ZookeeperCommand implements Callable<Integer> {
         if (address.isUnresolved()) {
             throw CliException.usage("--listen: cannot resolve the host " + listenAddress.getHostString());
         }
-        ClientConfig config = trust.applyTo(config());
+        ClientConfig config = trust.applyTo(identity.config());
         CompletableFuture<Integer> end = new CompletableFuture<>();
         return ShutdownSignal.runWithStopHook(
                 () -> {
@@ -98,17 +88,6 @@ public final class ZookeeperCommand implements Callable<Integer> {
     private int reportFailure(Throwable cause) {
         spec.commandLine().getErr().println("pbft: " + cause.getMessage());
         return Exit.NEGATIVE_RESULT;
-    }
-
-    private ClientConfig config() {
-        ClusterDirectory directory = dir.clusterDirectory();
-        ClusterConfig cluster = directory.readNewestConfig();
-        if (!cluster.has(NodeId.client(client))) {
-            throw CliException.usage("--client: there is no client " + client + " in " + directory.configFile()
-                    + ", which lists " + Failures.pluralize(cluster.clients().size(), "client") + " (IDs start at 0)");
-        }
-        return ClientConfig.of(
-                cluster, client, directory.clientDirectory(client).resolve("key.pem"));
     }
 
     private static ZookeeperFrontEnd start(ClientConfig config, InetSocketAddress address) {
