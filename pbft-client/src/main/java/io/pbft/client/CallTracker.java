@@ -7,6 +7,7 @@ import io.pbft.client.core.Input;
 import io.pbft.client.runtime.OutstandingLimit;
 import io.pbft.crypto.Bytes;
 import io.pbft.protocol.Outcome;
+import io.pbft.protocol.message.client.Request;
 import java.time.Instant;
 import java.util.Comparator;
 import java.util.HashMap;
@@ -105,6 +106,23 @@ final class CallTracker {
                     case STALE_READ -> new Input.Read(ticket, call.operation, false);
                     case FAST_RESULT_ONLY_READ -> new Input.Read(ticket, call.operation, true, false);
                 });
+    }
+
+    void registerResubmitted(PendingCall call, long ticket) {
+        call.ticket = ticket;
+        call.resubmitted = true;
+        openCalls.put(ticket, call);
+    }
+
+    /**
+     * Logs a call's number before its first transmission. From then on the call has no deadline, because the outcome of
+     * an abandoned operation is lost when a newer operation needs its slot.
+     */
+    void logNumber(long ticket, Request request, long number) {
+        PendingCall call = openCalls.get(ticket);
+        if (call != null && call.logEntry != null && callsByDeadline.remove(call)) {
+            call.logEntry.numbered(request, number);
+        }
     }
 
     /** Removes and returns the next expired call, which the core must abandon, or null if there is none. */
@@ -253,7 +271,7 @@ final class CallTracker {
 
     private @Nullable PendingCall remove(long ticket) {
         PendingCall call = openCalls.remove(ticket);
-        if (call != null) {
+        if (call != null && !call.resubmitted) {
             callsByDeadline.remove(call);
             outstandingLimit.release(call.operation.size());
         }

@@ -35,12 +35,15 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.SortedMap;
+import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.Function;
+import java.util.stream.LongStream;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -91,6 +94,7 @@ final class ClientLoop implements Network.Listener, Following.SubscriptionContro
 
     private final ClientConfig config;
     private final Network network;
+    private final @Nullable OperationLog log;
     private final OutstandingLimit outstandingLimit;
     private final SessionEpochs epochs;
     private final ClientCore core;
@@ -120,6 +124,9 @@ final class ClientLoop implements Network.Listener, Following.SubscriptionContro
     /** The number of {@link Event.CallbacksFinished} markers that are still in the callback executor. */
     private int pendingCallbackMarkers;
 
+    /** Completes once the log is durable up to the latest request. */
+    private CompletableFuture<?> logSynced = CompletableFuture.completedFuture(null);
+
     private long lastTicket;
     private boolean tickScheduled;
     private long idleSinceNanos = System.nanoTime();
@@ -137,8 +144,10 @@ final class ClientLoop implements Network.Listener, Following.SubscriptionContro
             ClientConfig config,
             Network network,
             Function<ClusterConfig, Verifier> verifierFactory,
-            OutstandingLimit outstandingLimit) {
+            OutstandingLimit outstandingLimit,
+            @Nullable OperationLog log) {
         this.config = config;
+        this.log = log;
         this.network = network;
         this.outstandingLimit = outstandingLimit;
         this.epochs = new SessionEpochs();
@@ -181,6 +190,20 @@ final class ClientLoop implements Network.Listener, Following.SubscriptionContro
     /** Enqueues a call that {@link OutstandingLimit} has admitted. */
     void begin(PendingCall call) {
         enqueue(new Event.NewCall(call));
+    }
+
+    void resubmit(Request request, Map<Long, PendingCall> callsByNumber) {
+        Runnable start = () -> {
+            SortedMap<Long, Long> tickets = new TreeMap<>();
+            callsByNumber.forEach((number, call) -> {
+                calls.registerResubmitted(call, ++lastTicket);
+                tickets.put(number, call.ticket);
+            });
+            stepCore(new Input.Resubmit(request, tickets));
+        };
+        enqueue(new Event.LoopTask(
+                start,
+                () -> callsByNumber.values().forEach(call -> calls.fail(call, new ClosedException("the client is closed")))));
     }
 
     void cancel(PendingCall call) {
@@ -596,12 +619,28 @@ final class ClientLoop implements Network.Listener, Following.SubscriptionContro
 
     private void send(List<Integer> replicas, Message message) {
         Bytes frame = Codec.encodeShared(message);
-        replicas.forEach(replica -> network.send(replica, frame));
+        Runnable send = () -> replicas.forEach(replica -> network.send(replica, frame));
+        if (logSynced.isDone() && !logSynced.isCompletedExceptionally()) {
+            send.run();
+        } else {
+            CompletableFuture<?> unused = logSynced.thenRun(() -> enqueue(new Event.LoopTask(send, () -> {})));
+        }
     }
 
     private Signed<Request> signRequest(Request request) {
-        return signedRequests.computeIfAbsent(
-                request.firstNumber(), first -> sealer.seal(request).message());
+        return signedRequests.computeIfAbsent(request.firstNumber(), first -> {
+            if (log != null) {
+                logNumbers(request);
+                logSynced = log.sync();
+            }
+            return sealer.seal(request).message();
+        });
+    }
+
+    private void logNumbers(Request request) {
+        LongStream.rangeClosed(request.firstNumber(), request.lastNumber())
+                .forEach(number ->
+                        core.ticketOf(number).ifPresent(ticket -> calls.logNumber(ticket, request, number)));
     }
 
     // ---- shutdown ----

@@ -11,9 +11,12 @@ import io.pbft.protocol.NodeId;
 import io.pbft.protocol.Place;
 import io.pbft.protocol.Verifier;
 import io.pbft.protocol.VerifierContext;
+import io.pbft.protocol.message.client.Request;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.Map;
 import java.util.Optional;
+import java.util.TreeMap;
 import java.util.concurrent.CancellationException;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
@@ -73,12 +76,13 @@ public final class PbftClient implements AutoCloseable {
             ClientConfig config,
             Network network,
             Function<ClusterConfig, Verifier> verifiers,
-            Optional<ClientThreads> sharedThreads) {
+            Optional<ClientThreads> sharedThreads,
+            @Nullable OperationLog log) {
         this.config = config;
         this.network = network;
         this.sharedThreads = sharedThreads;
         this.outstandingLimit = new OutstandingLimit(config.outstandingMax(), config.outstandingBytesMax());
-        this.loop = new ClientLoop(config, network, verifiers, outstandingLimit);
+        this.loop = new ClientLoop(config, network, verifiers, outstandingLimit, log);
         sharedThreads.ifPresent(threads -> threads.register(this));
         loop.start();
     }
@@ -102,7 +106,7 @@ public final class PbftClient implements AutoCloseable {
     public static PbftClient connect(ClientConfig config, ClientThreads threads) {
         Optional<ClientThreads> shared = Optional.of(threads);
         return new PbftClient(
-                config, new NettyNetwork(config, shared), cluster -> threads.sharedVerifier(config, cluster), shared);
+                config, new NettyNetwork(config, shared), cluster -> threads.sharedVerifier(config, cluster), shared, null);
     }
 
     /**
@@ -116,15 +120,26 @@ public final class PbftClient implements AutoCloseable {
         return connect(ClientConfig.of(cluster, clientId, keyFile));
     }
 
+    /** Internal. Creates a client whose requests wait for a log. */
+    public static PbftClient connectLogged(ClientConfig config, OperationLog log) {
+        return connect(config, new NettyNetwork(config, Optional.empty()), log);
+    }
+
     /** Creates a client that uses the given network. */
     static PbftClient connect(ClientConfig config, Network network) {
+        return connect(config, network, null);
+    }
+
+    static PbftClient connect(
+            ClientConfig config, Network network, @Nullable OperationLog log) {
         NodeId self = NodeId.client(config.clientId());
         return new PbftClient(
                 config,
                 network,
                 cluster -> new Verifier(
                         VerifierContext.of(cluster).withSelf(self), config.scheme(), SIGNATURE_CACHE_ENTRIES),
-                Optional.empty());
+                Optional.empty(),
+                log);
     }
 
     /** Submits an operation with the default {@link ClientConfig#deadline()}. */
@@ -143,6 +158,34 @@ public final class PbftClient implements AutoCloseable {
      */
     public CompletableFuture<Reply> submit(Bytes operation, Duration deadline) {
         return startCall(operation, PendingCall.Kind.OPERATION, deadline, false);
+    }
+
+    /**
+     * Internal. Submits an operation of a client with a log. The deadline applies only until the operation is sent. The
+     * caller must enforce {@link Limits#OPERATION_BYTES_MAX}.
+     */
+    public void submitLogged(Bytes operation, OperationLog.Entry entry) {
+        admitAndEnqueue(loggedCall(operation, entry), toCappedNanos(config.deadline()));
+    }
+
+    /**
+     * Internal. Sends a logged request of an earlier process again, and completes the entries, whose keys are operation
+     * numbers. The previous request must have completed, and this client must be used for nothing else.
+     */
+    public void resubmit(Request request, Map<Long, ? extends OperationLog.Entry> entries) {
+        Map<Long, PendingCall> calls = new TreeMap<>();
+        entries.forEach((number, entry) ->
+                calls.put(number, loggedCall(request.operation((int) (number - request.firstNumber())), entry)));
+        loop.resubmit(request, calls);
+    }
+
+    private PendingCall loggedCall(Bytes operation, OperationLog.Entry entry) {
+        long deadlineNanos = System.nanoTime() + toCappedNanos(config.deadline());
+        PendingCall call = new PendingCall(operation, PendingCall.Kind.OPERATION, deadlineNanos, true, loop::cancel);
+        call.logEntry = entry;
+        // The entry is attached first, so that it has logged the outcome before the loop builds its next request.
+        CompletableFuture<Reply> unused = call.whenComplete(entry::completed);
+        return call;
     }
 
     /** Submits a read with the default {@link ClientConfig#deadline()}. */
@@ -277,24 +320,25 @@ public final class PbftClient implements AutoCloseable {
 
     private CompletableFuture<Reply> admitAndEnqueue(
             Bytes operation, PendingCall.Kind kind, Duration deadline, boolean waitedFor) {
-        long now = System.nanoTime();
         long waitNanos = toCappedNanos(deadline);
+        PendingCall call = new PendingCall(operation, kind, System.nanoTime() + waitNanos, waitedFor, loop::cancel);
+        admitAndEnqueue(call, waitNanos);
+        return call;
+    }
+
+    private void admitAndEnqueue(PendingCall call, long waitNanos) {
         boolean shouldWait = config.whenFull() == ClientConfig.WhenFull.WAIT && !loop.isOnLoopThread();
-        return switch (outstandingLimit.acquire(operation.size(), shouldWait ? waitNanos : 0)) {
-            case ADMITTED -> {
-                PendingCall call = new PendingCall(operation, kind, now + waitNanos, waitedFor, loop::cancel);
-                loop.begin(call);
-                yield call;
-            }
+        switch (outstandingLimit.acquire(call.operation.size(), shouldWait ? waitNanos : 0)) {
+            case ADMITTED -> loop.begin(call);
             case FULL ->
-                CompletableFuture.failedFuture(new OverloadedException("the client reached its limit of "
+                call.completeExceptionally(new OverloadedException("the client reached its limit of "
                         + config.outstandingMax() + " outstanding operations or " + config.outstandingBytesMax()
                         + " bytes"));
-            case CLOSED -> CompletableFuture.failedFuture(new ClosedException("the client is closed"));
+            case CLOSED -> call.completeExceptionally(new ClosedException("the client is closed"));
             case INTERRUPTED ->
-                CompletableFuture.failedFuture(
+                call.completeExceptionally(
                         new NotSentException("interrupted while waiting for capacity; the operation was not sent"));
-        };
+        }
     }
 
     /**

@@ -3,6 +3,7 @@ package io.pbft.client;
 import io.pbft.crypto.Bytes;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
 
 /** An operation or read in progress. It is also the future that is returned to the application. */
 final class PendingCall extends CompletableFuture<Reply> {
@@ -19,8 +20,8 @@ final class PendingCall extends CompletableFuture<Reply> {
     final long deadlineNanos;
 
     /**
-     * Whether the only dependent is a blocked application thread. Completing such a call runs no application code, so
-     * it can bypass the callback executor.
+     * Whether the only dependent is a blocked application thread or the {@link #logEntry}. Completing such a call runs no
+     * application code, so it can bypass the callback executor.
      */
     final boolean hasBlockedCaller;
 
@@ -28,6 +29,12 @@ final class PendingCall extends CompletableFuture<Reply> {
 
     /** Assigned and accessed only by the loop thread. */
     long ticket;
+
+    /** Set before the call reaches the loop, if the operation is logged. */
+    OperationLog.@Nullable Entry logEntry;
+
+    /** Whether an earlier process sent the operation. Such a call has no deadline and counts against no limit. */
+    boolean resubmitted;
 
     PendingCall(
             Bytes operation, Kind kind, long deadlineNanos, boolean hasBlockedCaller, Consumer<PendingCall> onCancel) {

@@ -12,6 +12,7 @@ import io.pbft.protocol.message.client.Reply;
 import java.util.Collections;
 import java.util.EnumMap;
 import java.util.List;
+import java.util.OptionalLong;
 
 /**
  * The client protocol as a deterministic state machine (TOCS'02, section 2.3.1). The same state and input always
@@ -139,6 +140,12 @@ public final class ClientCore {
         return session.agreedMillis();
     }
 
+    /** Returns the ticket of the outstanding operation with this number, if there is one. */
+    public OptionalLong ticketOf(long number) {
+        PendingOperation operation = outstanding.operation(number);
+        return operation == null ? OptionalLong.empty() : OptionalLong.of(operation.ticket);
+    }
+
     private void finishStep(Effects out) {
         session.requestNextWhenDrained(outstanding, out);
         RequestInFlight part = outstanding.splitOversized(tick, out);
@@ -159,6 +166,8 @@ public final class ClientCore {
                 var kind = submit.isRead() ? PendingOperation.Kind.ORDERED_READ : PendingOperation.Kind.WRITE;
                 queue.add(new OperationQueue.QueuedOperation(submit.ticket(), submit.operation(), kind));
             }
+        } else if (input instanceof Input.Resubmit resubmit) {
+            batcher.resubmit(resubmit, tick, out);
         } else if (input instanceof Input.Read read) {
             if (admitCall(read.ticket(), read.operation(), out)) {
                 reads.submit(read.ticket(), read.operation(), read.linearizable(), read.needsExactSeq());

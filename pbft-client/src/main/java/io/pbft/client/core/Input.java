@@ -5,6 +5,8 @@ import io.pbft.protocol.Place;
 import io.pbft.protocol.ProtocolParameters;
 import io.pbft.protocol.Verified;
 import io.pbft.protocol.membership.Members;
+import io.pbft.protocol.message.client.Request;
+import java.util.SortedMap;
 
 /** An event that the driver passes to the client core. */
 public sealed interface Input {
@@ -20,6 +22,15 @@ public sealed interface Input {
             this(ticket, operation, false);
         }
     }
+
+    /**
+     * A request that an earlier process sent. The core switches to its session and sends it unchanged, because replicas
+     * penalize a client that signs two different requests with the same number. No operation may be outstanding, and new
+     * operations wait for the next session.
+     *
+     * @param tickets the tickets of the operations whose outcomes are needed, by number
+     */
+    record Resubmit(Request request, SortedMap<Long, Long> tickets) implements Input {}
 
     /**
      * A query to answer without ordering, if possible.

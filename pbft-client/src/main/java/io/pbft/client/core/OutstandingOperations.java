@@ -116,6 +116,16 @@ final class OutstandingOperations {
         nextNumber++;
     }
 
+    /** Adds a request of an earlier process, and those of its operations that have a ticket. */
+    void addResubmitted(RequestInFlight inFlight, List<PendingOperation> awaited) {
+        inFlight.unagreedCount = awaited.size();
+        inFlight.unabandonedCount = awaited.size();
+        add(inFlight);
+        awaited.forEach(this::add);
+        nextNumber = inFlight.request.lastNumber() + 1;
+        mayExceedNewLimits = true;
+    }
+
     /** Returns whether one more request may be sent. Drops abandoned operations if that frees capacity. */
     boolean tryFreeCapacity(int requestsMax, Effects out) {
         while (freeWindowSlots() <= 0) {

@@ -142,6 +142,22 @@ final class RequestBatcher {
                 || queue.bytes() >= Limits.REQUEST_BYTES_MAX;
     }
 
+    /** Sends a request of an earlier process again. */
+    void resubmit(Input.Resubmit resubmit, long tick, Effects out) {
+        Request request = resubmit.request();
+        session.resume(request.epoch(), outstanding, out);
+        RequestInFlight inFlight = new RequestInFlight(request, tick, sender.retransmitTicks());
+        inFlight.era = replicas.era();
+        List<PendingOperation> awaited = new ArrayList<>();
+        resubmit.tickets().forEach((number, ticket) -> {
+            Digest digest = Digest.of(request.operation((int) (number - request.firstNumber())));
+            awaited.add(new PendingOperation(
+                    number, ticket, PendingOperation.Kind.WRITE, inFlight, digest, replicas.idLimit(), resultBuffers));
+        });
+        outstanding.addResubmitted(inFlight, awaited);
+        sender.sendToAll(inFlight, out);
+    }
+
     private void sendRequest(long tick, Effects out) {
         List<OperationQueue.QueuedOperation> taken = queue.pollRequestBatch(
                 (int) Math.min(Limits.REQUEST_OPERATIONS_MAX, outstanding.freeWindowSlots()), requestBytesWanted());

@@ -46,6 +46,9 @@ final class Session {
     /** Whether the replicas accept epochs from this client's clock, so that no probe is needed. */
     private boolean clockAccepted = true;
 
+    /** Whether the session belongs to an earlier process, which may have used any of its numbers. */
+    private boolean resumed;
+
     Session(ClientCoreConfig config, ReplicaTracker replicas, ResultBufferBudget resultBuffers, long epoch) {
         this.config = config;
         this.replicas = replicas;
@@ -67,7 +70,7 @@ final class Session {
 
     /** Returns whether operations may be sent. */
     boolean isOpen() {
-        return endReason.isEmpty() && probe == null;
+        return endReason.isEmpty() && probe == null && !resumed;
     }
 
     /** Switches the probe to a new membership. */
@@ -140,7 +143,7 @@ final class Session {
 
     /** Requests the next session once an ending session has drained. Abandoned operations are dropped, not awaited. */
     void requestNextWhenDrained(OutstandingOperations outstanding, Effects out) {
-        if (endReason.isEmpty() || nextSessionRequested) {
+        if (endReason.isEmpty() || nextSessionRequested || resumed) {
             return;
         }
         outstanding.dropAbandoned(out);
@@ -148,6 +151,15 @@ final class Session {
             nextSessionRequested = true;
             out.add(new Effect.RequestNewSession(endReason.get(), nextSessionMillis));
         }
+    }
+
+    /** Switches to a session of an earlier process, in which only that process's requests may be sent. */
+    void resume(long earlierEpoch, OutstandingOperations outstanding, Effects out) {
+        Invariants.check(outstanding.isEmpty(), "a session is resumed while operations are outstanding");
+        closeProbe(out);
+        epoch = earlierEpoch;
+        endReason = Optional.empty();
+        resumed = true;
     }
 
     /** Starts the next session. The caller must send its {@link #probeRequest}, if there is one. */
@@ -165,6 +177,7 @@ final class Session {
         }
         closeProbe(out);
         epoch = started.epoch();
+        resumed = false;
         outstanding.restartNumbering();
         endReason = Optional.empty();
         nextSessionRequested = false;
