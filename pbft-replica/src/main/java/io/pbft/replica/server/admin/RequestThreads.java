@@ -3,12 +3,16 @@ package io.pbft.replica.server.admin;
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 import java.time.Duration;
 import java.util.LinkedHashSet;
+import java.util.List;
 import java.util.Set;
 import java.util.concurrent.Executor;
+import java.util.concurrent.ExecutorService;
+import java.util.concurrent.Executors;
 import java.util.concurrent.Future;
 import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.ScheduledThreadPoolExecutor;
 import java.util.concurrent.TimeUnit;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Runs each HTTP request on its own thread, so that a stalled client cannot block health checks.
@@ -26,13 +30,21 @@ public final class RequestThreads implements Executor, AutoCloseable {
     private final Duration timeout;
     private final ScheduledThreadPoolExecutor timer =
             new ScheduledThreadPoolExecutor(1, task -> newDaemonThread(task, "admin-timeout"));
+    private final ExecutorService threads = Executors.newCachedThreadPool(task -> newDaemonThread(task, "admin"));
+    private final ThreadLocal<Request> current = new ThreadLocal<>();
 
     /** Requests that have not been aborted, oldest first. */
     @GuardedBy("this")
-    private final Set<Thread> activeThreads = new LinkedHashSet<>();
+    private final Set<Request> activeRequests = new LinkedHashSet<>();
 
     @GuardedBy("this")
     private int threadCount;
+
+    /** The fields are guarded by the executor, so that a thread is never interrupted on behalf of an earlier request. */
+    private static final class Request {
+        private @Nullable Thread thread;
+        private @Nullable Future<?> deadline;
+    }
 
     /** Creates an executor for {@code concurrencyMax} concurrent requests that may each take {@code timeout}. */
     public RequestThreads(int concurrencyMax, Duration timeout) {
@@ -42,49 +54,65 @@ public final class RequestThreads implements Executor, AutoCloseable {
     }
 
     @Override
-    public synchronized void execute(Runnable request) {
-        if (timer.isShutdown() || threadCount - activeThreads.size() >= ABORTED_THREADS_MAX) {
+    public synchronized void execute(Runnable work) {
+        if (timer.isShutdown() || threadCount - activeRequests.size() >= ABORTED_THREADS_MAX) {
             throw new RejectedExecutionException("the admin endpoint is closed or its threads are blocked");
         }
-        if (activeThreads.size() >= concurrencyMax) {
-            abort(activeThreads.iterator().next());
+        if (activeRequests.size() >= concurrencyMax) {
+            abort(activeRequests.iterator().next());
         }
-        Thread thread = newDaemonThread(() -> run(request), "admin");
-        thread.start();
-        activeThreads.add(thread);
+        Request request = new Request();
+        threads.execute(() -> run(request, work));
+        activeRequests.add(request);
         threadCount++;
     }
 
-    private void run(Runnable request) {
-        Thread thread = Thread.currentThread();
+    private void run(Request request, Runnable work) {
+        current.set(request);
         try {
-            Future<?> deadline = timer.schedule(() -> abort(thread), timeout.toNanos(), TimeUnit.NANOSECONDS);
-            try {
-                request.run();
-            } finally {
-                deadline.cancel(false);
-            }
-        } catch (RejectedExecutionException e) {
-            // The endpoint was closed before this request started, which also closed its connection.
+            restartTimeout();
+            work.run();
         } finally {
-            onThreadFinished(thread);
+            current.remove();
+            onFinished(request);
         }
     }
 
-    private synchronized void abort(Thread thread) {
-        activeThreads.remove(thread);
-        thread.interrupt();
+    /** Gives the calling thread's request its full timeout again. A streaming response calls this while it progresses. */
+    public synchronized void restartTimeout() {
+        Request request = current.get();
+        request.thread = Thread.currentThread();
+        if (request.deadline != null) {
+            request.deadline.cancel(false);
+        }
+        if (activeRequests.contains(request)) {
+            request.deadline = timer.schedule(() -> abort(request), timeout.toNanos(), TimeUnit.NANOSECONDS);
+        } else {
+            abort(request);
+        }
     }
 
-    private synchronized void onThreadFinished(Thread thread) {
-        activeThreads.remove(thread);
+    private synchronized void abort(Request request) {
+        activeRequests.remove(request);
+        if (request.thread != null) {
+            request.thread.interrupt();
+        }
+    }
+
+    private synchronized void onFinished(Request request) {
+        if (request.deadline != null) {
+            request.deadline.cancel(false);
+        }
+        request.thread = null;
+        activeRequests.remove(request);
         threadCount--;
     }
 
     @Override
     public synchronized void close() {
         timer.shutdownNow();
-        activeThreads.forEach(Thread::interrupt);
+        threads.shutdown();
+        List.copyOf(activeRequests).forEach(this::abort);
     }
 
     private static Thread newDaemonThread(Runnable task, String name) {
