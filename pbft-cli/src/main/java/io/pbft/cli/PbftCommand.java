@@ -23,6 +23,8 @@ import io.pbft.cli.demo.FailoverCommand;
 import io.pbft.cli.diagnose.CompactCommand;
 import io.pbft.cli.diagnose.InspectCommand;
 import io.pbft.cli.diagnose.StatusCommand;
+import io.pbft.cli.gateway.CallCommand;
+import io.pbft.cli.gateway.GatewayCommand;
 import io.pbft.cli.governance.GenesisCommand;
 import io.pbft.cli.governance.OrgCommand;
 import io.pbft.cli.governance.ProposalCommand;
@@ -57,7 +59,7 @@ import picocli.CommandLine.Spec;
 /** The root command, which registers the subcommands and the global options. */
 @Command(
         name = "pbft",
-        description = "Run and administer Byzantine-fault-tolerant clusters, and use their key-value service.",
+        description = "Run and administer Byzantine-fault-tolerant clusters, and call their services.",
         mixinStandardHelpOptions = true,
         versionProvider = Version.class,
         scope = ScopeType.INHERIT,
@@ -94,6 +96,8 @@ import picocli.CommandLine.Spec;
             CasCommand.class,
             IncrCommand.class,
             ScanCommand.class,
+            CallCommand.class,
+            GatewayCommand.class,
             EtcdCommand.class,
             ZookeeperCommand.class,
             ImportZookeeperCommand.class,
@@ -156,6 +160,7 @@ public final class PbftCommand implements Runnable, CommandRunner {
             LogSetup.setUp(
                     command instanceof EtcdCommand
                                     || command instanceof ZookeeperCommand
+                                    || command instanceof GatewayCommand
                                     || command instanceof ObserverCommand
                                     || command instanceof RecoverCommand.Run
                             ? Level.INFO

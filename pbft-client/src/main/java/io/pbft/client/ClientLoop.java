@@ -203,7 +203,9 @@ final class ClientLoop implements Network.Listener, Following.SubscriptionContro
         };
         enqueue(new Event.LoopTask(
                 start,
-                () -> callsByNumber.values().forEach(call -> calls.fail(call, new ClosedException("the client is closed")))));
+                () -> callsByNumber
+                        .values()
+                        .forEach(call -> calls.fail(call, new ClosedException("the client is closed")))));
     }
 
     void cancel(PendingCall call) {
@@ -639,8 +641,7 @@ final class ClientLoop implements Network.Listener, Following.SubscriptionContro
 
     private void logNumbers(Request request) {
         LongStream.rangeClosed(request.firstNumber(), request.lastNumber())
-                .forEach(number ->
-                        core.ticketOf(number).ifPresent(ticket -> calls.logNumber(ticket, request, number)));
+                .forEach(number -> core.ticketOf(number).ifPresent(ticket -> calls.logNumber(ticket, request, number)));
     }
 
     // ---- shutdown ----

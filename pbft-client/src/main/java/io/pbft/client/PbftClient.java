@@ -106,7 +106,11 @@ public final class PbftClient implements AutoCloseable {
     public static PbftClient connect(ClientConfig config, ClientThreads threads) {
         Optional<ClientThreads> shared = Optional.of(threads);
         return new PbftClient(
-                config, new NettyNetwork(config, shared), cluster -> threads.sharedVerifier(config, cluster), shared, null);
+                config,
+                new NettyNetwork(config, shared),
+                cluster -> threads.sharedVerifier(config, cluster),
+                shared,
+                null);
     }
 
     /**
@@ -130,8 +134,7 @@ public final class PbftClient implements AutoCloseable {
         return connect(config, network, null);
     }
 
-    static PbftClient connect(
-            ClientConfig config, Network network, @Nullable OperationLog log) {
+    static PbftClient connect(ClientConfig config, Network network, @Nullable OperationLog log) {
         NodeId self = NodeId.client(config.clientId());
         return new PbftClient(
                 config,

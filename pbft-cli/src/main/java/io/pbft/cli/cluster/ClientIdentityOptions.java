@@ -83,11 +83,11 @@ public final class ClientIdentityOptions {
      */
     public Optional<String> connectionProblem() {
         ClientConfig config = config();
-        Map<String, Long> problems =
-                ClusterProbe.queryAll(new ClientKey(config.clientId(), config.privateKey()), config.cluster(), PROBE_TIMEOUT)
-                        .stream()
-                        .filter(seen -> seen.news() == null)
-                        .collect(Collectors.groupingBy(ProbeResult::problem, TreeMap::new, Collectors.counting()));
+        Map<String, Long> problems = ClusterProbe.queryAll(
+                        new ClientKey(config.clientId(), config.privateKey()), config.cluster(), PROBE_TIMEOUT)
+                .stream()
+                .filter(seen -> seen.news() == null)
+                .collect(Collectors.groupingBy(ProbeResult::problem, TreeMap::new, Collectors.counting()));
         int replicas = config.cluster().replicas().size();
         return problems.entrySet().stream()
                 .filter(problem -> replicas - problem.getValue()

@@ -1,9 +1,14 @@
 package io.pbft.cli.kv;
 
 import io.pbft.cli.cluster.ClientIdentityOptions;
+import io.pbft.cli.cluster.ReceiptProofFile;
 import io.pbft.cli.support.CliException;
 import io.pbft.client.ClientConfig;
+import io.pbft.client.Receipt;
+import java.io.IOException;
+import java.io.PrintWriter;
 import java.math.BigDecimal;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.Optional;
@@ -11,9 +16,12 @@ import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 
-/** Options shared by the key-value commands. */
-final class ClientOptions {
+/** Options shared by the key-value commands and {@code pbft call}. */
+public final class ClientOptions {
     private static final BigDecimal TIMEOUT_SECONDS_MAX = BigDecimal.valueOf(1_000_000);
+
+    /** Keeps the command from waiting on close for an operation that has already timed out. */
+    private static final Duration CLOSE_TIMEOUT = Duration.ofMillis(200);
 
     @Mixin
     private ClientIdentityOptions identity;
@@ -45,19 +53,12 @@ final class ClientOptions {
         return identity;
     }
 
-    boolean json() {
+    public boolean json() {
         return json;
     }
 
-    Optional<Path> receiptFile() {
+    public Optional<Path> receiptFile() {
         return Optional.ofNullable(receiptFile);
-    }
-
-    Optional<Long> receiptFromEra() {
-        if (receiptFromEra.isPresent() && (receiptFile == null || receiptFromEra.get() < 0)) {
-            throw CliException.usage("--receipt-from-era requires --receipt and an era of 0 or more");
-        }
-        return receiptFromEra;
     }
 
     String directory() {
@@ -65,6 +66,11 @@ final class ClientOptions {
     }
 
     Duration timeout() {
+        return toTimeout(timeoutSeconds);
+    }
+
+    /** Converts the value of a {@code --timeout} option. */
+    public static Duration toTimeout(BigDecimal timeoutSeconds) {
         if (timeoutSeconds.signum() <= 0 || timeoutSeconds.compareTo(TIMEOUT_SECONDS_MAX) > 0) {
             throw CliException.usage("--timeout: expected seconds above 0 and up to " + TIMEOUT_SECONDS_MAX + ", found "
                     + timeoutSeconds);
@@ -75,5 +81,61 @@ final class ClientOptions {
     /** @throws CliException if the client is not in {@code cluster.json} */
     ClientConfig config() {
         return identity.config().withDeadline(timeout());
+    }
+
+    /** Returns the configuration for a single call, after checking that the call's receipt could be saved. */
+    public ClientConfig configForOneCall() {
+        receiptFile().ifPresent(file -> requireWritable("--receipt", file));
+        if (receiptFromEra.isPresent() && (receiptFile == null || receiptFromEra.get() < 0)) {
+            throw CliException.usage("--receipt-from-era requires --receipt and an era of 0 or more");
+        }
+        return config().withCloseTimeout(CLOSE_TIMEOUT);
+    }
+
+    static void requireWritable(String option, Path file) {
+        Path parent = file.toAbsolutePath().getParent();
+        if (Files.isDirectory(file) || parent == null || !Files.isDirectory(parent)) {
+            throw CliException.usage(option + ": " + file
+                    + " cannot be written: expected a file in a directory that exists; nothing was sent");
+        }
+    }
+
+    /** Describes a timeout. {@code certain} describes the operation's state. */
+    String unreachableMessage(String certain) {
+        return "too few replicas sent matching replies within " + timeout().toMillis() / 1000.0 + " s. " + certain + "."
+                + connectionAdvice();
+    }
+
+    /** Probes the replicas, and returns the sentences that end the message of a failed call. */
+    public String connectionAdvice() {
+        return identity.connectionProblem().map(problem -> " " + problem + ".").orElse("") + " See: pbft status --dir "
+                + directory();
+    }
+
+    /**
+     * Saves the receipt. If the file cannot be written, the error message includes the receipt so that it is not lost.
+     */
+    public void saveReceipt(Optional<Receipt> receipt, ClientConfig config, PrintWriter err) {
+        Optional<Path> file = receiptFile();
+        if (file.isEmpty()) {
+            return;
+        }
+        if (receipt.isEmpty()) {
+            throw CliException.unreachable("the operation completed, but the reply has no receipt");
+        }
+        try {
+            Files.write(file.get(), receipt.get().encode().toByteArray());
+        } catch (IOException e) {
+            throw CliException.usage("the operation was executed, but its receipt cannot be written to " + file.get()
+                    + ": " + e + ". The receipt, in hexadecimal: "
+                    + receipt.get().encode().toHex());
+        }
+        ReceiptProofFile.fetchAndSave(
+                file.get(),
+                identity.clusterDirectory().configFile(),
+                config,
+                receiptFromEra.orElse(config.cluster().era().number()),
+                receipt.get().era(),
+                err);
     }
 }

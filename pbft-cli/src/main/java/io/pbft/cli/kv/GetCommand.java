@@ -46,7 +46,7 @@ public final class GetCommand extends KvCommand {
 
     @Override
     KvOperation operation() {
-        file.ifPresent(path -> requireWritable("--file", path));
+        file.ifPresent(path -> ClientOptions.requireWritable("--file", path));
         return new KvOperation.Get(encodingOptions().decodeArgument("KEY", key));
     }
 

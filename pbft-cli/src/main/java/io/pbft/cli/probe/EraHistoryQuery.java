@@ -64,7 +64,8 @@ public final class EraHistoryQuery implements FrameHandler {
                 : knownConfig;
         // A genesis lists no clients, so the public key cannot come from the configuration.
         PublicKey ownKey = new Ed25519().signer(client.privateKey()).publicKey();
-        this.transport = new Transport(TransportConfig.client(current, self, ownKey, client.privateKey()), this, threads);
+        this.transport =
+                new Transport(TransportConfig.client(current, self, ownKey, client.privateKey()), this, threads);
     }
 
     /**

@@ -13,5 +13,8 @@ public final class Exit {
     /** The cluster is unreachable, or the command timed out with an unknown outcome. */
     public static final int UNREACHABLE = 3;
 
+    /** The operation of {@code pbft call} was not executed and never will be, so it is safe to repeat. */
+    public static final int NOT_EXECUTED = 4;
+
     private Exit() {}
 }

@@ -26,12 +26,13 @@ public final class RequestThreads implements Executor, AutoCloseable {
     /** Aborted threads normally end immediately. This bounds those that cannot, for example on a hung disk. */
     private static final int ABORTED_THREADS_MAX = 128;
 
+    private static final ThreadLocal<Request> CURRENT = new ThreadLocal<>();
+
     private final int concurrencyMax;
     private final Duration timeout;
     private final ScheduledThreadPoolExecutor timer =
             new ScheduledThreadPoolExecutor(1, task -> newDaemonThread(task, "admin-timeout"));
     private final ExecutorService threads = Executors.newCachedThreadPool(task -> newDaemonThread(task, "admin"));
-    private final ThreadLocal<Request> current = new ThreadLocal<>();
 
     /** Requests that have not been aborted, oldest first. */
     @GuardedBy("this")
@@ -68,19 +69,19 @@ public final class RequestThreads implements Executor, AutoCloseable {
     }
 
     private void run(Request request, Runnable work) {
-        current.set(request);
+        CURRENT.set(request);
         try {
             restartTimeout();
             work.run();
         } finally {
-            current.remove();
+            CURRENT.remove();
             onFinished(request);
         }
     }
 
     /** Gives the calling thread's request its full timeout again. A streaming response calls this while it progresses. */
     public synchronized void restartTimeout() {
-        Request request = current.get();
+        Request request = CURRENT.get();
         request.thread = Thread.currentThread();
         if (request.deadline != null) {
             request.deadline.cancel(false);

@@ -6,6 +6,7 @@ import io.netty.handler.codec.DecoderException;
 import io.netty.handler.ssl.ApplicationProtocolConfig;
 import io.netty.handler.ssl.ApplicationProtocolNames;
 import io.netty.handler.ssl.ClientAuth;
+import io.netty.handler.ssl.JdkSslContext;
 import io.netty.handler.ssl.SslContext;
 import io.netty.handler.ssl.SslContextBuilder;
 import io.netty.handler.ssl.SslHandler;
@@ -14,10 +15,13 @@ import io.netty.handler.ssl.util.InsecureTrustManagerFactory;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.Arrays;
 import java.util.List;
+import javax.net.ssl.SSLContext;
+import org.jspecify.annotations.Nullable;
 
-/** Creates the TLS layer of connections. */
-final class ServerTls {
+/** Internal. Creates the TLS layer of connections. */
+public final class ServerTls {
     /**
      * gRPC clients offer only HTTP/2. Clients that offer both versions, such as curl, want the gateway, which uses
      * HTTP/1.1, so that version comes first.
@@ -32,21 +36,24 @@ final class ServerTls {
     private final SslContext context;
 
     ServerTls(ListenOptions.Tls files) throws IOException {
-        for (Path file : List.of(files.certificate(), files.key(), files.clientAuthorities())) {
-            if (!Files.isReadable(file)) {
+        this(files.certificate(), files.key(), files.clientAuthorities());
+    }
+
+    private ServerTls(Path certificate, Path key, @Nullable Path clientAuthorities) throws IOException {
+        for (Path file : Arrays.asList(certificate, key, clientAuthorities)) {
+            if (file != null && !Files.isReadable(file)) {
                 throw new IOException("Cannot set up TLS because " + file + " does not exist or is not readable");
             }
         }
         try {
-            context = SslContextBuilder.forServer(
-                            files.certificate().toFile(), files.key().toFile())
-                    .trustManager(files.clientAuthorities().toFile())
-                    .clientAuth(ClientAuth.REQUIRE)
+            context = SslContextBuilder.forServer(certificate.toFile(), key.toFile())
+                    .trustManager(clientAuthorities == null ? null : clientAuthorities.toFile())
+                    .clientAuth(clientAuthorities == null ? ClientAuth.NONE : ClientAuth.REQUIRE)
                     .sslProvider(SslProvider.JDK)
                     .protocols("TLSv1.3", "TLSv1.2")
                     .applicationProtocolConfig(ALPN)
                     .build();
-            checkKeyMatchesCertificate(files);
+            checkKeyMatchesCertificate(certificate, key);
         } catch (IllegalArgumentException e) {
             throw new IOException(
                     "Cannot set up TLS. " + e.getMessage() + ". Use PEM files and an unencrypted private key", e);
@@ -54,10 +61,19 @@ final class ServerTls {
     }
 
     /**
+     * Internal. Loads and checks the PEM files of a server that uses the JDK's TLS API and no client certificates.
+     *
+     * @throws IOException if the files are invalid or do not belong together
+     */
+    public static SSLContext loadContext(Path certificate, Path key) throws IOException {
+        return ((JdkSslContext) new ServerTls(certificate, key, null).context).context();
+    }
+
+    /**
      * Runs the first round of a handshake in memory, in which the server signs with its key. With the wrong key, the
      * server would start normally and only its clients would see an error.
      */
-    private void checkKeyMatchesCertificate(ListenOptions.Tls files) throws IOException {
+    private void checkKeyMatchesCertificate(Path certificate, Path key) throws IOException {
         SslContext trusting = SslContextBuilder.forClient()
                 .sslProvider(SslProvider.JDK)
                 .trustManager(InsecureTrustManagerFactory.INSTANCE)
@@ -69,8 +85,8 @@ final class ServerTls {
             transfer(server, client);
         } catch (DecoderException e) {
             throw new IOException(
-                    "Cannot set up TLS because the key in " + files.key() + " does not belong to the first"
-                            + " certificate in " + files.certificate() + ", or has an unsupported type",
+                    "Cannot set up TLS because the key in " + key + " does not belong to the first" + " certificate in "
+                            + certificate + ", or has an unsupported type",
                     e);
         } finally {
             for (EmbeddedChannel channel : List.of(client, server)) {

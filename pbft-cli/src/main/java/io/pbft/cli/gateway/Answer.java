@@ -1,0 +1,97 @@
+package io.pbft.cli.gateway;
+
+import com.fasterxml.jackson.databind.node.ObjectNode;
+import io.pbft.cli.support.Exit;
+import io.pbft.cli.support.Json;
+import io.pbft.client.OperationFailedException;
+import io.pbft.client.OutcomeUnknownException;
+import io.pbft.client.PbftClient;
+import io.pbft.client.PbftException;
+import io.pbft.client.ReadMode;
+import io.pbft.client.Receipt;
+import io.pbft.client.RejectedException;
+import io.pbft.client.Reply;
+import io.pbft.crypto.Bytes;
+import io.pbft.protocol.Outcome;
+import java.util.Optional;
+
+/**
+ * The outcome of an operation or query, as {@code pbft call} and the gateway report it.
+ *
+ * @param error the explanation, unless the operation was executed
+ * @param reply the result and its position, if the operation was executed or its failure has a receipt
+ */
+record Answer(Kind kind, String error, Optional<Reply> reply) {
+    enum Kind {
+        EXECUTED("executed", 200, Exit.OK),
+        /** The service refused the operation, which changed nothing. */
+        FAILED("failed", 422, Exit.NEGATIVE_RESULT),
+        /** The operation was not executed and never will be. */
+        REJECTED("rejected", 503, Exit.NOT_EXECUTED),
+        /** The operation was sent, and no reply has arrived. */
+        TIMED_OUT("unknown", 504, Exit.UNREACHABLE),
+        /** The operation was sent, and the replicas can no longer report its outcome. */
+        LOST("unknown", 502, Exit.UNREACHABLE);
+
+        final String outcome;
+        final int status;
+        final int exitCode;
+
+        Kind(String outcome, int status, int exitCode) {
+            this.outcome = outcome;
+            this.status = status;
+            this.exitCode = exitCode;
+        }
+    }
+
+    Answer(Kind kind, String error) {
+        this(kind, error, Optional.empty());
+    }
+
+    /** Sends an operation that has no idempotency key, or an unordered query, and waits for the outcome. */
+    static Answer await(PbftClient client, Bytes operation, boolean ordered) {
+        try {
+            Reply reply = ordered ? client.call(operation) : client.query(operation, ReadMode.FAST);
+            return new Answer(Kind.EXECUTED, "", Optional.of(reply));
+        } catch (PbftException e) {
+            return of(e);
+        }
+    }
+
+    /** Converts the receipt of an executed or failed operation. */
+    static Answer of(Receipt receipt) {
+        Optional<Reply> reply = Optional.of(
+                new Reply(receipt.result(), receipt.leaf().seq(), receipt.leaf().timeMillis(), Optional.of(receipt)));
+        return receipt.leaf().outcome() == Outcome.EXECUTED
+                ? new Answer(Kind.EXECUTED, "", reply)
+                : new Answer(Kind.FAILED, receipt.result().toUtf8(), reply);
+    }
+
+    /** Converts an exception of the client. */
+    static Answer of(Throwable failure) {
+        String message = String.valueOf(failure.getMessage());
+        if (failure instanceof OperationFailedException failed) {
+            return failed.receipt().map(Answer::of).orElseGet(() -> new Answer(Kind.FAILED, message));
+        }
+        if (failure instanceof RejectedException rejected
+                && rejected.reason() != RejectedException.Reason.RESULTS_FULL) {
+            return new Answer(Kind.LOST, message + ". An earlier or later copy may be executed, at most once");
+        }
+        return new Answer(failure instanceof OutcomeUnknownException ? Kind.TIMED_OUT : Kind.REJECTED, message);
+    }
+
+    Optional<Receipt> receipt() {
+        return reply.flatMap(Reply::receipt);
+    }
+
+    ObjectNode toJson(boolean alwaysHex) {
+        ObjectNode document = Json.object().put("outcome", kind.outcome);
+        if (kind == Kind.EXECUTED) {
+            Payloads.put(document, "result", reply.orElseThrow().result(), alwaysHex);
+        } else {
+            document.put("error", error);
+        }
+        reply.ifPresent(known -> document.put("seq", known.seq()).put("timeMillis", known.timeMillis()));
+        return document;
+    }
+}

@@ -1,0 +1,143 @@
+package io.pbft.cli.gateway;
+
+import com.fasterxml.jackson.databind.node.ObjectNode;
+import io.pbft.cli.kv.ClientOptions;
+import io.pbft.cli.support.CliException;
+import io.pbft.cli.support.InputFile;
+import io.pbft.cli.text.Encoding;
+import io.pbft.cli.text.TerminalText;
+import io.pbft.client.ClientConfig;
+import io.pbft.client.PbftClient;
+import io.pbft.crypto.Bytes;
+import java.io.IOException;
+import java.io.InputStream;
+import java.io.PrintWriter;
+import java.nio.file.Path;
+import java.util.Optional;
+import java.util.concurrent.Callable;
+import org.jspecify.annotations.Nullable;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
+import picocli.CommandLine.Model.CommandSpec;
+import picocli.CommandLine.Option;
+import picocli.CommandLine.Parameters;
+import picocli.CommandLine.Spec;
+
+/** {@code pbft call}. */
+@Command(
+        name = "call",
+        description = {
+            "Send one operation or query to a service, and print the result.",
+            "Exits with 1 if the service rejects the operation, with 3 if the outcome is unknown, and with 4 if the"
+                    + " operation was not executed and is safe to repeat."
+        },
+        footer = {
+            "Examples:",
+            "  pbft call --dir D --service bank --file transfer.json --receipt t.receipt",
+            "  pbft call --dir D --service bank --query '{\"type\":\"Balance\",\"account\":\"a\"}'",
+            "  pbft call --dir D --service counter --encoding hex 01ff"
+        })
+public final class CallCommand implements Callable<Integer> {
+    @Spec
+    private CommandSpec spec;
+
+    @Mixin
+    private ClientOptions options;
+
+    @Parameters(
+            arity = "0..1",
+            paramLabel = "OPERATION",
+            description = "The operation as JSON. Use - to read it from standard input.")
+    private @Nullable String argument;
+
+    @Option(names = "--file", paramLabel = "FILE", description = "Read the operation from FILE.")
+    private Optional<Path> file = Optional.empty();
+
+    @Option(names = "--service", paramLabel = "NAME", description = "Call this service (default: the unnamed one).")
+    private String service = "";
+
+    @Option(names = "--query", description = "Send a read-only query. With --receipt, it is ordered like an operation.")
+    private boolean query;
+
+    @Option(
+            names = "--encoding",
+            paramLabel = "text|hex|base64",
+            description = "Call a service whose format is not JSON. The argument and the result use this encoding."
+                    + " A file is sent byte for byte.")
+    private Optional<Encoding> encoding = Optional.empty();
+
+    @Override
+    public Integer call() {
+        Bytes operation = operation();
+        ClientConfig config = options.configForOneCall();
+        Answer answer;
+        try (PbftClient client = PbftClient.connect(config)) {
+            answer = Answer.await(
+                    client, operation, !query || options.receiptFile().isPresent());
+        }
+        PrintWriter out = spec.commandLine().getOut();
+        PrintWriter err = spec.commandLine().getErr();
+        Encoding output = encoding.orElse(Encoding.TEXT);
+        ObjectNode document = answer.toJson(output != Encoding.TEXT);
+        if (answer.receipt().isPresent()) {
+            options.saveReceipt(answer.receipt(), config, err);
+            options.receiptFile().ifPresent(saved -> document.put("receiptFile", saved.toString()));
+        }
+        if (options.json()) {
+            out.println(Payloads.toLine(document));
+        } else if (answer.kind() == Answer.Kind.EXECUTED) {
+            String result = output.encode(answer.reply().orElseThrow().result());
+            out.println(TerminalText.isTerminal() ? TerminalText.escapeMultiline(result) : result);
+        }
+        out.flush();
+        explain(answer).ifPresent(problem -> err.println("pbft: " + problem));
+        return answer.kind().exitCode;
+    }
+
+    private Optional<String> explain(Answer answer) {
+        return switch (answer.kind()) {
+            case EXECUTED -> Optional.empty();
+            case FAILED ->
+                Optional.of("the service rejected the operation: " + TerminalText.escapeLine(answer.error())
+                        + (service.isEmpty() ? ". To call a named service, add --service NAME" : ""));
+            case REJECTED -> Optional.of(answer.error() + ". It is safe to retry." + options.connectionAdvice());
+            case TIMED_OUT, LOST -> Optional.of(answer.error() + "." + options.connectionAdvice());
+        };
+    }
+
+    private Bytes operation() {
+        if ((argument != null) == file.isPresent()) {
+            throw CliException.usage("expected exactly one of OPERATION, --file FILE and - for standard input");
+        }
+        try {
+            Bytes prefix = Payloads.prefix(service);
+            int bytesMax = Payloads.bytesMax(prefix);
+            Bytes payload = Optional.ofNullable(argument)
+                    .filter(word -> !word.equals("-"))
+                    .map(encoding.orElse(Encoding.TEXT)::decode)
+                    .orElseGet(() -> read(new InputFile(file.orElse(Path.of("-"))), bytesMax + 1));
+            if (payload.size() > bytesMax) {
+                throw new IllegalArgumentException("the operation has more than " + bytesMax + " bytes");
+            }
+            return prefix.concat(encoding.isPresent() ? payload : requireJson(payload));
+        } catch (IllegalArgumentException e) {
+            throw CliException.usage(e.getMessage() + "; nothing was sent", e);
+        }
+    }
+
+    private static Bytes requireJson(Bytes payload) {
+        try {
+            return Payloads.requireJson(payload);
+        } catch (IllegalArgumentException e) {
+            throw CliException.usage(e.getMessage() + ". Nothing was sent. For other formats, add --encoding", e);
+        }
+    }
+
+    private static Bytes read(InputFile input, int bytes) {
+        try (InputStream in = input.open()) {
+            return Bytes.wrap(in.readNBytes(bytes));
+        } catch (IOException e) {
+            throw input.readError(e);
+        }
+    }
+}

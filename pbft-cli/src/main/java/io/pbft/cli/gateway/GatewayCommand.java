@@ -1,0 +1,227 @@
+package io.pbft.cli.gateway;
+
+import io.pbft.checkpoint.StorageFailure;
+import io.pbft.checkpoint.io.Directories;
+import io.pbft.checkpoint.io.DirectoryLock;
+import io.pbft.cli.cluster.ClientIdentityOptions;
+import io.pbft.cli.kv.ClientOptions;
+import io.pbft.cli.support.CliException;
+import io.pbft.cli.support.Exit;
+import io.pbft.cli.support.Failures;
+import io.pbft.cli.support.HostPort;
+import io.pbft.cli.support.InputFile;
+import io.pbft.cli.support.ShutdownSignal;
+import io.pbft.client.ClientConfig;
+import io.pbft.client.PbftClient;
+import io.pbft.crypto.Bytes;
+import io.pbft.crypto.Digest;
+import io.pbft.crypto.NativeProvider;
+import io.pbft.etcd.server.ServerTls;
+import io.pbft.protocol.wire.Addresses;
+import java.io.IOException;
+import java.io.InputStream;
+import java.math.BigDecimal;
+import java.net.InetSocketAddress;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.attribute.PosixFilePermissions;
+import java.time.Duration;
+import java.util.Locale;
+import java.util.Optional;
+import java.util.concurrent.Callable;
+import java.util.concurrent.CompletableFuture;
+import javax.net.ssl.SSLContext;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
+import picocli.CommandLine.Option;
+
+/** {@code pbft gateway}: serves HTTP until it is stopped. */
+@Command(
+        name = "gateway",
+        description = {
+            "Offer the operations, queries and events of all services over HTTP.",
+            "Every caller acts with this client's key and trusts the gateway, so each organization runs its own."
+                    + " A retry with the same Idempotency-Key header executes once, even after a restart."
+        },
+        footer = {
+            "Examples:",
+            "  pbft gateway --dir D",
+            "  pbft gateway --dir D --listen 10.0.0.5:8700 --token-file token \\",
+            "      --cert-file gateway.crt --key-file gateway.key"
+        })
+public final class GatewayCommand implements Callable<Integer> {
+    private static final Logger LOG = LoggerFactory.getLogger(GatewayCommand.class);
+    private static final int DEFAULT_PORT = 8_700;
+    private static final int TOKEN_FILE_BYTES_MAX = 4_096;
+    private static final Duration TRANSFER_TIMEOUT = Duration.ofSeconds(30);
+
+    @Mixin
+    private ClientIdentityOptions identity;
+
+    @Option(
+            names = "--listen",
+            paramLabel = "HOST:PORT",
+            defaultValue = "127.0.0.1:8700",
+            description = "Listen on this address (${DEFAULT-VALUE}). An address other than loopback requires TLS"
+                    + " and a token.")
+    private String listen;
+
+    @Option(names = "--cert-file", paramLabel = "FILE", description = "Serve TLS with this PEM certificate.")
+    private Optional<Path> certificateFile = Optional.empty();
+
+    @Option(names = "--key-file", paramLabel = "FILE", description = "Read the certificate's key from this PEM file.")
+    private Optional<Path> keyFile = Optional.empty();
+
+    @Option(
+            names = "--token-file",
+            paramLabel = "FILE",
+            description = "Require the bearer token in FILE (default: the variable PBFT_GATEWAY_TOKEN, if it is set).")
+    private Optional<Path> tokenFile = Optional.empty();
+
+    @Option(
+            names = "--data",
+            paramLabel = "DIR",
+            description = "Store the idempotency keys in DIR (default: D/client-J/gateway). If it is lost, retries"
+                    + " execute again.")
+    private Optional<Path> data = Optional.empty();
+
+    @Option(
+            names = "--key-retention",
+            paramLabel = "DURATION",
+            defaultValue = "24h",
+            description = "Remember an idempotency key for at least this long, such as 30m or 7d (${DEFAULT-VALUE}).")
+    private String keyRetention;
+
+    @Option(
+            names = "--timeout",
+            paramLabel = "SECONDS",
+            defaultValue = "10",
+            description = "Answer a request after at most this wait for the cluster (${DEFAULT-VALUE}).")
+    private BigDecimal timeoutSeconds;
+
+    @Override
+    @SuppressWarnings("try")
+    public Integer call() throws Exception {
+        NativeProvider.register();
+        Access access = access();
+        Duration timeout = ClientOptions.toTimeout(timeoutSeconds);
+        ClientConfig config = identity.config().withDeadline(timeout);
+        Path clientDirectory = identity.clusterDirectory().clientDirectory(config.clientId());
+        Path standard = clientDirectory.resolve("gateway");
+        // A request waits for the cluster twice if its receipt needs era transition proofs.
+        Gateway.Settings settings = new Gateway.Settings(
+                identity.clusterDirectory().configFile(),
+                data.orElse(standard),
+                keyRetention(),
+                TRANSFER_TIMEOUT.plus(timeout.multipliedBy(2)));
+        // Two gateways of one client would not see each other's keys, so the default directory is locked as well.
+        try (DirectoryLock keys = lock(settings.data());
+                DirectoryLock client = Files.isWritable(clientDirectory)
+                                && !(Files.exists(standard) && Files.isSameFile(standard, settings.data()))
+                        ? lock(standard)
+                        : null) {
+            Gateway.configureJdkServer();
+            CompletableFuture<Integer> end = new CompletableFuture<>();
+            return ShutdownSignal.runWithStopHook(
+                    () -> serve(config, access, settings, end), () -> end.complete(Exit.OK));
+        }
+    }
+
+    private static int serve(
+            ClientConfig config, Access access, Gateway.Settings settings, CompletableFuture<Integer> end) {
+        String host = access.address().getHostString();
+        try (Gateway gateway = new Gateway(config, access, settings)) {
+            String scheme = access.tls().isPresent() ? "https" : "http";
+            LOG.info(
+                    "The gateway listens on {}://{} as client {}",
+                    scheme,
+                    Addresses.format(host, gateway.port()),
+                    config.clientId());
+            PbftClient.await(CompletableFuture.anyOf(end, gateway.failure()));
+            return Exit.OK;
+        } catch (IOException e) {
+            throw CliException.usage(
+                    "--listen: cannot listen on " + Addresses.format(access.address()) + ": " + e.getMessage()
+                            + ". Use an address of this machine and a free port",
+                    e);
+        }
+    }
+
+    private static DirectoryLock lock(Path directory) {
+        try {
+            if (!Files.isDirectory(directory)) {
+                Files.createDirectories(
+                        directory, PosixFilePermissions.asFileAttribute(PosixFilePermissions.fromString("rwx------")));
+                Directories.fsync(directory.resolve(".."));
+            }
+            return DirectoryLock.acquire(directory, "the gateway's directory");
+        } catch (IOException e) {
+            throw CliException.usage(
+                    "cannot create " + directory + ": " + Failures.describeFileError(e)
+                            + ". Choose a writable directory with --data",
+                    e);
+        } catch (StorageFailure e) {
+            if (!e.isInUse()) {
+                throw e;
+            }
+            throw CliException.usage(
+                    "a gateway already uses " + directory + ". Stop it, or give this gateway its own client key and"
+                            + " directory",
+                    e);
+        }
+    }
+
+    private Duration keyRetention() {
+        if (!keyRetention.matches("[1-9][0-9]{0,4}[mhd]")) {
+            throw CliException.usage(
+                    "--key-retention: expected a value such as 30m, 24h or 7d, found \"" + keyRetention + "\"");
+        }
+        return Duration.parse((keyRetention.endsWith("d") ? "P" : "PT") + keyRetention.toUpperCase(Locale.ROOT));
+    }
+
+    private Access access() {
+        InetSocketAddress typed = HostPort.parse("--listen", listen, DEFAULT_PORT);
+        try {
+            return new Access(new InetSocketAddress(typed.getHostString(), typed.getPort()), tls(), token());
+        } catch (IllegalArgumentException e) {
+            throw CliException.usage("--listen: " + e.getMessage(), e);
+        }
+    }
+
+    private Optional<SSLContext> tls() {
+        if (certificateFile.isPresent() != keyFile.isPresent()) {
+            throw CliException.usage("TLS requires both --cert-file and --key-file");
+        }
+        try {
+            return keyFile.isPresent()
+                    ? Optional.of(ServerTls.loadContext(certificateFile.orElseThrow(), keyFile.get()))
+                    : Optional.empty();
+        } catch (IOException e) {
+            throw CliException.usage(String.valueOf(e.getMessage()), e);
+        }
+    }
+
+    private Optional<Digest> token() {
+        Optional<String> token = tokenFile
+                .map(file -> readToken(new InputFile(file)))
+                .or(() -> Optional.ofNullable(System.getenv("PBFT_GATEWAY_TOKEN")))
+                .map(String::strip);
+        if (token.isPresent() && !token.get().matches("[!-~]{16,1024}")) {
+            throw CliException.usage(tokenFile.map(Path::toString).orElse("PBFT_GATEWAY_TOKEN")
+                    + ": expected a token of 16 to 1024 ASCII characters without spaces. Create one with:"
+                    + " openssl rand -hex 32");
+        }
+        return token.map(text -> Digest.of(Bytes.utf8(text)));
+    }
+
+    private static String readToken(InputFile file) {
+        try (InputStream in = file.open()) {
+            return new String(in.readNBytes(TOKEN_FILE_BYTES_MAX), StandardCharsets.UTF_8).replace("\uFEFF", "");
+        } catch (IOException e) {
+            throw file.readError(e);
+        }
+    }
+}

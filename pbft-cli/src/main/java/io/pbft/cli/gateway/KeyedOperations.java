@@ -1,0 +1,291 @@
+package io.pbft.cli.gateway;
+
+import io.pbft.checkpoint.io.Threads;
+import io.pbft.client.ClientConfig;
+import io.pbft.client.ClosedException;
+import io.pbft.client.OperationLog;
+import io.pbft.client.PbftClient;
+import io.pbft.client.Receipt;
+import io.pbft.client.Reply;
+import io.pbft.crypto.Bytes;
+import io.pbft.crypto.Digest;
+import io.pbft.protocol.message.client.Request;
+import io.pbft.protocol.wire.WireReader;
+import io.pbft.protocol.wire.WireWriter;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.HashMap;
+import java.util.Iterator;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Optional;
+import java.util.TreeMap;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ExecutionException;
+import java.util.function.LongSupplier;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Executes the operation of each idempotency key at most once, and remembers its outcome. Thread-safe.
+ *
+ * <p>A key is bound to one operation number of one session, and that binding is durable before the request is sent (see
+ * {@link OperationLog}). A retry therefore never creates a second operation. It waits for the first one or reads its
+ * logged outcome. After a restart, the requests without an outcome are sent again unchanged, and the replicas either
+ * execute them or return the results that they retained. A key is released only if its operation can never execute.
+ */
+final class KeyedOperations implements AutoCloseable {
+    private static final Logger LOG = LoggerFactory.getLogger(KeyedOperations.class);
+
+    /** A request, which the {@link #SENT} records of its keys follow. */
+    private static final int REQUEST = 1;
+
+    // Each of these records continues with the digests of a key and of its operation.
+    private static final int SENT = 2;
+    private static final int RECEIPT = 3;
+    private static final int LOST = 4;
+    private static final int RELEASED = 5;
+
+    private record LoggedRequest(long position, Request request) {}
+
+    /** An operation without an outcome. */
+    private final class Pending implements OperationLog.Entry {
+        private final Digest key;
+        private final Digest operation;
+        private final CompletableFuture<Answer> answer = new CompletableFuture<>();
+        private @Nullable LoggedRequest sentIn;
+        private long number;
+
+        Pending(Digest key, Digest operation) {
+            this.key = key;
+            this.operation = operation;
+        }
+
+        @Override
+        public void numbered(Request request, long assigned) {
+            onNumbered(this, request, assigned);
+        }
+
+        @Override
+        public void completed(@Nullable Reply reply, @Nullable Throwable failure) {
+            Answer outcome = failure instanceof ClosedException && sentIn != null
+                    ? new Answer(Answer.Kind.TIMED_OUT, "the gateway stopped before it learned the outcome")
+                    : failure != null
+                            ? Answer.of(failure)
+                            : Answer.of(Objects.requireNonNull(reply).receipt().orElseThrow());
+            answer.complete(onCompleted(this, outcome));
+        }
+    }
+
+    private final int keysMax;
+    private final Map<Digest, Pending> pending = new HashMap<>();
+
+    /** The position of each key's outcome, in ascending order of positions. */
+    private final Map<Digest, Long> outcomes = new LinkedHashMap<>();
+
+    private final SegmentLog log;
+    private final PbftClient client;
+    private final Thread recovery;
+    private @Nullable LoggedRequest lastRequest;
+    private boolean closing;
+
+    /** Loads the keys from a directory that the caller has locked, and connects to the cluster. */
+    KeyedOperations(ClientConfig config, Path directory, Duration retention, int keysMax, LongSupplier clock) {
+        this.keysMax = keysMax;
+        Digest owner = Digest.ofBoth(config.cluster().clusterId().toBytes(), Bytes.utf8("client-" + config.clientId()));
+        this.log = new SegmentLog(directory, owner, retention, clock, (record, at) -> load(config, record, at));
+        Map<Long, Map<Long, Pending>> unfinished = new TreeMap<>();
+        for (Pending sent : pending.values()) {
+            unfinished
+                    .computeIfAbsent(Objects.requireNonNull(sent.sentIn).position(), position -> new TreeMap<>())
+                    .put(sent.number, sent);
+        }
+        this.client = PbftClient.connectLogged(config, log::sync);
+        this.recovery = Gateway.threads("gateway-recovery").newThread(() -> recover(config, unfinished));
+        if (!unfinished.isEmpty()) {
+            LOG.info("Resuming {} operations that had no outcome when the gateway stopped", pending.size());
+            recovery.start();
+        }
+    }
+
+    private void load(ClientConfig config, Bytes record, long position) {
+        WireReader in = new WireReader(record);
+        int kind = in.u8("kind", RELEASED);
+        if (kind == REQUEST) {
+            lastRequest = new LoggedRequest(position, readRequest(config.clientId(), in));
+            return;
+        }
+        Pending entry = new Pending(in.digest("key"), in.digest("operation"));
+        pending.remove(entry.key);
+        outcomes.remove(entry.key);
+        // A request expires only after all of its keys have an outcome.
+        if (kind == SENT && lastRequest != null) {
+            entry.sentIn = lastRequest;
+            entry.number = in.i64("number");
+            pending.put(entry.key, entry);
+        } else if (kind == RECEIPT || kind == LOST) {
+            outcomes.put(entry.key, position);
+        }
+    }
+
+    private static Request readRequest(int client, WireReader in) {
+        long epoch = in.signedI64("epoch");
+        long lowestUnacked = in.i64("lowestUnacked");
+        long firstNumber = in.i64("firstNumber");
+        int replier = (int) in.signedI64("replier");
+        List<Bytes> operations = Stream.generate(() -> in.bytes("operation", Integer.MAX_VALUE))
+                .limit(in.i64("operations"))
+                .toList();
+        return new Request(client, epoch, lowestUnacked, firstNumber, replier, operations);
+    }
+
+    private static Bytes requestRecord(Request request) {
+        WireWriter out = new WireWriter();
+        out.u8(REQUEST);
+        out.i64(request.epoch());
+        out.i64(request.lowestUnacked());
+        out.i64(request.firstNumber());
+        out.i64(request.replier());
+        out.i64(request.operations().size());
+        request.operations().forEach(out::bytes);
+        return out.toBytes();
+    }
+
+    private static WireWriter keyRecord(int kind, Pending entry) {
+        WireWriter out = new WireWriter();
+        out.u8(kind);
+        out.digest(entry.key);
+        out.digest(entry.operation);
+        return out;
+    }
+
+    /** Resubmits the requests in their original order, so that none acknowledges a result that is still needed. */
+    private void recover(ClientConfig config, Map<Long, Map<Long, Pending>> requests) {
+        try (PbftClient resumed = PbftClient.connectLogged(config, log::sync)) {
+            for (Map<Long, Pending> entries : requests.values()) {
+                LoggedRequest logged = entries.values().iterator().next().sentIn;
+                resumed.resubmit(Objects.requireNonNull(logged).request(), entries);
+                for (Pending entry : entries.values()) {
+                    entry.answer.get();
+                }
+            }
+        } catch (InterruptedException | ExecutionException e) {
+            LOG.debug("The next start resumes the remaining operations", e);
+        }
+    }
+
+    /** Returns the client, which also serves the calls that have no key. */
+    PbftClient client() {
+        return client;
+    }
+
+    /** Returns a future that fails if the log cannot be written. */
+    CompletableFuture<Void> failure() {
+        return log.failure();
+    }
+
+    /**
+     * Returns the outcome of the key's operation, and submits the operation if the key is new.
+     *
+     * @throws RequestException if the key belongs to a different operation, or no further key can be stored
+     */
+    CompletableFuture<Answer> submit(String key, Bytes operation) {
+        Pending wanted = new Pending(Digest.of(Bytes.utf8(key)), Digest.of(operation));
+        Long position;
+        synchronized (this) {
+            Pending running = pending.get(wanted.key);
+            if (running != null) {
+                requireSame(running.operation, wanted);
+                return running.answer;
+            }
+            position = outcomes.get(wanted.key);
+            if (position == null) {
+                requireCapacity();
+                pending.put(wanted.key, wanted);
+            }
+        }
+        if (position != null) {
+            return CompletableFuture.completedFuture(readOutcome(position, wanted));
+        }
+        client.submitLogged(operation, wanted);
+        return wanted.answer;
+    }
+
+    private static void requireSame(Digest operation, Pending wanted) {
+        if (!operation.equals(wanted.operation)) {
+            throw new RequestException(
+                    409, "this Idempotency-Key was used with a different body or service. Use a new key");
+        }
+    }
+
+    private void requireCapacity() {
+        long start = log.deleteExpired(() -> pending.values().stream()
+                .mapToLong(entry -> entry.sentIn == null ? Long.MAX_VALUE : entry.sentIn.position())
+                .min()
+                .orElse(Long.MAX_VALUE));
+        for (Iterator<Long> oldest = outcomes.values().iterator(); oldest.hasNext() && oldest.next() < start; ) {
+            oldest.remove();
+        }
+        if (outcomes.size() + pending.size() >= keysMax) {
+            throw new RequestException(
+                    503,
+                    "the gateway stores its limit of " + keysMax + " idempotency keys. Retry when old keys have"
+                            + " expired, or restart it with a larger heap or a shorter --key-retention");
+        }
+    }
+
+    private Answer readOutcome(long position, Pending wanted) {
+        WireReader in = new WireReader(log.read(position));
+        int kind = in.u8("kind", LOST);
+        in.digest("key");
+        requireSame(in.digest("operation"), wanted);
+        Bytes content = in.bytes("outcome", Integer.MAX_VALUE);
+        return kind == RECEIPT ? Answer.of(Receipt.decode(content)) : new Answer(Answer.Kind.LOST, content.toUtf8());
+    }
+
+    private synchronized void onNumbered(Pending entry, Request request, long number) {
+        if (lastRequest == null || !lastRequest.request().digest().equals(request.digest())) {
+            lastRequest = new LoggedRequest(log.append(requestRecord(request)), request);
+        }
+        entry.sentIn = lastRequest;
+        entry.number = number;
+        WireWriter record = keyRecord(SENT, entry);
+        record.i64(number);
+        log.append(record.toBytes());
+    }
+
+    /** Logs an outcome, and returns the answer that this request and all retries receive. */
+    private synchronized Answer onCompleted(Pending entry, Answer outcome) {
+        if (outcome.kind() == Answer.Kind.TIMED_OUT && closing) {
+            // The next start can still learn the outcome.
+            return outcome;
+        }
+        Answer answer =
+                outcome.kind() == Answer.Kind.TIMED_OUT ? new Answer(Answer.Kind.LOST, outcome.error()) : outcome;
+        if (answer.kind() != Answer.Kind.REJECTED) {
+            Optional<Bytes> receipt = answer.receipt().map(Receipt::encode);
+            WireWriter record = keyRecord(receipt.isPresent() ? RECEIPT : LOST, entry);
+            record.bytes(receipt.orElseGet(() -> Bytes.utf8(answer.error())));
+            outcomes.put(entry.key, log.append(record.toBytes()));
+        } else if (entry.sentIn != null) {
+            log.append(keyRecord(RELEASED, entry).toBytes());
+        }
+        pending.remove(entry.key);
+        return answer;
+    }
+
+    @Override
+    public void close() {
+        synchronized (this) {
+            closing = true;
+        }
+        recovery.interrupt();
+        client.close();
+        Threads.joinUninterruptibly(recovery);
+        log.close();
+    }
+}

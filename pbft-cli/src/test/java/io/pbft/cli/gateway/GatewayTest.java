@@ -1,0 +1,408 @@
+package io.pbft.cli.gateway;
+
+import static io.pbft.cli.ClusterFixture.run;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatIllegalArgumentException;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import io.pbft.cli.ClusterFixture;
+import io.pbft.cli.CommandRun;
+import io.pbft.cli.Eventually;
+import io.pbft.cli.support.Json;
+import io.pbft.client.ClientConfig;
+import io.pbft.client.PbftClient;
+import io.pbft.crypto.Bytes;
+import io.pbft.crypto.Digest;
+import java.io.IOException;
+import java.net.InetAddress;
+import java.net.InetSocketAddress;
+import java.net.Socket;
+import java.net.http.HttpRequest;
+import java.net.http.HttpResponse;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.Iterator;
+import java.util.List;
+import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.atomic.AtomicLong;
+import java.util.stream.IntStream;
+import java.util.stream.Stream;
+import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.api.io.TempDir;
+
+/** Runs the gateway and {@code pbft call} in this JVM, against one cluster. */
+@Tag("slow")
+@Timeout(60)
+class GatewayTest {
+    private static final Duration PATIENT = Duration.ofSeconds(50);
+    private static final Duration IMPATIENT = Duration.ofMillis(300);
+    private static final InetSocketAddress LOOPBACK = new InetSocketAddress(InetAddress.getLoopbackAddress(), 0);
+    private static final String KEY = "Idempotency-Key";
+    private static ShopCluster cluster;
+
+    @TempDir
+    private Path data;
+
+    private Gateway gateway;
+
+    @BeforeAll
+    static void found(@TempDir Path root) throws IOException {
+        cluster = new ShopCluster(root);
+    }
+
+    @AfterAll
+    static void stopCluster() {
+        cluster.close();
+    }
+
+    @AfterEach
+    void stop() {
+        if (gateway != null) {
+            gateway.close();
+            gateway = null;
+        }
+    }
+
+    private void start(ClientConfig config, Duration requestTimeout, Optional<Digest> token) throws IOException {
+        stop();
+        gateway = new Gateway(
+                config,
+                new Access(LOOPBACK, Optional.empty(), token),
+                new Gateway.Settings(cluster.shop.resolve("cluster.json"), data, Duration.ofDays(1), requestTimeout));
+    }
+
+    private void start(Duration timeout) throws IOException {
+        start(cluster.client().withDeadline(timeout), PATIENT, Optional.empty());
+    }
+
+    /** Returns the status, a space and the body. */
+    private String post(String path, String body, String... headers) {
+        HttpResponse<String> response =
+                ShopCluster.post(gateway.port(), path, body, headers).join();
+        return response.statusCode() + " " + response.body().strip();
+    }
+
+    private static JsonNode json(String response) {
+        return Json.parse(response.substring(response.indexOf('{')));
+    }
+
+    private static CommandRun call(Object... words) {
+        return CommandRun.of(Stream.concat(Stream.of("call", "--dir", cluster.shop), Stream.of(words))
+                .toArray());
+    }
+
+    private static String count(String payload) {
+        return run("call", "--dir", cluster.shop, "--service", "count", "--query", "[" + payload + "]");
+    }
+
+    @Test
+    void answersDistinguishResultsFailuresAndInvalidRequests() throws IOException {
+        start(PATIENT);
+        String exact = "{\"n\":0.10000000000000000001}";
+        assertThat(post("echo/operations", exact))
+                .startsWith("200 {\"outcome\":\"executed\",\"result\":" + exact + ",\"seq\":");
+        assertThat(post("echo/queries", "7")).startsWith("200 {\"outcome\":\"executed\",\"result\":7,");
+        assertThat(post("echo/queries?encoding=hex", "7")).contains("\"resultHex\":\"37\"");
+        assertThat(post("echo/operations", "1}", "Content-Type", "application/octet-stream"))
+                .contains("\"resultText\":\"1}\"");
+        assertThat(post("echo/operations", "false"))
+                .startsWith("422 {\"outcome\":\"failed\",\"error\":\"that is not true\"");
+        assertThat(post("echo/queries", "false")).startsWith("422 ");
+        assertThat(post("absent/operations", "1")).startsWith("422 ").contains("no service");
+
+        assertThat(post("echo/operations", "{")).startsWith("400 {\"outcome\":\"rejected\"");
+        assertThat(post("echo/operations?reciept=true", "1")).startsWith("400 ").contains("reciept");
+        assertThat(post("echo/operations?receipt=yes", "1")).startsWith("400 ");
+        assertThat(post("echo/operations", "1", KEY, "k".repeat(256))).startsWith("400 ");
+        assertThat(post("Echo/operations", "1")).startsWith("404 ");
+        assertThat(post("echo/events", "1")).startsWith("405 ");
+        String largest = "1".repeat(Payloads.bytesMax(Payloads.prefix("echo")));
+        assertThat(post("echo/queries", largest)).startsWith("200 ");
+        assertThat(post("echo/operations", largest + "1", KEY, "large")).startsWith("413 ");
+    }
+
+    private Socket open(String requestLine, String... headers) throws IOException {
+        Socket socket = new Socket(LOOPBACK.getAddress(), gateway.port());
+        String head = requestLine + " HTTP/1.1\r\n" + String.join("\r\n", headers) + "\r\n\r\n";
+        socket.getOutputStream().write(head.getBytes(StandardCharsets.US_ASCII));
+        return socket;
+    }
+
+    private static String status(Socket socket) throws IOException {
+        return new String(socket.getInputStream().readNBytes(12), StandardCharsets.US_ASCII).substring(9);
+    }
+
+    private String statusOfStream(String... headers) throws IOException {
+        try (Socket socket = open("GET /v1/services/echo/events?after=999999999", headers)) {
+            return status(socket);
+        }
+    }
+
+    @Test
+    void webPagesAndCallersWithoutTheTokenAreRefused() throws IOException {
+        start(cluster.client(), PATIENT, Optional.of(Digest.of(Bytes.utf8("secret"))));
+        String token = "Authorization: bearer secret";
+        assertThat(statusOfStream("Host: localhost", token)).isEqualTo("410");
+        assertThat(statusOfStream("Host: localhost")).isEqualTo("401");
+        assertThat(statusOfStream("Host: localhost", token + "s")).isEqualTo("401");
+        assertThat(statusOfStream("Host: rebound.example", token)).isEqualTo("403");
+        assertThat(statusOfStream("Host: localhost", token, "Origin: null")).isEqualTo("403");
+        assertThat(statusOfStream("Host: localhost", token, "Sec-Fetch-Site: same-site"))
+                .isEqualTo("403");
+        assertThat(post("count/operations", "\"form\"", "Authorization", "Bearer secret", "Content-Type", "text/plain"))
+                .startsWith("415 ");
+        assertThat(count("\"form\"")).isEqualTo("0");
+
+        InetSocketAddress everywhere = new InetSocketAddress(0);
+        assertThatIllegalArgumentException()
+                .isThrownBy(() -> new Access(everywhere, Optional.empty(), Optional.of(Digest.ZERO)));
+    }
+
+    @Test
+    void concurrentAndLaterRetriesReturnTheFirstOutcome() throws IOException {
+        start(PATIENT);
+        List<CompletableFuture<HttpResponse<String>>> retries = IntStream.range(0, 20)
+                .mapToObj(i -> ShopCluster.post(gateway.port(), "count/operations", "\"retried\"", KEY, "a"))
+                .toList();
+        String first = post("count/operations", "\"retried\"", KEY, "a");
+        assertThat(retries)
+                .allSatisfy(retry -> assertThat("200 " + retry.join().body()).isEqualTo(first + "\n"));
+        String failure = post("echo/operations", "false", KEY, "b");
+
+        start(PATIENT);
+        assertThat(post("count/operations", "\"retried\"", KEY, "a")).isEqualTo(first);
+        assertThat(post("echo/operations", "false", KEY, "b")).isEqualTo(failure);
+        assertThat(post("count/operations", "\"other\"", KEY, "a")).startsWith("409 ");
+        assertThat(post("echo/operations", "\"retried\"", KEY, "a")).startsWith("409 ");
+        assertThat(count("\"retried\"")).isEqualTo("1");
+    }
+
+    /** Starts a gateway and sends an operation that waits at the gate. */
+    private void timeOut(String body) throws IOException {
+        start(IMPATIENT);
+        Eventually.holds(
+                "the gateway connects", () -> post("echo/operations", "1").startsWith("200 "));
+        cluster.gate = new CompletableFuture<>();
+        assertThat(post("count/operations", body, KEY, body)).startsWith("504 {\"outcome\":\"unknown\"");
+    }
+
+    @Test
+    void operationThatTimedOutExecutesOnceWithAndWithoutARestart() throws IOException {
+        timeOut("\"slow\"");
+        assertThat(post("count/operations", "\"different\"", KEY, "\"slow\"")).startsWith("409 ");
+        cluster.gate.complete(null);
+        Eventually.holds(
+                "the retry succeeds",
+                () -> post("count/operations", "\"slow\"", KEY, "\"slow\"").contains("\"result\":1,"));
+
+        timeOut("\"restarted\"");
+        stop();
+        cluster.gate.complete(null);
+        start(PATIENT);
+        assertThat(post("count/operations", "\"restarted\"", KEY, "\"restarted\""))
+                .contains("\"result\":1,");
+        assertThat(List.of(count("\"slow\""), count("\"restarted\""))).containsOnly("1");
+    }
+
+    @Test
+    void outcomeInAnEvictedSessionIsReportedAsUnknownAndNotExecutedAgain() throws IOException {
+        timeOut("\"evicted\"");
+        stop();
+        cluster.gate.complete(null);
+        for (int i = 0; i <= cluster.client().cluster().parameters().sessionsPerClient(); i++) {
+            assertThat(call("--service", "echo", "1").exit()).isZero();
+        }
+        for (int restart = 0; restart < 2; restart++) {
+            start(PATIENT);
+            assertThat(post("count/operations", "\"evicted\"", KEY, "\"evicted\""))
+                    .startsWith("502 {\"outcome\":\"unknown\"");
+        }
+        assertThat(count("\"evicted\"")).isEqualTo("1");
+    }
+
+    @Test
+    void operationThatWasNeverSentIsRejectedAndReleasesItsKey(@TempDir Path stopped) throws IOException {
+        ClusterFixture.create(stopped, 1);
+        start(ClientConfig.fromDirectory(stopped, 0).withDeadline(Duration.ofMillis(20)), PATIENT, Optional.empty());
+        assertThat(post("count/operations", "1", KEY, "a")).startsWith("503 {\"outcome\":\"rejected\"");
+        assertThat(post("count/operations", "2", KEY, "a")).startsWith("503 ");
+        assertThat(CommandRun.of("call", "--dir", stopped, "--timeout", "0.02", "1")
+                        .exit())
+                .isEqualTo(4);
+    }
+
+    @Test
+    void fullStoreRefusesNewKeysUntilOldOnesExpire() {
+        AtomicLong clock = new AtomicLong(1_800_000_000_000L);
+        Bytes operation = Payloads.prefix("count").concat(Bytes.utf8("\"expiring\""));
+        try (KeyedOperations keys = new KeyedOperations(cluster.client(), data, Duration.ofMinutes(8), 2, clock::get)) {
+            Answer first = keys.submit("a", operation).join();
+            clock.addAndGet(Duration.ofMinutes(2).toMillis());
+            Answer second = keys.submit("b", operation).join();
+            assertThatThrownBy(() -> keys.submit("c", operation)).hasMessageContaining("limit of 2");
+            assertThat(keys.submit("a", operation).join()).isEqualTo(first);
+
+            clock.addAndGet(Duration.ofMinutes(9).toMillis());
+            assertThat(keys.submit("c", operation).join().kind()).isEqualTo(Answer.Kind.EXECUTED);
+            assertThat(second.reply().orElseThrow().result()).isEqualTo(Bytes.utf8("2"));
+        }
+    }
+
+    private Stream<String> events(String query, String... headers) {
+        HttpRequest.Builder request = ShopCluster.request(gateway.port(), "echo/events" + query);
+        HttpResponse<Stream<String>> response = ShopCluster.send(
+                        headers.length == 0 ? request : request.headers(headers), HttpResponse.BodyHandlers.ofLines())
+                .join();
+        assertThat(response.statusCode()).isEqualTo(200);
+        return response.body();
+    }
+
+    private static List<JsonNode> firstEvents(Stream<String> lines, int count) {
+        try (lines) {
+            return lines.filter(line -> line.startsWith("data: "))
+                    .limit(count)
+                    .map(GatewayTest::json)
+                    .toList();
+        }
+    }
+
+    @Test
+    void eventStreamResumesAfterTheLastEventId() throws IOException {
+        start(PATIENT);
+        Stream<String> live = events("?prefix=%5B1");
+        long seq = json(post("echo/operations", "[1,\n\n1]")).get("seq").asLong();
+        post("echo/operations", "[2]");
+        post("echo/operations", "[1\n\ndata: 3", "Content-Type", "application/octet-stream");
+        List<JsonNode> events = firstEvents(live, 2);
+        assertThat(events.get(0).get("place").asText()).isEqualTo(seq + ".0");
+        assertThat(events.get(0).get("key").asText()).isEqualTo("[1,\n");
+        assertThat(events.get(0).get("body")).hasToString("[1,1]");
+        assertThat(events.get(1).get("bodyText").asText()).isEqualTo("[1\n\ndata: 3");
+
+        assertThat(firstEvents(events("?after=0", "Last-Event-ID", seq + ".0"), 1)
+                        .get(0)
+                        .get("body"))
+                .hasToString("[2]");
+    }
+
+    /** Emits more than the sockets, the client and the replicas can hold. JSON needs six bytes for each zero. */
+    private static void flood() {
+        try (PbftClient client = PbftClient.connect(cluster.client())) {
+            for (int i = 0; i < 24; i++) {
+                client.call(Payloads.prefix("echo").concat(Bytes.wrap(new byte[200_000])));
+            }
+        }
+    }
+
+    @Test
+    void readerThatFallsBehindIsToldAboutTheGap() throws IOException {
+        start(PATIENT);
+        try (Stream<String> paused = events("")) {
+            flood();
+            Iterator<String> end =
+                    paused.dropWhile(line -> !line.startsWith("event: ")).iterator();
+            assertThat(end.next()).isEqualTo("event: gap");
+            String resumeAfter = json(end.next()).get("resumeAfter").asText();
+            assertThat(firstEvents(events("?after=" + resumeAfter), 1)).hasSize(1);
+        }
+    }
+
+    @Test
+    void stalledSenderAndStalledReaderAreDisconnected() throws IOException {
+        start(cluster.client(), Duration.ofSeconds(2), Optional.empty());
+        try (Socket sender = open(
+                        "POST /v1/operations",
+                        "Host: localhost",
+                        "Content-Type: application/json",
+                        "Content-Length: 9");
+                Socket reader = open("GET /v1/services/echo/events", "Host: localhost")) {
+            assertThat(status(reader)).isEqualTo("200");
+            flood();
+            assertThat(sender.getInputStream().read()).isEqualTo(-1);
+            Eventually.holds("both requests are aborted", gateway::isIdle);
+        }
+    }
+
+    @Test
+    void callPrintsTheResultAndReportsEachOutcomeInItsExitCode() throws IOException {
+        Path file = Files.writeString(data.resolve("operation.json"), "\uFEFF{\"n\":1.10}");
+        assertThat(call("--service", "echo", "--file", file)).isEqualTo(new CommandRun(0, "{\"n\":1.10}\n", ""));
+        assertThat(call("--service", "echo", "--encoding", "hex", "00ff").out()).isEqualTo("00ff\n");
+        CommandRun failed = call("--service", "echo", "--json", "false");
+        assertThat(failed.exit()).isEqualTo(1);
+        assertThat(failed.out()).startsWith("{\"outcome\":\"failed\",\"error\":\"that is not true\"");
+        assertThat(call("1").err()).contains("--service NAME");
+        assertThat(call("--service", "echo", "{a}").exit()).isEqualTo(2);
+        assertThat(call("--service", "echo").exit()).isEqualTo(2);
+    }
+
+    @Test
+    void severalKeysWithoutClientZeroRequireAChoice() throws IOException {
+        Files.copy(cluster.shop.resolve("cluster.json"), data.resolve("cluster.json"));
+        for (String client : List.of("client-1", "client-10")) {
+            Files.createFile(Files.createDirectory(data.resolve(client)).resolve("key.pem"));
+        }
+        assertThat(CommandRun.of("get", "--dir", data, "k").err()).contains("[1, 10]", "--client");
+    }
+
+    private static String verifyWithPython(Path file) throws IOException {
+        Process python = new ProcessBuilder(
+                        "python3",
+                        "-B",
+                        "../examples/verify_receipt.py",
+                        cluster.shop.resolve("cluster.json").toString(),
+                        file.toString())
+                .redirectErrorStream(true)
+                .start();
+        return new String(python.getInputStream().readAllBytes(), StandardCharsets.UTF_8);
+    }
+
+    private String verifyAnswer(String response) throws IOException {
+        return verifyWithPython(Files.writeString(data.resolve("answer.json"), response.substring(4)));
+    }
+
+    @Test
+    void receiptsVerifyWithTheGenesisAfterMostReplicaKeysChanged(@TempDir Path root) throws IOException {
+        ShopCluster shared = cluster;
+        try (ShopCluster changing = new ShopCluster(root)) {
+            cluster = changing;
+            for (int id = 1; id < 4; id++) {
+                cluster.pass("key rotate replica-" + id + " --force --public-key "
+                        + run("key", "generate", "--dir", cluster.acme, "replica-" + id));
+            }
+            List<Path> receipts = new ArrayList<>(List.of(data.resolve("put"), data.resolve("call")));
+            run("put", "--dir", cluster.shop, "k", "v", "--receipt", receipts.get(0));
+            assertThat(call("--service", "echo", "--receipt", receipts.get(1), "1")
+                            .exit())
+                    .isZero();
+            for (Path receipt : receipts) {
+                run("verify", "--config", cluster.shop.resolve("cluster.json"), receipt);
+                assertThat(verifyWithPython(receipt)).startsWith("{\"client\": 1,");
+            }
+
+            start(PATIENT);
+            String answer = post("echo/operations?receipt=true", "[1.10]", KEY, "a");
+            assertThat(verifyAnswer(answer)).contains("\"EXECUTED\"");
+            assertThat(post("echo/operations?receipt=true", "[1.10]", KEY, "a")).isEqualTo(answer);
+            assertThat(verifyAnswer(post("echo/queries?receipt=true", "false"))).contains("\"FAILED\"");
+            assertThat(verifyAnswer(answer.replace("[1.10]", "[1.1]"))).contains("does not prove the field 'result'");
+            assertThat(verifyAnswer(post("echo/queries?receipt=true&fromEra=3", "1")))
+                    .contains("not valid", "from era 3, but the keys from era 0");
+            assertThat(verifyAnswer(post("echo/queries?receipt=true&fromEra=1", "1")))
+                    .contains("do not lead from era 0");
+            stop();
+        } finally {
+            cluster = shared;
+        }
+    }
+}

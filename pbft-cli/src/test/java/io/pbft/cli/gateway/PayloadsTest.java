@@ -1,0 +1,70 @@
+package io.pbft.cli.gateway;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatIllegalArgumentException;
+
+import com.fasterxml.jackson.databind.node.ObjectNode;
+import io.pbft.cli.support.Json;
+import io.pbft.crypto.Bytes;
+import java.nio.charset.StandardCharsets;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
+
+class PayloadsTest {
+    private static String embed(Bytes result) {
+        ObjectNode document = Json.object();
+        Payloads.put(document, "result", result, false);
+        return Payloads.toLine(document);
+    }
+
+    @Test
+    void numbersKeepEveryDigit() {
+        String numbers = "[0.10000000000000000000001,1e400,-0.0," + "9".repeat(2_000) + "]";
+        assertThat(embed(Bytes.utf8(numbers))).isEqualTo("{\"result\":" + numbers + "}");
+    }
+
+    @ParameterizedTest
+    @ValueSource(
+            strings = {
+                "1,\"outcome\":\"failed\"",
+                "{}}",
+                "{} {}",
+                "\"open",
+                "[\"a\nb\"]",
+                "{\"a\":1",
+                "42\n",
+                "01",
+                "NaN",
+                "1//",
+                "\uFEFF{}",
+                ""
+            })
+    void anythingButOneJsonValueIsReturnedAsText(String result) {
+        assertThat(Json.parse(embed(Bytes.utf8(result))))
+                .isEqualTo(Json.object().put("resultText", result));
+    }
+
+    @Test
+    void embeddedJsonHasNoLineBreakOrTerminalControl() {
+        assertThat(embed(Bytes.utf8("{\r\n\"a\":\"\u009b\u202e\u2028\udb40\udc41é\"}\n")))
+                .isEqualTo("{\"result\":{  \"a\":\"\\u009b\\u202e\\u2028\\udb40\\udc41é\"} }");
+    }
+
+    @Test
+    void invalidUtf8IsReturnedInHexadecimal() {
+        assertThat(embed(Bytes.fromHex("22c0a222"))).isEqualTo("{\"resultHex\":\"22c0a222\"}");
+    }
+
+    @Test
+    void inputLosesOnlyItsByteOrderMark() {
+        assertThat(Payloads.requireJson(Bytes.utf8("\uFEFF{ \"a\": 1.10 }\r\n")))
+                .isEqualTo(Bytes.utf8("{ \"a\": 1.10 }\r\n"));
+        assertThatIllegalArgumentException()
+                .isThrownBy(() -> Payloads.requireJson(Bytes.wrap("{}".getBytes(StandardCharsets.UTF_16))))
+                .withMessageContaining("UTF-8");
+        assertThatIllegalArgumentException()
+                .isThrownBy(() -> Payloads.requireJson(Bytes.utf8("[".repeat(100_000))))
+                .withMessageContaining("nested too deeply");
+    }
+}
