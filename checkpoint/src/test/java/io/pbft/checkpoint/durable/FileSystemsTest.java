@@ -5,15 +5,13 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import io.pbft.checkpoint.ChildProcess;
-import io.pbft.checkpoint.StorageFailure;
 import java.io.IOException;
 import java.io.OutputStream;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
-import java.util.Random;
-import java.util.Set;
-import java.util.concurrent.LinkedBlockingQueue;
+import java.util.List;
+import java.util.stream.Collectors;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.condition.EnabledOnOs;
@@ -56,9 +54,14 @@ class FileSystemsTest {
     }
 
     private void run(Scenario scenario, String source, String environment) throws Exception {
+        run(scenario, List.of(source), environment);
+    }
+
+    /** Mounts each source over the previous one. */
+    private void run(Scenario scenario, List<String> sources, String environment) throws Exception {
         Path disk = Files.createDirectory(temp.resolve("disk"));
-        String mount = "mount " + source + " " + disk;
-        assumeTrue(succeeds("unshare -m " + mount), "this user or kernel cannot " + mount);
+        String mount = sources.stream().map(source -> "mount " + source + " " + disk).collect(Collectors.joining(" && "));
+        assumeTrue(succeeds("unshare -m sh -c '" + mount + "'"), "this user or kernel cannot " + mount);
         String shell = "cd " + temp + "; exec unshare -m sh -c '" + mount + " && exec env " + environment
                 + " \"$@\"' sh \"$@\"";
         assertThat(ChildProcess.run(shell, Child.class, Long.MAX_VALUE, disk, scenario)
@@ -98,15 +101,15 @@ class FileSystemsTest {
         run(Scenario.EXISTING_STATE, image("btrfs"), "");
     }
 
-    /** Runs a scenario and prints "done". */
-    static final class Child {
-        private static final int VALUE_BYTES = 20_000;
-        private static final int KEYS_PER_CHECKPOINT = 48;
+    /** An automounted disk lies over a mount of the type autofs, which comes first in the mount table. */
+    @Test
+    void btrfsIsRecognizedIfItIsMountedOverADifferentFileSystem() throws Exception {
+        run(Scenario.EXISTING_STATE, List.of("-t tmpfs tmpfs", image("btrfs")), "");
+    }
 
-        private final LinkedBlockingQueue<Runnable> callbacks = new LinkedBlockingQueue<>();
-        private final Path disk;
-        private LmdbStateStore store;
-        private int keys;
+    /** Runs a scenario and prints "done". */
+    static final class Child extends FullDiskFixture {
+        private static final int VALUE_BYTES = 20_000;
 
         private Child(Path disk) {
             this.disk = disk;
@@ -127,29 +130,6 @@ class FileSystemsTest {
             }
         }
 
-        private void restart() {
-            if (store != null) {
-                store.close();
-            }
-            LmdbStateStore.freeSpaceForStartup(disk);
-            store = BulkLoad.open(disk, callbacks);
-        }
-
-        private void checkpoint() {
-            BulkLoad.checkpoint(store, callbacks);
-            store.markStable(store.durableSeq(), Set.of());
-        }
-
-        private void addUntil(int count) {
-            while (keys < count) {
-                for (int key = keys; key < keys + KEYS_PER_CHECKPOINT; key++) {
-                    store.state().put(BulkLoad.key(key), BulkLoad.value(new Random(key), VALUE_BYTES));
-                }
-                checkpoint();
-                keys += KEYS_PER_CHECKPOINT;
-            }
-        }
-
         private void leaveFree(long bytes) throws Exception {
             assertThat(succeeds("fallocate -l " + (disk.toFile().getUsableSpace() - bytes) + " " + disk + "/filler"))
                     .isTrue();
@@ -158,23 +138,10 @@ class FileSystemsTest {
         private void deleteFromFullDisk() throws Exception {
             leaveFree(64 << 20);
             restart();
-            assertThatThrownBy(() -> addUntil(Integer.MAX_VALUE))
-                    .isInstanceOf(StorageFailure.class)
-                    .hasMessageContaining("its disk is full");
+            addUntilTheStoreHalts(VALUE_BYTES);
             restart();
-            addUntil(keys + 1);
-            for (int key = 0; key < keys; key++) {
-                if (key % 4 != 0) {
-                    store.state().delete(BulkLoad.key(key));
-                }
-                if (key % (2 * KEYS_PER_CHECKPOINT) == 0) {
-                    checkpoint();
-                }
-            }
-            for (int i = 0; i < 3; i++) {
-                checkpoint();
-            }
-            addUntil(keys + keys / 4);
+            add(VALUE_BYTES);
+            deleteAndRefill(VALUE_BYTES);
         }
 
         private void usePreallocatedSpace() throws Exception {
@@ -187,7 +154,9 @@ class FileSystemsTest {
             try (OutputStream other = Files.newOutputStream(disk.resolve("other"))) {
                 other.write(new byte[1 << 20]);
                 leaveFree(64 << 10);
-                addUntil(8 * KEYS_PER_CHECKPOINT);
+                for (int i = 0; i < 8; i++) {
+                    add(VALUE_BYTES);
+                }
             }
         }
 
@@ -211,8 +180,9 @@ class FileSystemsTest {
 
         private void convertExistingState() throws Exception {
             restart();
-            addUntil(1);
+            add(VALUE_BYTES);
             enableCopyOnWrite();
+            assertThat(LmdbStateStore.copyOnWriteFileSystem(disk)).contains("btrfs");
             restart();
             assertThat(isNoCow("lock.mdb")).as("the lock file after a start").isTrue();
 

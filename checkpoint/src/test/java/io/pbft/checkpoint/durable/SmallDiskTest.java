@@ -13,9 +13,7 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Map;
-import java.util.Random;
 import java.util.Set;
-import java.util.concurrent.LinkedBlockingQueue;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
@@ -29,26 +27,18 @@ import org.junit.jupiter.params.provider.CsvSource;
 /** Tests that deleting is a way out of a full disk. The file system is real, so the tests need permission to mount. */
 @EnabledOnOs(OS.LINUX)
 @Tag("slow")
-class SmallDiskTest {
+class SmallDiskTest extends FullDiskFixture {
     private static final int DISK_BYTES = 32 << 20;
 
-    /** The work of one checkpoint. */
-    private static final int BATCH_BYTES = 1 << 20;
-
-    @TempDir
-    private Path disk;
-
-    private final LinkedBlockingQueue<Runnable> callbacks = new LinkedBlockingQueue<>();
     private boolean mounted;
-    private LmdbStateStore store;
-    private int keys;
 
     private static boolean run(String... command) throws Exception {
         return new ProcessBuilder(command).start().waitFor() == 0;
     }
 
     @BeforeEach
-    void mount() throws Exception {
+    void mount(@TempDir Path directory) throws Exception {
+        disk = directory;
         mounted = Files.isExecutable(Path.of("/bin/mount"))
                 && run("mount", "-t", "tmpfs", "-o", "size=" + DISK_BYTES, "tmpfs", disk.toString());
         assumeTrue(mounted, "this user may not mount a file system");
@@ -63,69 +53,8 @@ class SmallDiskTest {
         }
     }
 
-    private void restart() {
-        store.close();
-        LmdbStateStore.freeSpaceForStartup(disk);
-        store = BulkLoad.open(disk, callbacks);
-    }
-
-    private void checkpoint() {
-        BulkLoad.checkpoint(store, callbacks);
-        store.markStable(store.durableSeq(), Set.of());
-    }
-
-    private static int batch(int valueBytes) {
-        return BATCH_BYTES / (valueBytes + 700);
-    }
-
-    private static Bytes value(int key, int valueBytes) {
-        return BulkLoad.value(new Random(key), valueBytes);
-    }
-
-    /** Adds one checkpoint of keys. If that fails, the next call repeats it, like the replay of a journal. */
-    private void add(int valueBytes) {
-        for (int key = keys; key < keys + batch(valueBytes); key++) {
-            store.state().put(BulkLoad.key(key), value(key, valueBytes));
-        }
-        checkpoint();
-        keys += batch(valueBytes);
-    }
-
-    private void addUntilTheStoreHalts(int valueBytes) {
-        assertThatThrownBy(() -> {
-                    while (true) {
-                        add(valueBytes);
-                    }
-                })
-                .isInstanceOf(StorageFailure.class)
-                .hasMessageContaining("its disk is full");
-    }
-
     private void fillDisk() throws IOException {
         Files.write(disk.resolve("filler"), new byte[(int) disk.toFile().getUsableSpace()]);
-    }
-
-    /** Deletes three of every four keys, so that blocks with several values all remain in use. Then refills the space. */
-    private void deleteAndRefill(int valueBytes) {
-        int before = keys;
-        for (int key = 0; key < before; key++) {
-            if (key % 4 != 0) {
-                store.state().delete(BulkLoad.key(key));
-            }
-            if (key % 1_000 == 999) {
-                checkpoint();
-            }
-        }
-        for (int i = 0; i < 3; i++) {
-            checkpoint();
-            restart();
-        }
-        while (keys < before + before / 2) {
-            add(valueBytes);
-        }
-        for (int key = 0; key < before; key += 4) {
-            assertThat(store.state().get(BulkLoad.key(key))).contains(value(key, valueBytes));
-        }
     }
 
     @ParameterizedTest
