@@ -4,10 +4,13 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.pbft.crypto.Bytes;
+import io.pbft.crypto.Digest;
 import io.pbft.protocol.MalformedMessage;
 import io.pbft.protocol.message.Batch;
 import io.pbft.protocol.message.Proposal;
 import io.pbft.replica.core.checkpoint.IdleCheckpointTrigger;
+import java.util.List;
+import java.util.TreeMap;
 import org.junit.jupiter.api.Test;
 
 /** Tests that a replica never contradicts votes that it may have lost in a crash (rule: reserved votes). */
@@ -52,6 +55,32 @@ class ReservationTest {
                     .satisfies(promise -> assertThat(promise.proposal().filter(proposal::equals))
                             .isEqualTo(promise.proposal())
                             .matches(kept -> kept.isPresent() == alone));
+        }
+    }
+
+    /** Only the restarted backup requests the checkpoint that ends the divergence, and its STATUS names one number. */
+    @Test
+    void reservedRangeDoesNotHideTheCheckpointThatEndsADivergence() {
+        world.node(2).version = "faulty";
+        world.node(3).version = "faulty";
+        int proposalLimit = world.parameters.window() - world.parameters.checkpointInterval();
+        for (int number = 1; number <= proposalLimit; number++) {
+            world.submit(0, number, "operation " + number, 0);
+            world.tick(1);
+        }
+        world.tick(100);
+        assertThat(world.node(0).report().lastExecuted()).isEqualTo(proposalLimit);
+        assertThat(world.node(0).stable.seq()).isZero();
+
+        world.node(3).version = "";
+        world.node(3).snapshots.put(0L, new CoreHarness.Snapshot(Digest.ZERO, List.of(), new TreeMap<>()));
+        restarted(3, 2 * world.parameters.window());
+        world.tick(500);
+
+        assertThat(world.node(3).executed).isEqualTo(world.node(0).executed);
+        for (CoreHarness.Node node : world.nodes) {
+            assertThat(node.stable.seq()).isGreaterThan(proposalLimit);
+            assertThat(node.report().view()).isZero();
         }
     }
 

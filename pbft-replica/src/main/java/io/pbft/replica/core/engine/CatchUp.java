@@ -156,7 +156,7 @@ final class CatchUp {
         }
         boolean starved = decisionRequester.onStatusInterval(stuck, out);
         checkpoints.onStatusInterval(stuck, starved, peerStatuses.isAheadOfSelf(), out);
-        idleCheckpoints.setAwaitedSeq(state.self, awaitedCheckpointSeq());
+        idleCheckpoints.setAwaitedSeq(state.self, awaitedCheckpointSeq(0));
         viewChanger.resendViewChange(out);
         long overdueTicks = 2L * statusIntervalTicks;
         forwarder.forwardAgain(
@@ -176,13 +176,15 @@ final class CatchUp {
                 clocks.encodeAwaitedField(
                         rejoining
                                 ? Math.max(0, state.rejoinBound())
-                                : Math.max(state.abstainsUpToSeq(), awaitedCheckpointSeq())));
+                                : awaitedCheckpointSeq(state.abstainsUpToSeq())));
     }
 
     /**
      * Returns the sequence number that this replica wants an idle primary to reach with null requests, or 0 for none.
+     *
+     * @param abstainsUpToSeq the end of the range in which this replica cannot vote, or 0
      */
-    private long awaitedCheckpointSeq() {
+    private long awaitedCheckpointSeq(long abstainsUpToSeq) {
         if (checkpoints.divergenceCheckpointSeq() > 0) {
             // The primary grants a reserved sequence number only if a replica names exactly that number.
             // Later checkpoints cannot become stable until the states agree again.
@@ -190,7 +192,7 @@ final class CatchUp {
         }
         long toCopy = state.registry.reconfiguration().awaitedCheckpoint(state.lastExecuted(), state.lowWaterMark());
         return Math.max(
-                toCopy,
+                Math.max(abstainsUpToSeq, toCopy),
                 Math.max(
                         checkpoints.awaitedCheckpointSeq(), state.registry.pendingActivationSeq(state.lastExecuted())));
     }
