@@ -413,12 +413,15 @@ class TransportTest {
 
     @Test
     void bindErrorNamesANonLocalAddress() {
-        net.addresses.put(R0, InetSocketAddress.createUnresolved("no-such-host.invalid", 7000));
-        Transport unresolved = new Transport(net.config(R0), at0);
-        assertThatThrownBy(unresolved::start)
-                .isInstanceOf(TransportException.class)
-                .hasMessageContaining("no-such-host.invalid:7000")
-                .hasMessageContaining("resolved");
+        net.addresses.put(R0, InetSocketAddress.createUnresolved(FakeNameService.UNKNOWN, 7000));
+        try (FakeNameService names = new FakeNameService();
+                TransportThreads threads = new TransportThreads("unresolved", 1, names.resolver())) {
+            Transport unresolved = new Transport(net.config(R0), at0, threads);
+            assertThatThrownBy(unresolved::start)
+                    .isInstanceOf(TransportException.class)
+                    .hasMessageContaining(FakeNameService.UNKNOWN + ":7000")
+                    .hasMessageContaining("resolved");
+        }
         net.addresses.put(R0, new InetSocketAddress("192.0.2.1", 7000));
         Transport foreign = new Transport(net.config(R0), at0);
         assertThatThrownBy(foreign::start)

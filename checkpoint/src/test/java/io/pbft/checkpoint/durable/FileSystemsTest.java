@@ -60,7 +60,8 @@ class FileSystemsTest {
     /** Mounts each source over the previous one. */
     private void run(Scenario scenario, List<String> sources, String environment) throws Exception {
         Path disk = Files.createDirectory(temp.resolve("disk"));
-        String mount = sources.stream().map(source -> "mount " + source + " " + disk).collect(Collectors.joining(" && "));
+        String mount =
+                sources.stream().map(source -> "mount " + source + " " + disk).collect(Collectors.joining(" && "));
         assumeTrue(succeeds("unshare -m sh -c '" + mount + "'"), "this user or kernel cannot " + mount);
         String shell = "cd " + temp + "; exec unshare -m sh -c '" + mount + " && exec env " + environment
                 + " \"$@\"' sh \"$@\"";

@@ -174,9 +174,7 @@ final class CatchUp {
                 needsProofs ? 0 : state.lowWaterMark(),
                 isResponse,
                 clocks.encodeAwaitedField(
-                        rejoining
-                                ? Math.max(0, state.rejoinBound())
-                                : awaitedCheckpointSeq(state.abstainsUpToSeq())));
+                        rejoining ? Math.max(0, state.rejoinBound()) : awaitedCheckpointSeq(state.abstainsUpToSeq())));
     }
 
     /**

@@ -146,8 +146,8 @@ class ReadinessTest {
         assertThat(ListenAddress.of(0, "127.0.0.1", 7000)).isEqualTo(new InetSocketAddress("127.0.0.1", 7000));
         assertThat(ListenAddress.of(0, "localhost", 7000).getAddress().isLoopbackAddress())
                 .isTrue();
-        assertThat(ListenAddress.of(0, "no-such-host.invalid", 7000).isUnresolved())
-                .isTrue();
+        // The JDK rejects an unmatched bracket without querying a name server.
+        assertThat(ListenAddress.of(0, "[unresolvable", 7000).isUnresolved()).isTrue();
     }
 
     @Test
