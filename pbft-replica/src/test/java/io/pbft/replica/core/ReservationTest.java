@@ -74,7 +74,7 @@ class ReservationTest {
 
         world.node(3).version = "";
         world.node(3).snapshots.put(0L, new CoreHarness.Snapshot(Digest.ZERO, List.of(), new TreeMap<>()));
-        restarted(3, 2 * world.parameters.window());
+        restarted(3, 2L * world.parameters.window());
         world.tick(500);
 
         assertThat(world.node(3).executed).isEqualTo(world.node(0).executed);
