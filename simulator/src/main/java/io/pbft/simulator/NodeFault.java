@@ -178,6 +178,14 @@ public record NodeFault(Kind kind, int targetId, long atMicros, long untilMicros
             };
         }
 
+        /** Returns whether a run with organizations supports the fault. They propose only changes to clients and services. */
+        boolean worksUnderCharter() {
+            return switch (this) {
+                case ADD_CLIENT, REVOKE_CLIENT, ROTATE_CLIENT, CHANGE_RIGHTS, ACTIVATE_VERSION -> true;
+                default -> this != CONFIGURE && !needsAdministrators();
+            };
+        }
+
         /** Returns whether the change starts a new era. */
         public boolean endsEra() {
             return this == REPLACE_REPLICA

@@ -41,6 +41,7 @@ public record SimOptions(
         int clients,
         int administratorsMin,
         long adminActivationSeq,
+        Parties parties,
         int operationCount,
         Workload workload,
         long thinkTimeMicros,
@@ -139,13 +140,13 @@ public record SimOptions(
 
     /**
      * Returns the number of administrators, half of which must approve a change. If it is 0, the clients and their
-     * permissions never change.
+     * permissions never change. Under a charter, it is 1 for the operator who submits all proposals.
      */
     public int administratorCount() {
         return faults.stream()
                 .filter(fault -> fault.kind().needsAdministrators())
                 .mapToInt(fault -> fault.kind() == NodeFault.Kind.ROTATE_ADMINISTRATOR ? fault.targetId() + 1 : 1)
-                .reduce(Math.max(administratorsMin, broadcastThresholdBytes > 0 ? 1 : 0), Math::max);
+                .reduce(Math.max(administratorsMin, broadcastThresholdBytes > 0 || !parties.isEmpty() ? 1 : 0), Math::max);
     }
 
     /** Returns the number of clients that are registered from the start. */
@@ -202,9 +203,9 @@ public record SimOptions(
         return !hasFaultOn(NodeFault.Kind.REVOKE_CLIENT, client);
     }
 
-    /** Returns whether the client's permissions are changed during the run. */
+    /** Returns whether the client's permissions are restricted, or are changed during the run. */
     boolean hasPermissionChange(int client) {
-        return hasFaultOn(NodeFault.Kind.CHANGE_RIGHTS, client);
+        return parties.restrictions().containsKey(client) || hasFaultOn(NodeFault.Kind.CHANGE_RIGHTS, client);
     }
 
     /** Returns whether the run has a fault of this kind. */
@@ -350,6 +351,7 @@ public record SimOptions(
         int clients = 3;
         int administrators;
         long adminActivationSeq;
+        Parties parties = Parties.NONE;
         int operationCount = 48;
         Workload workload = Workload.KV;
         long thinkTimeMicros = 20_000;
@@ -392,6 +394,7 @@ public record SimOptions(
             clients = options.clients;
             administrators = options.administratorsMin;
             adminActivationSeq = options.adminActivationSeq;
+            parties = options.parties;
             operationCount = options.operationCount;
             workload = options.workload;
             thinkTimeMicros = options.thinkTimeMicros;
@@ -481,6 +484,7 @@ public record SimOptions(
                     clients,
                     administrators,
                     adminActivationSeq,
+                    parties,
                     operationCount,
                     workload,
                     thinkTimeMicros,

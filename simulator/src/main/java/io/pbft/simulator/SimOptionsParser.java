@@ -42,6 +42,8 @@ final class SimOptionsParser {
             "--clients",
             "--administrators",
             "--administrators-after",
+            "--organizations",
+            Parties.RESTRICT_OPTION,
             "--ops",
             "--workload",
             "--think",
@@ -81,6 +83,8 @@ final class SimOptionsParser {
     SimOptions parse(List<String> arguments) {
         List<Map.Entry<String, String>> pairs = splitIntoOptionPairs(arguments);
         // Parse the sizes first, because replica and client IDs in other options are validated against them.
+        pairs.forEach(pair -> parseParties(pair.getKey(), pair.getValue()));
+        options.clients = Math.max(options.clients, options.parties.clientsMin());
         for (Map.Entry<String, String> pair : pairs) {
             switch (pair.getKey()) {
                 case "--replicas" ->
@@ -94,6 +98,7 @@ final class SimOptionsParser {
         for (Map.Entry<String, String> pair : pairs) {
             parseOption(pair.getKey(), pair.getValue());
         }
+        checkParties();
         if (!hasExplicitGst) {
             options.gstMicros = options.partitions.stream()
                     .mapToLong(Partition::toMicros)
@@ -107,6 +112,39 @@ final class SimOptionsParser {
             }
         }
         return options.build();
+    }
+
+    private void parseParties(String name, String value) {
+        try {
+            if (name.equals("--organizations")) {
+                options.parties = options.parties.withOrganizations(List.of(value.split(",", -1)));
+            } else if (name.equals(Parties.RESTRICT_OPTION)) {
+                options.parties = options.parties.parseRestriction(value);
+            }
+        } catch (OptionError e) {
+            throw e;
+        } catch (IllegalArgumentException e) {
+            throw new OptionError(name, String.valueOf(e.getMessage()));
+        }
+    }
+
+    private void checkParties() {
+        if (!options.parties.restrictions().tailMap(options.clients).isEmpty()) {
+            throw new OptionError(Parties.RESTRICT_OPTION, "names a client that does not exist; increase --clients");
+        }
+        if (options.adminActivationSeq != 0 && !options.parties.isEmpty()) {
+            throw new OptionError("--administrators-after", "cannot be combined with organizations or restrictions");
+        }
+        if (options.parties.hasCharter()) {
+            if (options.administrators > 0) {
+                throw new OptionError("--administrators", "cannot be combined with --organizations");
+            }
+            for (NodeFault fault : options.faults) {
+                if (!fault.kind().worksUnderCharter()) {
+                    throw new OptionError(fault.kind().option(), "cannot be combined with --organizations");
+                }
+            }
+        }
     }
 
     private static List<Map.Entry<String, String>> splitIntoOptionPairs(List<String> arguments) {
@@ -140,7 +178,7 @@ final class SimOptionsParser {
             return;
         }
         switch (name) {
-            case "--replicas", "--clients" -> {}
+            case "--replicas", "--clients", "--organizations", Parties.RESTRICT_OPTION -> {}
             case "--seed" -> options.seed = OptionText.parseSeed(name, value);
             case "--administrators" ->
                 options.administrators = OptionText.parseInt(name, value, 0, NodeFault.ADMINISTRATORS_MAX);
@@ -326,7 +364,8 @@ final class SimOptionsParser {
         ArgumentList words = new ArgumentList();
         words.add("--seed", options.seed());
         words.addUnlessDefault("--replicas", options.replicas(), defaults.replicas());
-        words.addUnlessDefault("--clients", options.clients(), defaults.clients());
+        words.addUnlessDefault("--clients", options.clients(), Math.max(defaults.clients(), options.parties().clientsMin()));
+        words.words.addAll(options.parties().toArguments());
         words.addUnlessDefault("--administrators", options.administratorsMin(), defaults.administratorsMin());
         words.addUnlessDefault(
                 "--administrators-after",

@@ -323,6 +323,8 @@ public final class Simulation {
         long tasks = options.faults().stream()
                 .filter(fault -> fault.kind().needsAdministrators())
                 .count();
+        // Under a charter, the first task registers the initial clients.
+        tasks += options.parties().hasCharter() ? 1 : 0;
         long operationMicros = 1_000L * options.parameters().requestTimeoutMillis() + 20 * options.latencyMaxMicros();
         // An idle version 1 cluster uses null requests to reach the sequence number that activates administrators.
         long begins = options.adminActivationSeq() == 0

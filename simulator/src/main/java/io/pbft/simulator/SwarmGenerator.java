@@ -114,7 +114,31 @@ public final class SwarmGenerator {
 
     /** Generates the options for {@code seed} without the additions of {@link FeatureGenerator}. */
     static SimOptions generateWithoutFeatures(long seed, SimOptions base, boolean allowMoreThanFFaulty) {
-        return new SwarmGenerator(seed, base, allowMoreThanFFaulty).generate();
+        if (base.parties().isEmpty()) {
+            return new SwarmGenerator(seed, base, allowMoreThanFFaulty).generate();
+        }
+        // Random administrative changes would undo the restrictions, and a charter has no administrators.
+        SimOptions.Builder plain = base.toBuilder();
+        plain.parties = Parties.NONE;
+        plain.administrators = 0;
+        plain.broadcastThresholdBytes = 0;
+        plain.faults.removeIf(fault -> fault.kind().needsAdministrators());
+        SimOptions.Builder drawn = new SwarmGenerator(seed, plain.build(), allowMoreThanFFaulty).generate().toBuilder();
+        drawn.parties = base.parties();
+        drawn.administrators = base.administratorsMin();
+        drawn.broadcastThresholdBytes = base.broadcastThresholdBytes();
+        drawn.clients = Math.max(drawn.clients, base.clients());
+        drawn.faults.removeIf(fault -> fault.kind() == NodeFault.Kind.CONFIGURE);
+        base.faults().stream().filter(fault -> fault.kind().needsAdministrators()).forEach(drawn.faults::add);
+        reserveAdminResults(drawn);
+        return drawn.build();
+    }
+
+    private static void reserveAdminResults(SimOptions.Builder options) {
+        if (options.parameters.resultBytesMax() < ADMIN_RESULT_BYTES_MIN) {
+            options.parameters =
+                    ParameterFields.withOverrides(options.parameters, Map.of("resultBytesMax", ADMIN_RESULT_BYTES_MIN));
+        }
     }
 
     /**
@@ -259,10 +283,7 @@ public final class SwarmGenerator {
         }
         new OperatorActionGenerator(options, baseOptions.replicas(), faultPeriodMicros, this::randomBetween)
                 .addAdminChanges();
-        if (options.parameters.resultBytesMax() < ADMIN_RESULT_BYTES_MIN) {
-            options.parameters =
-                    ParameterFields.withOverrides(options.parameters, Map.of("resultBytesMax", ADMIN_RESULT_BYTES_MIN));
-        }
+        reserveAdminResults(options);
         if (chance(25)) {
             long after = randomBetween(1, options.parameters.window());
             options.adminActivationSeq = after % 2 == 0 ? after : GenesisRegistry.NOT_ACTIVATED;

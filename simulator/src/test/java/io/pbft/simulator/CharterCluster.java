@@ -323,7 +323,7 @@ final class CharterCluster {
                     if (correct) {
                         applied.add(operation.payload());
                     }
-                    return operation.payload();
+                    return Bytes.utf8(operation.organization().orElse("") + " of " + operation.organizations());
                 }
 
                 @Override

@@ -35,6 +35,7 @@ final class CharterModel {
     private final Set<Digest> accepted = new HashSet<>();
     private final Set<PublicKey> usedKeys = new HashSet<>();
     private Optional<Proposal> waiting = Optional.empty();
+    private final Set<String> expelled = new HashSet<>();
     private int clientCount;
 
     CharterModel(ClusterConfig genesis) {
@@ -121,6 +122,7 @@ final class CharterModel {
         } else if (action instanceof Action.Expel expel) {
             organizations.remove(expel.name());
             agents.remove(expel.name());
+            expelled.add(expel.name());
             clients.values().removeIf(client -> client.owner().equals(expel.name()));
         } else if (action instanceof Action.SetThreshold set) {
             threshold = set.threshold();
@@ -144,6 +146,16 @@ final class CharterModel {
             }
         }
         return keys;
+    }
+
+    /** Returns the client's owner and all organizations as a service must see them. No name is expelled twice. */
+    String describeCaller(int client) {
+        return serviceName(clients.get(client).owner()) + " of "
+                + organizations.keySet().stream().map(this::serviceName).toList();
+    }
+
+    private String serviceName(String name) {
+        return expelled.contains(name) ? name + ".2" : name;
     }
 
     boolean matches(Charter charter) {

@@ -88,6 +88,7 @@ public final class CharterScenario {
         admit();
         expel();
         submitBadApprovals();
+        readmit();
     }
 
     private void submitBadApprovals() {
@@ -224,6 +225,26 @@ public final class CharterScenario {
         require(ignored.stream().allMatch(each -> cluster.replyTo(each).isEmpty()), "an expelled key is served");
         require(cluster.applied.contains(Bytes.utf8("timer 1")), "the timer of a remaining client does not fire");
         require(!cluster.applied.contains(Bytes.utf8("timer 0")), "the timer of an expelled client fires");
+    }
+
+    /** Admits the expelled name again, while the service's view of the organizations is compared with the model. */
+    private void readmit() {
+        Proposal.Approved admission = approve(propose(new Action.Admit("a", newKey(), newKey())));
+        checkCaller(1, "client 1");
+        require(isDone(operate(OPERATOR, new AdminOperation.SubmitProposal(admission))), "an admission is rejected");
+        model.submit(admission, cluster.nowMillis());
+        // The next era has not started yet.
+        checkCaller(1, "client 1");
+        checkState();
+        enact(addClient("a", key("newcomer")));
+        checkCaller(model.clients.lastKey(), "newcomer");
+    }
+
+    private void checkCaller(int client, String keyName) {
+        String seen = reply(cluster.submit(client, signer(keyName), Bytes.utf8("caller")))
+                .result()
+                .toUtf8();
+        require(seen.equals(model.describeCaller(client)), "the service sees " + seen + " for client " + client);
     }
 
     private void renew(int replica) {

@@ -3,13 +3,20 @@ package io.pbft.testing;
 import io.pbft.checkpoint.State;
 import io.pbft.checkpoint.store.MemoryStateStore;
 import io.pbft.crypto.Bytes;
+import io.pbft.protocol.Rights;
+import io.pbft.protocol.governance.Ownership;
 import io.pbft.replica.Operation;
 import io.pbft.replica.OperationView;
 import io.pbft.replica.StateMachine;
 import io.pbft.replica.VersionedService;
 import java.util.ArrayList;
+import java.util.Collections;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
+import java.util.Set;
+import java.util.TreeMap;
+import java.util.TreeSet;
 import java.util.function.Function;
 
 /**
@@ -33,17 +40,66 @@ public final class InMemoryState implements State {
     private final MemoryStateStore store = new MemoryStateStore(new MemoryStateStore.Disk());
     private final List<Event> events = new ArrayList<>();
 
+    private final Set<String> organizations = new TreeSet<>();
+    private final Map<Integer, String> owners = new TreeMap<>();
+    private final Map<Integer, Rights> permissions = new TreeMap<>();
+    private final Set<Integer> revoked = new TreeSet<>();
+
     /** Creates an empty state. */
     public InMemoryState() {}
 
+    /** Adds organizations. From now on, this state supplies the organizations and the client's owner to each operation. */
+    public void admit(String... names) {
+        organizations.addAll(List.of(names));
+    }
+
+    /**
+     * Registers a client under the next ID, starting at 0. Operations {@linkplain Operation#withClient with that ID} then
+     * have this owner and these permissions.
+     *
+     * @throws IllegalArgumentException if the organization was not {@linkplain #admit admitted}
+     */
+    public int addClient(String organization, Rights rights) {
+        if (!organizations.contains(organization)) {
+            throw new IllegalArgumentException("There is no organization " + organization + ". Admit it first");
+        }
+        int id = permissions.size();
+        owners.put(id, organization);
+        permissions.put(id, rights);
+        return id;
+    }
+
+    /** Revokes a client, so that its timers are discarded and its operations throw {@link IllegalStateException}. */
+    public void revoke(int client) {
+        owners.remove(client);
+        revoked.add(client);
+    }
+
+    private Operation inContext(Operation operation) {
+        if (revoked.contains(operation.client())) {
+            throw new IllegalStateException("client " + operation.client() + " is revoked");
+        }
+        return new Operation(
+                operation.payloadView(),
+                operation.client(),
+                operation.seq(),
+                operation.timeMillis(),
+                operation.seed(),
+                permissions.getOrDefault(operation.client(), operation.rights()),
+                operation.resultBytesMax(),
+                revoked.isEmpty() ? operation.revokedClients() : Collections.unmodifiableSet(new TreeSet<>(revoked)),
+                operation.disabledServices(),
+                organizations.isEmpty() ? operation.ownership() : new Ownership(List.copyOf(organizations), owners));
+    }
+
     /** Executes an operation and returns its result. */
     public Bytes apply(StateMachine machine, Operation operation) {
-        return runAtomically(true, state -> OperationView.requireResultWithinLimit(machine.apply(operation, state)));
+        return runAtomically(true, state -> OperationView.requireResultWithinLimit(machine.apply(inContext(operation), state)));
     }
 
     /** Executes a read-only query and returns its result. */
     public Bytes query(StateMachine machine, Operation operation) {
-        return runAtomically(false, state -> OperationView.requireResultWithinLimit(machine.query(operation, state)));
+        return runAtomically(false, state -> OperationView.requireResultWithinLimit(machine.query(inContext(operation), state)));
     }
 
     /**

@@ -2,6 +2,7 @@ package io.pbft.testing;
 
 import io.pbft.client.ClientConfig;
 import io.pbft.client.PbftClient;
+import io.pbft.client.admin.AdminClient;
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Ed25519;
 import io.pbft.crypto.KeyFiles;
@@ -9,6 +10,8 @@ import io.pbft.crypto.Signer;
 import io.pbft.protocol.Administrators;
 import io.pbft.protocol.ClusterConfig;
 import io.pbft.protocol.ProtocolParameters;
+import io.pbft.protocol.Rights;
+import io.pbft.protocol.governance.Action;
 import io.pbft.protocol.membership.AdminOperation;
 import io.pbft.protocol.membership.AdminResult;
 import io.pbft.protocol.membership.ServiceChange;
@@ -19,6 +22,7 @@ import io.pbft.replica.server.NewCluster;
 import io.pbft.replica.server.ReplicaServer;
 import io.pbft.replica.server.ServerOptions;
 import io.pbft.simulator.BehaviourSpec;
+import io.pbft.simulator.Parties;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.file.Files;
@@ -61,32 +65,35 @@ public final class TestCluster implements AutoCloseable {
         private final int clients;
         private final ProtocolParameters parameters;
         private final Map<Integer, String> byzantineBehaviours;
+        private final Parties parties;
 
         private Plan(
                 Supplier<? extends StateMachine> stateMachineFactory,
                 int replicas,
                 int clients,
                 ProtocolParameters parameters,
-                Map<Integer, String> byzantineBehaviours) {
+                Map<Integer, String> byzantineBehaviours,
+                Parties parties) {
             this.stateMachineFactory = stateMachineFactory;
             this.replicas = replicas;
             this.clients = clients;
             this.parameters = parameters;
             this.byzantineBehaviours = byzantineBehaviours;
+            this.parties = parties;
         }
 
         /** Sets the number of replicas. The default is 4. */
         public Plan withReplicas(int count) {
-            return new Plan(stateMachineFactory, count, clients, parameters, byzantineBehaviours);
+            return new Plan(stateMachineFactory, count, clients, parameters, byzantineBehaviours, parties);
         }
 
         /** Sets the number of client identities. The default is 1. */
         public Plan withClients(int count) {
-            return new Plan(stateMachineFactory, replicas, count, parameters, byzantineBehaviours);
+            return new Plan(stateMachineFactory, replicas, count, parameters, byzantineBehaviours, parties);
         }
 
         public Plan withParameters(ProtocolParameters other) {
-            return new Plan(stateMachineFactory, replicas, clients, other, byzantineBehaviours);
+            return new Plan(stateMachineFactory, replicas, clients, other, byzantineBehaviours, parties);
         }
 
         /**
@@ -100,7 +107,24 @@ public final class TestCluster implements AutoCloseable {
             BehaviourSpec.parseReplicaBehaviours("withLiar", behaviours);
             Map<Integer, String> more = new TreeMap<>(byzantineBehaviours);
             more.put(replica, behaviours);
-            return new Plan(stateMachineFactory, replicas, clients, parameters, more);
+            return new Plan(stateMachineFactory, replicas, clients, parameters, more, parties);
+        }
+
+        /**
+         * Founds the cluster with a charter of these organizations instead of an administrator. Each has at least one
+         * client: client {@code j} belongs to {@code names[j % names.length]}.
+         *
+         * @throws IllegalArgumentException if a name is invalid or repeated
+         */
+        public Plan withOrganizations(String... names) {
+            Parties changed = parties.withOrganizations(List.of(names));
+            return new Plan(stateMachineFactory, replicas, clients, parameters, byzantineBehaviours, changed);
+        }
+
+        /** Restricts a client. The cluster has enough clients to include this ID. */
+        public Plan withRights(int client, Rights rights) {
+            Parties changed = parties.withRights(client, rights);
+            return new Plan(stateMachineFactory, replicas, clients, parameters, byzantineBehaviours, changed);
         }
 
         /** Starts the cluster. All replicas are serving when this method returns. */
@@ -112,6 +136,10 @@ public final class TestCluster implements AutoCloseable {
     private final Plan plan;
     private final Path directory;
     private final ClusterConfig config;
+
+    /** Null unless the cluster has a charter. */
+    private final @Nullable TestGovernance governance;
+
     private final List<FaultInjector> faultInjectors = new ArrayList<>();
     private final List<@Nullable ReplicaServer> servers = new ArrayList<>();
     private final Map<Integer, PbftClient> clients = new TreeMap<>();
@@ -122,19 +150,33 @@ public final class TestCluster implements AutoCloseable {
         try {
             directory = Files.createTempDirectory("pbft-test-");
             config = NewCluster.local(plan.replicas)
-                    .withClients(plan.clients)
+                    .withClients(Math.max(plan.clients, plan.parties.clientsMin()))
                     .withParameters(plan.parameters)
                     .in(directory);
+            governance = plan.parties.hasCharter()
+                    ? new TestGovernance(directory, config, plan.parties.organizations())
+                    : null;
             for (int id = 0; id < plan.replicas; id++) {
                 faultInjectors.add(new FaultInjector());
                 servers.add(null);
                 restart(id);
             }
+            registerClients();
         } catch (IOException e) {
             throw new UncheckedIOException(e);
         } catch (RuntimeException e) {
             close();
             throw e;
+        }
+    }
+
+    private void registerClients() {
+        if (governance != null) {
+            governance.registerClients(config.clients(), plan.parties);
+        } else if (!plan.parties.restrictions().isEmpty()) {
+            try (AdminClient admin = AdminClient.fromDirectory(directory)) {
+                plan.parties.restrictions().forEach(admin::setRights);
+            }
         }
     }
 
@@ -144,7 +186,7 @@ public final class TestCluster implements AutoCloseable {
      * @param machines creates a state machine each time a replica starts
      */
     public static Plan of(Supplier<? extends StateMachine> machines) {
-        return new Plan(machines, DEFAULT_REPLICA_COUNT, 1, ProtocolParameters.NEW_CLUSTER, Map.of());
+        return new Plan(machines, DEFAULT_REPLICA_COUNT, 1, ProtocolParameters.NEW_CLUSTER, Map.of(), Parties.NONE);
     }
 
     /** Starts four replicas of a service. */
@@ -168,7 +210,34 @@ public final class TestCluster implements AutoCloseable {
     }
 
     public ClusterConfig config() {
-        return config;
+        return governance == null ? config : governance.config();
+    }
+
+    /** Admits an organization without replicas or clients, and waits for the next era. The cluster must have a charter. */
+    public void admit(String organization) {
+        governance().admit(organization);
+    }
+
+    /** Registers a client of an organization, and returns the ID for {@link #client(int)}. The cluster must have a charter. */
+    public int addClient(String organization, Rights rights) {
+        return governance().addClient(organization, rights);
+    }
+
+    /**
+     * Lets the organizations approve a proposal, such as a revocation or an expulsion, and waits until it has taken effect.
+     *
+     * @throws IllegalStateException if the cluster has no charter
+     * @throws io.pbft.client.admin.AdminException if the replicas reject the proposal
+     */
+    public void enact(Action... actions) {
+        governance().enact(List.of(actions));
+    }
+
+    private TestGovernance governance() {
+        if (governance == null) {
+            throw new IllegalStateException("This cluster has no charter. Start it with withOrganizations(...)");
+        }
+        return governance;
     }
 
     /** Returns the cluster directory, which has the layout that {@code pbft init} creates. */
@@ -221,7 +290,8 @@ public final class TestCluster implements AutoCloseable {
      *
      * @param service the name that was passed to {@link io.pbft.replica.Releases#of}
      * @throws IllegalStateException if the state machine of a replica lacks the service or the version
-     * @throws io.pbft.client.OperationFailedException if a migration throws, or this or a later version is already active
+     * @throws io.pbft.client.OperationFailedException if a migration throws, or this or a later version is already
+     *     active. Under a charter, the exception is an {@link io.pbft.client.admin.AdminException}
      */
     public void activate(String service, int version) {
         stateMachines.forEach((id, machine) -> {
@@ -231,6 +301,10 @@ public final class TestCluster implements AutoCloseable {
                         + "\", because replica " + id + " has only versions " + installed);
             }
         });
+        if (governance != null) {
+            governance.activate(admin -> admin.activation(service, version));
+            return;
+        }
         Bytes key = KeyFiles.readPrivate(directory.resolve("admin-0").resolve("key.pem"));
         Signer signer = new Ed25519().signer(key);
         try (PbftClient admin = PbftClient.connect(ClientConfig.of(config, Administrators.FIRST_ID, key))) {

@@ -70,6 +70,8 @@ import picocli.CommandLine.Spec;
             "  --activate-version V@T                2 or 3, of the application",
             "  --replace-replica I@T --rotate-replica I@T",
             "  --change-parameters T=FIELD=NUMBER[,...]           while replicas run",
+            "  --organizations A,B,...               a charter instead of administrators",
+            "  --restrict-client J=read-only|prefix:TEXT|hex:PREFIX",
             "Proactive recovery:",
             "  --recover-replica I@T --break-in I@T --steal-recovery-key I@T",
             "Disks:",

@@ -6,6 +6,12 @@ import io.pbft.crypto.PublicKey;
 import io.pbft.crypto.SignatureScheme;
 import io.pbft.protocol.Administrators;
 import io.pbft.protocol.Outcome;
+import io.pbft.protocol.governance.Action;
+import io.pbft.protocol.governance.Charter;
+import io.pbft.protocol.governance.EraConfig;
+import io.pbft.protocol.governance.Organization;
+import io.pbft.protocol.governance.Ownership;
+import io.pbft.protocol.governance.Proposal;
 import io.pbft.protocol.membership.AdminOperation;
 import io.pbft.protocol.membership.AdminResult;
 import io.pbft.protocol.membership.Change;
@@ -39,6 +45,10 @@ final class AccessCheck {
     private final ViolationCollector findings;
     private final GenesisRegistry genesis;
     private final Digest clusterId;
+
+    /** The charter, which does not change in these runs. */
+    private final Charter charter;
+
     private final SignatureScheme scheme;
     private final EraBoundaryCheck boundaryCheck;
 
@@ -85,9 +95,11 @@ final class AccessCheck {
         this.findings = findings;
         this.genesis = genesis;
         this.clusterId = clusterId;
+        this.charter = genesis.founding().map(EraConfig::charter).orElse(Charter.NONE);
         this.scheme = scheme;
         TreeMap<Integer, Registration> first = new TreeMap<>();
         genesis.registrations().forEach(item -> first.put(item.id(), item));
+        charter.operatorRegistrations().forEach(item -> first.put(item.id(), item));
         registryBySeq.put(0L, first);
         replicaKeys.addAll(genesis.replicaKeys());
     }
@@ -113,9 +125,11 @@ final class AccessCheck {
             }
         } else if (effect instanceof Effect.Execute execute) {
             onExecuted(replica, execute);
+            checkOwnership(replica, execute.seq() - 1, execute.ownership());
         } else if (effect instanceof Effect.SendReplies reply) {
             onAdminReply(replica, reply);
         } else if (effect instanceof Effect.RunQuery query) {
+            checkOwnership(replica, query.seq(), query.ownership());
             Optional<Registration> client = activeRegistration(query.client(), query.seq());
             require(
                     client.filter(item -> item.rights().equals(query.permissions()))
@@ -123,6 +137,22 @@ final class AccessCheck {
                     () -> "replica " + replica + " lets client " + query.client() + " read after " + query.seq()
                             + " with " + query.permissions() + ", and it is " + client);
         }
+    }
+
+    /** Checks the organizations that a service sees in the state after {@code seq} (rule: agreed organizations). */
+    private void checkOwnership(int replica, long seq, Ownership actual) {
+        Map<Integer, String> owners = new TreeMap<>();
+        if (charter.exists()) {
+            registryAfter(seq).values().stream()
+                    .filter(item -> item.active() && !item.isAdministrator())
+                    .forEach(item -> owners.put(item.id(), item.owner()));
+        }
+        Ownership expected = new Ownership(
+                charter.organizations().stream().map(Organization::name).toList(), owners);
+        require(
+                actual.equals(expected),
+                () -> "replica " + replica + " gives the service " + actual + " after " + seq + ", and the order gives "
+                        + expected);
     }
 
     private void onExecuted(int replica, Effect.Execute execute) {
@@ -135,6 +165,10 @@ final class AccessCheck {
             return;
         }
         for (Effect.OperationCall call : execute.calls()) {
+            if (charter.exists() && call.client() >= Administrators.FIRST_ID) {
+                // The call is derived from a proposal. The charter's own scenario checks the verdicts on those.
+                continue;
+            }
             Optional<Registration> client = activeRegistration(call.client(), lastSeq - 1);
             require(
                     client.filter(item -> item.rights().equals(call.permissions())
@@ -233,6 +267,10 @@ final class AccessCheck {
                             + ", which is "
                             + (allowed ? "" : "not ") + "allowed, and the configuration has the number "
                             + configNumber);
+        } else if (operation instanceof AdminOperation.SubmitProposal submit
+                && result instanceof AdminResult.ChangeResult changeResult
+                && changeResult.verdict() == AdminResult.Verdict.DONE) {
+            applyClientActions(submit.approved().proposal());
         } else if (operation instanceof AdminOperation.AdoptPlan adopt
                 && result instanceof AdminResult.ChangeResult changeResult) {
             boolean isAuthorized = RecoveryAgentIds.isAgent(response.client())
@@ -354,12 +392,24 @@ final class AccessCheck {
                 .count();
     }
 
+    private void applyClientActions(Proposal proposal) {
+        for (Action action : proposal.actions()) {
+            if (action instanceof Action.AddClient add) {
+                applyRegistration(add.client().toRegistration((int) clientCount(), 0));
+            } else if (action instanceof Action.UpdateClient update) {
+                applyRegistration(update.after().toRegistration(update.id(), 0));
+            } else if (action instanceof Action.RevokeClient revoke) {
+                Registration old = activeRegistration(revoke.id(), lastSeq).orElseThrow();
+                applyRegistration(
+                        new Registration(old.id(), old.key(), old.name(), old.rights(), false, 0, old.owner()));
+            }
+        }
+    }
+
     private void applyRegistration(Registration next) {
         configNumber++;
         TreeMap<Integer, Registration> changed = new TreeMap<>(registryAfter(lastSeq));
-        changed.put(
-                next.id(),
-                new Registration(next.id(), next.key(), next.name(), next.rights(), next.active(), configNumber));
+        changed.put(next.id(), next.withConfiguration(configNumber));
         registryBySeq.put(lastSeq, changed);
     }
 

@@ -184,7 +184,7 @@ public final class ClientHistory {
     private static void removeMatchingReads(Specification specification, long seq, List<Invocation> reads) {
         reads.removeIf(read -> read.minSeq <= seq
                 && seq <= read.lastExecutedAtReturn
-                && read.response.equals(Optional.of(specification.query(read.client, read.call))));
+                && read.response.equals(Optional.of(specification.query(read.client, read.call, seq))));
     }
 
     /** The value of a key from a sequence number on. */

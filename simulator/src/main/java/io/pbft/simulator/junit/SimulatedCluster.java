@@ -1,10 +1,12 @@
 package io.pbft.simulator.junit;
 
 import io.pbft.crypto.Bytes;
+import io.pbft.protocol.Rights;
 import io.pbft.replica.StateMachine;
 import io.pbft.replica.VersionedService;
 import io.pbft.simulator.CampaignOptions;
 import io.pbft.simulator.NodeFault;
+import io.pbft.simulator.Parties;
 import io.pbft.simulator.Runner;
 import io.pbft.simulator.SimOptions;
 import io.pbft.simulator.SimResult;
@@ -14,6 +16,7 @@ import io.pbft.simulator.minimize.MinimizedRun;
 import io.pbft.simulator.minimize.Minimizer;
 import io.pbft.simulator.world.SplitMix64;
 import java.io.Serializable;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.function.Supplier;
 import java.util.random.RandomGenerator;
@@ -92,6 +95,7 @@ public final class SimulatedCluster {
     private @Nullable List<StateMachine> reloadedMachines;
     private String activatedService = "";
     private int activatedVersion;
+    private Parties parties = Parties.NONE;
 
     private SimulatedCluster(Supplier<? extends StateMachine> machineFactory) {
         this.machineFactory = machineFactory;
@@ -126,6 +130,23 @@ public final class SimulatedCluster {
     /** Sets the number of replicas, from 4 to 31. The default is 4. */
     public SimulatedCluster replicas(int count) {
         replicas = count;
+        return this;
+    }
+
+    /**
+     * Founds the cluster with a charter of these organizations. Each has at least one client: client {@code j} belongs to
+     * {@code names[j % names.length]}.
+     *
+     * @throws IllegalArgumentException if a name is invalid or repeated
+     */
+    public SimulatedCluster organizations(String... names) {
+        parties = parties.withOrganizations(List.of(names));
+        return this;
+    }
+
+    /** Restricts a client, which then takes part in every run. Clients 0 to 2 take part too, and have all permissions by default. */
+    public SimulatedCluster rights(int client, Rights rights) {
+        parties = parties.withRights(client, rights);
         return this;
     }
 
@@ -180,8 +201,10 @@ public final class SimulatedCluster {
      *     that reproduces it
      */
     public Summary check(long first, long last) {
-        CampaignOptions campaign = CampaignOptions.parse(
+        List<String> words = new ArrayList<>(
                 List.of("--seeds", first + ".." + last, "--replicas", "" + replicas, "--ops", "" + operationsPerSeed));
+        words.addAll(parties.toArguments());
+        CampaignOptions campaign = CampaignOptions.parse(words);
         long operations = 0;
         long viewChanges = 0;
         long fingerprint = 0;

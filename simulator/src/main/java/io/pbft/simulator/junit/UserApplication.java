@@ -18,8 +18,11 @@ import io.pbft.simulator.workload.Specification;
 import io.pbft.simulator.world.KeyedRandom;
 import io.pbft.simulator.world.RandomDecisionKind;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
+import java.util.Set;
 import java.util.SplittableRandom;
+import java.util.TreeMap;
 import java.util.function.Function;
 import java.util.function.Supplier;
 import java.util.random.RandomGenerator;
@@ -56,6 +59,12 @@ final class UserApplication implements Application {
     private final Settings settings;
     private final KeyedRandom keyedRandom;
     private final DivergenceDetector divergences = new DivergenceDetector();
+
+    /**
+     * A query of each client at each sequence number, from which the replay takes the client's permissions and owner. A
+     * separate checker verifies those.
+     */
+    private final Map<Integer, TreeMap<Long, Operation>> queriesByClient = new TreeMap<>();
 
     UserApplication(Settings settings, KeyedRandom keyedRandom) {
         this.settings = settings;
@@ -173,6 +182,9 @@ final class UserApplication implements Application {
         @Override
         public Bytes query(Operation wrapped, StateView state) {
             Operation operation = unwrap(wrapped);
+            queriesByClient
+                    .computeIfAbsent(operation.client(), client -> new TreeMap<>())
+                    .put(operation.seq(), operation);
             Outcome trial = inUnusualLocale(() -> Outcome.ofQuery(settings.newMachine(), operation, state));
             Outcome outcome = Outcome.ofQuery(machine, operation, state);
             divergences.compare(operation, outcome, replicaName, trial, "a new instance elsewhere");
@@ -225,7 +237,10 @@ final class UserApplication implements Application {
                     batch.timeMillis(),
                     batch.seed(),
                     call.permissions(),
-                    meter.availableBytes(call.client()));
+                    meter.availableBytes(call.client()),
+                    batch.revokedClients(),
+                    Set.of(),
+                    batch.ownership());
             Outcome outcome;
             try {
                 outcome = runAndCompareCopies(operation, instance -> Outcome.ofApply(instance, operation, state));
@@ -276,7 +291,15 @@ final class UserApplication implements Application {
 
         @Override
         public KeyModel.Response query(int client, Call call) {
-            Operation operation = Operation.of(unwrap(call.encode()))
+            return query(client, call, seq);
+        }
+
+        @Override
+        public KeyModel.Response query(int client, Call call, long afterSeq) {
+            Map.Entry<Long, Operation> real =
+                    queriesByClient.getOrDefault(client, new TreeMap<>()).floorEntry(afterSeq);
+            Operation operation = (real == null ? Operation.of(Bytes.EMPTY) : real.getValue())
+                    .withPayload(unwrap(call.encode()))
                     .withClient(client)
                     .withSeq(seq)
                     .withTimeMillis(timeMillis);

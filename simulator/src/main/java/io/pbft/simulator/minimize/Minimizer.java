@@ -46,7 +46,7 @@ public final class Minimizer {
     private static final long INTERVAL_MICROS_MIN = 1_000;
 
     private static final List<String> SIZE_OPTIONS =
-            List.of("--seed", "--replicas", "--clients", "--ops", "--gst", "--only");
+            List.of("--seed", "--replicas", "--clients", "--ops", "--gst", "--only", "--organizations");
     private static final List<String> INTERVAL_OPTIONS = List.of("--partition", "--cut", "--byzantine");
     private static final Pattern INTERVAL_PATTERN =
             Pattern.compile("(?<from>[0-9]+)(?<fromUnit>us|ms)\\.\\.(?<to>[0-9]+)(?<toUnit>us|ms)");

@@ -12,6 +12,8 @@ import io.pbft.protocol.NodeId;
 import io.pbft.protocol.Outcome;
 import io.pbft.protocol.ProtocolParameters;
 import io.pbft.protocol.Rights;
+import io.pbft.protocol.governance.Action;
+import io.pbft.protocol.governance.Proposal;
 import io.pbft.protocol.membership.AdminOperation;
 import io.pbft.protocol.membership.AdminResult;
 import io.pbft.protocol.membership.Change;
@@ -38,7 +40,8 @@ import java.util.function.UnaryOperator;
 /**
  * Simulates all administrators of a cluster as one node. The first administrator queries the registry, the required
  * number of administrators sign each change, and they retry until the change has taken effect. Replaced keys leak, and
- * {@link ClientKeyThief} nodes try to use leaked client keys.
+ * {@link ClientKeyThief} nodes try to use leaked client keys. In a run with organizations, this node is an operator who
+ * submits proposals instead.
  *
  * <p>If the first administrator gets no reply while its own key is being rotated, either the new key is already active
  * or the network is down. It therefore alternates between both keys, as the command-line tool does. Not thread-safe.
@@ -82,6 +85,10 @@ public final class AdministratorNode implements SimNetwork.Endpoint {
     private final EraPlanBuilder planBuilder;
     private final Optional<RecoveryAgentNodes> recoveryAgents;
     private final ReplicaHosts hosts;
+
+    /** Present if the cluster has a charter. */
+    private final Optional<OperatorProposals> proposals;
+
     private long currentTicket;
 
     /** The time of the next poll while waiting for an era, or 0 if not waiting. */
@@ -105,6 +112,7 @@ public final class AdministratorNode implements SimNetwork.Endpoint {
         this.registryActivated = world.genesis().activeAfterSeq() != GenesisRegistry.NOT_ACTIVATED;
         this.planBuilder = new EraPlanBuilder(world);
         this.clients = clients;
+        this.proposals = world.charteredConfig().map(genesis -> new OperatorProposals(world, clients));
         for (int i = 0; i < world.options().administratorCount(); i++) {
             keys.add(world.takeKey(NodeId.client(Administrators.FIRST_ID + i)));
         }
@@ -160,6 +168,10 @@ public final class AdministratorNode implements SimNetwork.Endpoint {
     public void start() {
         process.openSession();
         scheduleTick();
+        // A genesis registers no clients.
+        for (int id = 0; proposals.isPresent() && id < world.options().initialClientCount(); id += Proposal.ACTIONS_MAX) {
+            addTask(NodeFault.Kind.ADD_CLIENT, id);
+        }
     }
 
     private void scheduleTick() {
@@ -237,6 +249,10 @@ public final class AdministratorNode implements SimNetwork.Endpoint {
     private void activateVersion(int from, int to) {
         long until = World.START_WALL_MILLIS + world.now() / 1_000 + EraPlanBuilder.VALIDITY_PERIOD_MILLIS;
         String service = world.application().versionedService();
+        if (proposals.isPresent() && to > 0) {
+            submit(proposals.get().propose(List.of(new Action.ActivateService(service, from, to))));
+            return;
+        }
         ServiceChange change = to == 0
                 ? ServiceChange.activeVersionQuery(service, until)
                 : new ServiceChange(service, from, to, until);
@@ -422,6 +438,8 @@ public final class AdministratorNode implements SimNetwork.Endpoint {
         Optional<Registration> wanted = desiredRegistration(task, now);
         if (wanted.isEmpty() || wanted.equals(now)) {
             completeTask(task);
+        } else if (proposals.isPresent()) {
+            submit(proposals.get().changeClient(now, wanted.get()));
         } else {
             submit(new AdminOperation.ChangeRegistration(signChange(wanted.get(), page.requiredApprovals())));
         }
@@ -431,7 +449,8 @@ public final class AdministratorNode implements SimNetwork.Endpoint {
     private Optional<Registration> desiredRegistration(Task task, Optional<Registration> now) {
         if (task.kind() == NodeFault.Kind.ADD_CLIENT) {
             PublicKey key = clients.get(task.targetId()).key().publicKey();
-            return now.or(() -> Optional.of(new Registration(task.targetId(), key, "", Rights.ALL, true, 0)));
+            Rights rights = world.options().parties().rightsOf(task.targetId());
+            return now.or(() -> Optional.of(new Registration(task.targetId(), key, "", rights, true, 0)));
         }
         if (now.isEmpty() || !now.get().active()) {
             return now;
@@ -451,7 +470,7 @@ public final class AdministratorNode implements SimNetwork.Endpoint {
     }
 
     private static Registration updatedRegistration(Registration before, PublicKey key, Rights rights, boolean active) {
-        return new Registration(before.id(), key, before.name(), rights, active, before.configuration());
+        return new Registration(before.id(), key, before.name(), rights, active, before.configuration(), before.owner());
     }
 
     private Rights randomPermissions(Task task) {
@@ -472,7 +491,8 @@ public final class AdministratorNode implements SimNetwork.Endpoint {
         if (!retiredKeys.isEmpty() && (chance & 3) == 0) {
             signers.add(retiredKeys.get((int) Long.remainderUnsigned(chance >>> 2, retiredKeys.size())));
         }
-        for (int i = 0; signers.size() < needed; i++) {
+        // Under a charter, the operator alone signs a query.
+        for (int i = 0; signers.size() < Math.min(needed, keys.size()); i++) {
             signers.add(keys.get((int) ((currentTicket + i) % keys.size())).signer());
         }
         return signers;

@@ -12,12 +12,14 @@ import io.pbft.protocol.NodeId;
 import io.pbft.protocol.Sealer;
 import io.pbft.protocol.Verifier;
 import io.pbft.protocol.VerifierContext;
+import io.pbft.protocol.governance.Descriptor;
 import io.pbft.protocol.membership.Registration;
 import io.pbft.protocol.message.Signed;
 import io.pbft.protocol.message.client.Request;
 import io.pbft.replica.ReplicaDriver;
 import io.pbft.replica.core.Config;
 import io.pbft.replica.core.GenesisRegistry;
+import io.pbft.simulator.Consortium;
 import io.pbft.simulator.NodeFault;
 import io.pbft.simulator.SimOptions;
 import io.pbft.simulator.workload.Application;
@@ -76,6 +78,7 @@ public final class World {
     private final List<PublicKey> spareReplicaKeys;
 
     private final Optional<ClusterConfig> charteredConfig;
+    private final Consortium consortium;
     private final GenesisRegistry genesis;
     private final Application application;
     private final Map<NodeId, Signer> unclaimedSigners = new TreeMap<>();
@@ -89,6 +92,7 @@ public final class World {
     private final Map<NodeId, SimLedger> ledgers = new TreeMap<>();
     private final Map<NodeId, Long> processStartCounts = new TreeMap<>();
     private long highestReplySeq;
+    private long organizationKeyCount;
 
     public World(SimOptions options, boolean keepTrace) {
         this(
@@ -127,7 +131,10 @@ public final class World {
         this.scheme = options.realCrypto() ? new Ed25519() : new InsecureSignatureScheme();
         this.clientKeys = generateKeys(NodeId.Kind.CLIENT, options.clientsMax());
         List<PublicKey> replicaKeys = generateKeys(NodeId.Kind.REPLICA, options.replicas());
-        this.charteredConfig = founders.apply(scheme, replicaKeys);
+        this.consortium = new Consortium(scheme, () -> deriveSecret(SplitMix64.mix(9, organizationKeyCount++)));
+        this.charteredConfig = options.parties().hasCharter()
+                ? Optional.of(foundCharter(replicaKeys))
+                : founders.apply(scheme, replicaKeys);
         this.verifierContext = charteredConfig
                 .map(VerifierContext::of)
                 .orElseGet(() -> new VerifierContext(
@@ -137,19 +144,46 @@ public final class World {
                         clientKeys.subList(0, options.clients()),
                         options.parameters(),
                         Optional.empty()));
-        this.genesis = options.administratorCount() == 0
-                ? charteredConfig.map(GenesisRegistry::of).orElse(GenesisRegistry.NONE)
-                : GenesisRegistry.of(
-                                (options.administratorCount() + 1) / 2,
-                                clientKeys.subList(0, options.initialClientCount()),
-                                generateKeys(NodeId.Kind.CLIENT, Administrators.FIRST_ID, options.administratorCount()),
-                                verifierContext.replicaKeys())
-                        .activatedAfter(options.adminActivationSeq());
+        this.genesis = charteredConfig.map(GenesisRegistry::of).orElseGet(this::administeredGenesis);
         this.eras = new EraRegistry(verifierContext, genesis, scheme, VERIFIER_CACHE_ENTRIES);
         this.verifier = hasReplicatedRegistry()
                 ? eras.verifierFor(0, Map.of())
                 : new Verifier(verifierContext, scheme, VERIFIER_CACHE_ENTRIES);
         this.spareReplicaKeys = generateKeys(NodeId.Kind.REPLICA, options.replicas(), options.spareReplicaCount());
+    }
+
+    private ClusterConfig foundCharter(List<PublicKey> replicaKeys) {
+        List<Descriptor.Replica> replicas = IntStream.range(0, replicaKeys.size())
+                .mapToObj(id -> new Descriptor.Replica("127.0.0.1", 7_000 + id, replicaKeys.get(id)))
+                .toList();
+        ClusterConfig founded = consortium.found(options.parties().organizations(), replicas, options.parameters());
+        PublicKey operator = founded.charter().organizations().get(0).operatorKey();
+        unclaimedSigners.put(NodeId.client(Administrators.FIRST_ID), scheme.signer(consortium.privateKey(operator)));
+        return founded;
+    }
+
+    private GenesisRegistry administeredGenesis() {
+        if (options.administratorCount() == 0) {
+            return GenesisRegistry.NONE;
+        }
+        int needed = (options.administratorCount() + 1) / 2;
+        List<Registration> registrations = GenesisRegistry.of(
+                        needed,
+                        clientKeys.subList(0, options.initialClientCount()),
+                        generateKeys(NodeId.Kind.CLIENT, Administrators.FIRST_ID, options.administratorCount()),
+                        verifierContext.replicaKeys())
+                .registrations()
+                .stream()
+                .map(each -> new Registration(
+                        each.id(), each.key(), "", options.parties().rightsOf(each.id()), true, each.configuration()))
+                .toList();
+        return new GenesisRegistry(needed, registrations, verifierContext.replicaKeys())
+                .activatedAfter(options.adminActivationSeq());
+    }
+
+    /** Returns the organizations' keys, which only the simulated operator may use. */
+    Consortium consortium() {
+        return consortium;
     }
 
     /** Returns the read budget per tick. Some seeds make it so small that most reads have to queue. */
@@ -173,11 +207,15 @@ public final class World {
     }
 
     private Signer deriveSigner(long keyIndex) {
+        return scheme.signer(deriveSecret(keyIndex));
+    }
+
+    private Bytes deriveSecret(long keyIndex) {
         byte[] secret = new byte[PublicKey.SIZE];
         for (int j = 0; j < secret.length; j++) {
             secret[j] = (byte) keyedRandom.randomBits(RandomDecisionKind.KEY, keyIndex, j);
         }
-        return scheme.signer(Bytes.wrap(secret));
+        return Bytes.wrap(secret);
     }
 
     /** Hands out the sealer of {@code node}. Only that node may call this, and only once. */
@@ -224,6 +262,9 @@ public final class World {
 
     /** Returns the replicas and administrators of era 0 as a {@code cluster.json} would list them. */
     public ClusterConfig firstConfig() {
+        if (charteredConfig.isPresent()) {
+            return charteredConfig.get();
+        }
         List<PublicKey> administrators = genesis.registrations().stream()
                 .filter(Registration::isAdministrator)
                 .map(Registration::key)

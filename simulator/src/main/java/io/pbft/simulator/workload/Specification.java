@@ -15,6 +15,11 @@ public interface Specification {
     /** Executes a read on the current state. */
     KeyModel.Response query(int client, Call call);
 
+    /** Executes a read on the current state, which is the state after {@code seq}. */
+    default KeyModel.Response query(int client, Call call, long seq) {
+        return query(client, call);
+    }
+
     /**
      * Returns a description if all operations of correct clients failed, or empty if any succeeded or there were none.
      */
