@@ -10,6 +10,7 @@ import io.pbft.protocol.governance.Descriptor;
 import io.pbft.protocol.governance.Genesis;
 import io.pbft.protocol.governance.Proposal;
 import io.pbft.protocol.membership.Change.Approval;
+import io.pbft.protocol.service.JarVersion;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
@@ -31,7 +32,7 @@ public final class Consortium {
     }
 
     /** Builds a genesis in which the founders share the replicas evenly, and more than two thirds must approve. */
-    public ClusterConfig found(List<String> names, List<Descriptor.Replica> replicas, ProtocolParameters parameters) {
+    public ClusterConfig found(List<String> names, List<Descriptor.Replica> replicas, ProtocolParameters parameters, List<JarVersion> jars) {
         // A genesis numbers the replicas in the order of their owners' names.
         List<String> sorted = names.stream().sorted().toList();
         List<Descriptor> founders = new ArrayList<>();
@@ -40,7 +41,7 @@ public final class Consortium {
                     replicas.subList(i * replicas.size() / sorted.size(), (i + 1) * replicas.size() / sorted.size());
             founders.add(new Descriptor(sorted.get(i), newKey(), newKey(), owned));
         }
-        return Genesis.build(founders, 2 * names.size() / 3 + 1, parameters);
+        return Genesis.build(founders, 2 * names.size() / 3 + 1, parameters, jars);
     }
 
     public PublicKey newKey() {

@@ -46,6 +46,9 @@ final class FaultSchedule {
     void startReplicas() {
         for (ReplicaNode replica : replicas) {
             processes.registerExitHandlers(replica);
+            if (!options.hasFaultOn(NodeFault.Kind.INSTALL_JARS, replica.index())) {
+                world.application().installJars(replica.name());
+            }
             if (!startsLate(replica)) {
                 replica.start(false);
             }
@@ -56,21 +59,35 @@ final class FaultSchedule {
     /** Starts the initial clients, and schedules the remaining clients and all faults. */
     void scheduleFaults() {
         for (ClientNode client : clients) {
-            options.joinTimeMicros(client.index())
-                    .ifPresentOrElse(at -> world.eventQueue().scheduleAt(at, () -> addClient(client)), client::start);
+            afterRegistration(() -> options.joinTimeMicros(client.index())
+                    .ifPresentOrElse(
+                            at -> world.eventQueue().scheduleAfter(at, () -> addClient(client)), client::start));
         }
         for (NodeFault fault : options.faults()) {
             if (!isLateStart(fault)) {
                 Runnable beginning = startAction(fault);
-                world.eventQueue().scheduleAt(fault.atMicros(), () -> {
+                Runnable schedule = () -> world.eventQueue().scheduleAfter(fault.atMicros(), () -> {
                     world.hitProbe(CoverageProbes.faultProbe(fault.kind()));
                     beginning.run();
                 });
+                if (fault.kind().needsAdministrators() || fault.kind() == NodeFault.Kind.INSTALL_JARS) {
+                    afterRegistration(schedule);
+                } else {
+                    schedule.run();
+                }
                 if (fault.kind().hasDuration()) {
                     world.eventQueue().scheduleAt(fault.untilMicros(), endAction(fault));
                 }
             }
         }
+    }
+
+    /**
+     * Under a charter, the workload starts once the clients are registered. Administrative changes count their time from
+     * then, because they would otherwise often precede every operation.
+     */
+    private void afterRegistration(Runnable action) {
+        administrators.ifPresentOrElse(node -> node.afterRegistration(action), action);
     }
 
     private void addClient(ClientNode client) {
@@ -129,6 +146,7 @@ final class FaultSchedule {
                     REPLACE_REPLICA,
                     ROTATE_REPLICA,
                     RECOVER_REPLICA -> () -> submitAdminTask(fault.kind(), fault.targetId());
+            case INSTALL_JARS -> () -> installJars(fault);
             case BREAK_IN -> () -> intruder.orElseThrow().stealKeyOf(targetReplica(fault));
             case STEAL_RECOVERY_KEY ->
                 () -> administrators.orElseThrow().recoveryAgents().stealRecoveryKey(fault.targetId());
@@ -137,6 +155,15 @@ final class FaultSchedule {
                         .orElseThrow()
                         .addParameterChange(parameters -> ParameterFields.withOverrides(parameters, fault.settings()));
         };
+    }
+
+    private void installJars(NodeFault fault) {
+        ReplicaNode replica = targetReplica(fault);
+        traceFault(fault, replica.name());
+        world.application().installJars(replica.name());
+        if (replica.isWaitingForJar()) {
+            processes.startAndNotifyPeers(replica);
+        }
     }
 
     private void rejoinAfter(ReplicaNode replica, Runnable loss) {
@@ -186,6 +213,7 @@ final class FaultSchedule {
                     ROTATE_ADMINISTRATOR,
                     ACTIVATE_VERSION,
                     SET_QUOTA,
+                    INSTALL_JARS,
                     REPLACE_REPLICA,
                     ROTATE_REPLICA,
                     RECOVER_REPLICA,

@@ -125,7 +125,9 @@ public record NodeFault(Kind kind, int targetId, long atMicros, long untilMicros
         /** Has administrators change parameters while the replicas run. */
         CHANGE_PARAMETERS("--change-parameters", Target.CLUSTER, Syntax.SETTINGS, Impact.NONE),
         /** Has administrators give the client a storage quota. See {@link io.pbft.simulator.workload.QuotaApplication}. */
-        SET_QUOTA("--set-quota", Target.CLIENT, Syntax.MOMENT, Impact.NONE);
+        SET_QUOTA("--set-quota", Target.CLIENT, Syntax.MOMENT, Impact.NONE),
+        /** Gives the replica the service's later pinned jars. Without this event, it has them from the start. */
+        INSTALL_JARS("--install-jars", Target.REPLICA, Syntax.MOMENT, Impact.NONE);
 
         private final String option;
         private final Target target;

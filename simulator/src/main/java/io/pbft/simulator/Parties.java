@@ -52,6 +52,11 @@ public record Parties(List<String> organizations, SortedMap<Integer, Rights> res
         return !organizations.isEmpty();
     }
 
+    /** Returns the organizations in the order in which a service sees them. */
+    public List<String> sortedNames() {
+        return organizations.stream().sorted().toList();
+    }
+
     boolean isEmpty() {
         return equals(NONE);
     }

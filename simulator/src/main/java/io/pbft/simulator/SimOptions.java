@@ -227,7 +227,7 @@ public record SimOptions(
                         && micros < fault.untilMicros());
     }
 
-    private boolean hasFaultOn(NodeFault.Kind kind, int node) {
+    boolean hasFaultOn(NodeFault.Kind kind, int node) {
         return faults.stream().anyMatch(fault -> fault.kind() == kind && fault.targetId() == node);
     }
 

@@ -209,7 +209,10 @@ public final class Simulation {
                 return false;
             }
         }
-        if (administrators.filter(node -> !node.isDone()).isPresent()) {
+        // Administrative changes count their time from the registration of the clients.
+        if (administrators
+                .filter(node -> !node.isDone() || world.now() < node.registeredAtMicros() + faultsEndMicros)
+                .isPresent()) {
             return false;
         }
         for (ReplicaNode replica : replicas) {
@@ -311,6 +314,7 @@ public final class Simulation {
                 + catchUp
                 + options.eraChangeCount() * perBoundary
                 + adminTasksBoundMicros(options)
+                + (options.parties().hasCharter() ? options.faultsEndMicros() : 0)
                 + (p.hasLedger() ? LEDGER_BOUND_MICROS + 100 * latency * options.replicas() : 0);
     }
 

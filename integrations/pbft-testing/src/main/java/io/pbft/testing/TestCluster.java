@@ -17,10 +17,14 @@ import io.pbft.protocol.membership.AdminResult;
 import io.pbft.protocol.membership.ServiceChange;
 import io.pbft.replica.StateMachine;
 import io.pbft.replica.VersionedService;
+import io.pbft.replica.kv.KvStateMachine;
 import io.pbft.replica.server.Corruption;
 import io.pbft.replica.server.NewCluster;
 import io.pbft.replica.server.ReplicaServer;
 import io.pbft.replica.server.ServerOptions;
+import io.pbft.replica.service.JarStore;
+import io.pbft.replica.service.PinnedJar;
+import io.pbft.replica.service.Services;
 import io.pbft.simulator.BehaviourSpec;
 import io.pbft.simulator.Parties;
 import java.io.IOException;
@@ -35,7 +39,9 @@ import java.util.Map;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.TreeSet;
+import java.util.function.Function;
 import java.util.function.Supplier;
+import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
@@ -58,9 +64,17 @@ import org.jspecify.annotations.Nullable;
 public final class TestCluster implements AutoCloseable {
     private static final int DEFAULT_REPLICA_COUNT = 4;
 
+    /**
+     * The code that the replicas run.
+     *
+     * @param machines creates the state machine of a replica that holds the jars in a store
+     * @param firstJars the pinned jars that are active when the cluster has started
+     */
+    private record Code(Function<JarStore, StateMachine> machines, List<PinnedJar> firstJars) {}
+
     /** The settings of a test cluster. Instances are immutable; the {@code with} methods return modified copies. */
     public static final class Plan {
-        private final Supplier<? extends StateMachine> stateMachineFactory;
+        private final Code code;
         private final int replicas;
         private final int clients;
         private final ProtocolParameters parameters;
@@ -68,13 +82,13 @@ public final class TestCluster implements AutoCloseable {
         private final Parties parties;
 
         private Plan(
-                Supplier<? extends StateMachine> stateMachineFactory,
+                Code code,
                 int replicas,
                 int clients,
                 ProtocolParameters parameters,
                 Map<Integer, String> byzantineBehaviours,
                 Parties parties) {
-            this.stateMachineFactory = stateMachineFactory;
+            this.code = code;
             this.replicas = replicas;
             this.clients = clients;
             this.parameters = parameters;
@@ -84,16 +98,16 @@ public final class TestCluster implements AutoCloseable {
 
         /** Sets the number of replicas. The default is 4. */
         public Plan withReplicas(int count) {
-            return new Plan(stateMachineFactory, count, clients, parameters, byzantineBehaviours, parties);
+            return new Plan(code, count, clients, parameters, byzantineBehaviours, parties);
         }
 
         /** Sets the number of client identities. The default is 1. */
         public Plan withClients(int count) {
-            return new Plan(stateMachineFactory, replicas, count, parameters, byzantineBehaviours, parties);
+            return new Plan(code, replicas, count, parameters, byzantineBehaviours, parties);
         }
 
         public Plan withParameters(ProtocolParameters other) {
-            return new Plan(stateMachineFactory, replicas, clients, other, byzantineBehaviours, parties);
+            return new Plan(code, replicas, clients, other, byzantineBehaviours, parties);
         }
 
         /**
@@ -107,7 +121,7 @@ public final class TestCluster implements AutoCloseable {
             BehaviourSpec.parseReplicaBehaviours("withLiar", behaviours);
             Map<Integer, String> more = new TreeMap<>(byzantineBehaviours);
             more.put(replica, behaviours);
-            return new Plan(stateMachineFactory, replicas, clients, parameters, more, parties);
+            return new Plan(code, replicas, clients, parameters, more, parties);
         }
 
         /**
@@ -118,13 +132,13 @@ public final class TestCluster implements AutoCloseable {
          */
         public Plan withOrganizations(String... names) {
             Parties changed = parties.withOrganizations(List.of(names));
-            return new Plan(stateMachineFactory, replicas, clients, parameters, byzantineBehaviours, changed);
+            return new Plan(code, replicas, clients, parameters, byzantineBehaviours, changed);
         }
 
         /** Restricts a client. The cluster has enough clients to include this ID. */
         public Plan withRights(int client, Rights rights) {
             Parties changed = parties.withRights(client, rights);
-            return new Plan(stateMachineFactory, replicas, clients, parameters, byzantineBehaviours, changed);
+            return new Plan(code, replicas, clients, parameters, byzantineBehaviours, changed);
         }
 
         /** Starts the cluster. All replicas are serving when this method returns. */
@@ -142,6 +156,7 @@ public final class TestCluster implements AutoCloseable {
 
     private final List<FaultInjector> faultInjectors = new ArrayList<>();
     private final List<@Nullable ReplicaServer> servers = new ArrayList<>();
+    private final List<JarStore> jarStores = new ArrayList<>();
     private final Map<Integer, PbftClient> clients = new TreeMap<>();
     private final Map<Integer, StateMachine> stateMachines = new TreeMap<>();
 
@@ -154,14 +169,19 @@ public final class TestCluster implements AutoCloseable {
                     .withParameters(plan.parameters)
                     .in(directory);
             governance = plan.parties.hasCharter()
-                    ? new TestGovernance(directory, config, plan.parties.organizations())
+                    ? new TestGovernance(directory, config, plan.parties.organizations(), plan.code.firstJars().stream().map(PinnedJar::version).toList())
                     : null;
             for (int id = 0; id < plan.replicas; id++) {
                 faultInjectors.add(new FaultInjector());
                 servers.add(null);
+                jarStores.add(JarStore.of());
+                plan.code.firstJars().forEach(jarStores.get(id)::add);
                 restart(id);
             }
             registerClients();
+            if (governance == null) {
+                plan.code.firstJars().forEach(this::activate);
+            }
         } catch (IOException e) {
             throw new UncheckedIOException(e);
         } catch (RuntimeException e) {
@@ -186,7 +206,19 @@ public final class TestCluster implements AutoCloseable {
      * @param machines creates a state machine each time a replica starts
      */
     public static Plan of(Supplier<? extends StateMachine> machines) {
-        return new Plan(machines, DEFAULT_REPLICA_COUNT, 1, ProtocolParameters.NEW_CLUSTER, Map.of(), Parties.NONE);
+        return planFor(new Code(store -> machines.get(), List.of()));
+    }
+
+    /**
+     * Returns the default settings for a cluster that starts with these pinned jars, one for each service, alongside the
+     * key-value service. To upgrade one, {@link #install} and {@link #activate(PinnedJar) activate} its next version.
+     */
+    public static Plan ofJars(PinnedJar... jars) {
+        return planFor(new Code(store -> Services.of(new KvStateMachine()).withJars(store), List.of(jars)));
+    }
+
+    private static Plan planFor(Code code) {
+        return new Plan(code, DEFAULT_REPLICA_COUNT, 1, ProtocolParameters.NEW_CLUSTER, Map.of(), Parties.NONE);
     }
 
     /** Starts four replicas of a service. */
@@ -280,7 +312,7 @@ public final class TestCluster implements AutoCloseable {
             corruption = (core, sealer, honest) -> liar.corrupt(core, sealer, wire.corrupt(core, sealer, honest));
         }
         ServerOptions options = ServerOptions.DEFAULT.withScrub(Duration.ZERO).withCorruption(corruption);
-        StateMachine machine = plan.stateMachineFactory.get();
+        StateMachine machine = plan.code.machines().apply(jarStores.get(id));
         stateMachines.put(id, machine);
         servers.set(id, ReplicaServer.fromDirectory(directory, id, machine, options));
     }
@@ -310,6 +342,35 @@ public final class TestCluster implements AutoCloseable {
         try (PbftClient admin = PbftClient.connect(ClientConfig.of(config, Administrators.FIRST_ID, key))) {
             int active = submitServiceChange(admin, signer, ServiceChange.activeVersionQuery(service, Long.MAX_VALUE));
             submitServiceChange(admin, signer, new ServiceChange(service, active, version, Long.MAX_VALUE));
+        }
+    }
+
+    /**
+     * Gives a pinned jar to the listed replicas, or to all if none is listed. A replica that halted for it continues.
+     *
+     * @throws IllegalStateException unless the cluster was started with {@link #ofJars}
+     */
+    public void install(PinnedJar jar, int... replicas) {
+        if (plan.code.firstJars().isEmpty()) {
+            throw new IllegalStateException("This cluster runs no pinned jars. Start it with TestCluster.ofJars(...)");
+        }
+        (replicas.length == 0 ? IntStream.range(0, plan.replicas) : IntStream.of(replicas))
+                .forEach(id -> jarStores.get(id).add(jar));
+    }
+
+    /**
+     * Activates a pinned jar, as {@code pbft service activate} does, and waits for its migration. It must be {@linkplain
+     * #install installed} on all replicas, or under a charter on all but f.
+     *
+     * @throws io.pbft.client.admin.AdminException if too few replicas have the jar, or the activation fails
+     */
+    public void activate(PinnedJar jar) {
+        if (governance != null) {
+            governance.activate(admin -> admin.jarActivation(jar.version()));
+            return;
+        }
+        try (AdminClient admin = AdminClient.fromDirectory(directory)) {
+            admin.activateJar(jar.version());
         }
     }
 

@@ -13,6 +13,7 @@ import io.pbft.protocol.governance.ClientRecord;
 import io.pbft.protocol.governance.Descriptor;
 import io.pbft.protocol.governance.Organization;
 import io.pbft.protocol.governance.Proposal;
+import io.pbft.protocol.service.JarVersion;
 import io.pbft.replica.server.ReplicaFolder;
 import io.pbft.simulator.Consortium;
 import io.pbft.simulator.Parties;
@@ -32,12 +33,12 @@ final class TestGovernance {
     private ClusterConfig config;
 
     /** Replaces the configuration of a new cluster directory with a genesis that has the same replicas. */
-    TestGovernance(Path directory, ClusterConfig administered, List<String> founders) throws IOException {
+    TestGovernance(Path directory, ClusterConfig administered, List<String> founders, List<JarVersion> jars) throws IOException {
         this.directory = directory;
         List<Descriptor.Replica> replicas = administered.replicas().stream()
                 .map(replica -> new Descriptor.Replica(replica.host(), replica.port(), replica.publicKey()))
                 .toList();
-        config = consortium.found(founders, replicas, administered.parameters());
+        config = consortium.found(founders, replicas, administered.parameters(), jars);
         config.write(directory.resolve("cluster.json"));
         administered.replicas().forEach(replica -> ReplicaFolder.of(directory, replica.id())
                 .keepFirstCluster(config));
@@ -89,7 +90,7 @@ final class TestGovernance {
         enact(List.of(), admin -> List.of(activation.apply(admin)));
     }
 
-    /** The operator of an organization that {@code known} expels could not wait for the next era, so another one submits. */
+    /** The submitter must not be expelled by {@code known}, because it could then not wait for the next era. */
     private ProposalResult enact(List<Action> known, Function<AdminClient, List<Action>> actions) {
         Organization submitter = config.charter().organizations().stream()
                 .filter(organization -> !known.contains(new Action.Expel(organization.name())))

@@ -6,20 +6,24 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import io.pbft.checkpoint.State;
 import io.pbft.checkpoint.StateView;
 import io.pbft.client.ReadMode;
+import io.pbft.client.admin.AdminException;
 import io.pbft.crypto.Bytes;
 import io.pbft.protocol.Rights;
 import io.pbft.protocol.governance.Action;
+import io.pbft.protocol.service.Service;
 import io.pbft.protocol.service.Timer;
 import io.pbft.replica.Operation;
 import io.pbft.replica.Releases;
 import io.pbft.replica.StateMachine;
+import io.pbft.replica.service.PinnedJar;
+import io.pbft.replica.service.ServiceProvider;
 import io.pbft.replica.service.Timers;
 import java.time.Duration;
 import java.util.List;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
-/** Tests the support for organizations and restricted clients in the test kits. */
+/** Tests the support for organizations, restricted clients and pinned jars in the test kits. */
 class OrganizationsTest {
     private static final Bytes ASK = Bytes.utf8("ask");
     private static final Rights READ_ONLY = new Rights(true, List.of());
@@ -93,6 +97,53 @@ class OrganizationsTest {
             cluster.stop(2);
 
             assertThat(ask(cluster, newcomer)).isEqualTo("v2 e.2 of [a, b, c, d, e.2]");
+        }
+    }
+
+    private static PinnedJar jar(int version) {
+        return PinnedJar.of("caller", version, () -> new ServiceProvider() {
+            @Override
+            public String name() {
+                return "caller";
+            }
+
+            @Override
+            public StateMachine create() {
+                return new Caller("v" + version + " ");
+            }
+        });
+    }
+
+    private static String callJar(TestCluster cluster) {
+        return cluster.client().call(Service.prefix("caller")).result().toUtf8();
+    }
+
+    @Test
+    @Tag("slow")
+    void replicaThatInstallsAJarLateRejoinsTheQuorum() {
+        try (TestCluster cluster = TestCluster.ofJars(jar(1)).withOrganizations("a", "b").start()) {
+            cluster.install(jar(2), 0, 1);
+            assertThatThrownBy(() -> cluster.activate(jar(2))).isInstanceOf(AdminException.class);
+            assertThat(callJar(cluster)).isEqualTo("v1 a of [a, b]");
+
+            cluster.install(jar(2), 2);
+            cluster.activate(jar(2));
+            assertThat(callJar(cluster)).isEqualTo("v2 a of [a, b]");
+
+            cluster.stop(1);
+            cluster.install(jar(2), 3);
+            assertThat(callJar(cluster)).isEqualTo("v2 a of [a, b]");
+        }
+    }
+
+    @Test
+    @Tag("slow")
+    void administratorActivatesJarsWithoutACharter() {
+        try (TestCluster cluster = TestCluster.ofJars(jar(1)).start()) {
+            assertThat(callJar(cluster)).isEqualTo("v1 none of []");
+            cluster.install(jar(2));
+            cluster.activate(jar(2));
+            assertThat(callJar(cluster)).isEqualTo("v2 none of []");
         }
     }
 

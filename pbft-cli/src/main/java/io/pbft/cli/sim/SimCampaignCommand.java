@@ -55,7 +55,7 @@ final class SimCampaignCommand implements Callable<Integer> {
         }
         CampaignOptions options = SimArguments.parse(CampaignOptions::parse, words);
         CampaignResult result =
-                Campaign.run(options, new PrintStream(System.err, true, StandardCharsets.UTF_8), service.runner());
+                Campaign.run(options, new PrintStream(System.err, true, StandardCharsets.UTF_8), service.runner(options.baseOptions().parties().sortedNames()));
         if (options.baseOptions().output().json()) {
             Json.print(spec.commandLine().getOut(), result.toJson());
         } else {

@@ -68,6 +68,7 @@ import picocli.CommandLine.Spec;
             "  --rotate-client J@T --rotate-administrator K@T     key rotation",
             "  --set-quota C@T                       with a workload that uses timers",
             "  --activate-version V@T                2 or 3, of the application",
+            "  --install-jars I@T                    receives the later pinned jars",
             "  --replace-replica I@T --rotate-replica I@T",
             "  --change-parameters T=FIELD=NUMBER[,...]           while replicas run",
             "  --organizations A,B,...               a charter instead of administrators",
@@ -107,6 +108,7 @@ import picocli.CommandLine.Spec;
             "  pbft sim --seed 7",
             "  pbft sim --seed 7 --byzantine 0=equivocate --drop 0.05 --crash 1@500",
             "  pbft sim --service bank.jar --byzantine 0=equivocate",
+            "  pbft sim --service bank-1.jar --service bank-2.jar --organizations a,b,c,d",
             "  pbft sim --byzantine 0=twin --byzantine 1=twin   more than f: may break"
         })
 public final class SimCommand implements Callable<Integer> {
@@ -122,7 +124,7 @@ public final class SimCommand implements Callable<Integer> {
     public Integer call() {
         SimOptions options =
                 SimArguments.parse(SimOptions::parse, spec.commandLine().getUnmatchedArguments());
-        runner = service.runner();
+        runner = service.runner(options.parties().sortedNames());
         SimResult result = run(
                 options,
                 options.output().traceFile().isPresent()

@@ -1,5 +1,6 @@
 package io.pbft.cli.sim;
 
+import io.pbft.cli.service.ServiceFiles;
 import io.pbft.cli.service.ServiceJar;
 import io.pbft.cli.service.ServiceOptions;
 import io.pbft.cli.support.CliException;
@@ -8,50 +9,85 @@ import io.pbft.protocol.service.Service;
 import io.pbft.replica.StateMachine;
 import io.pbft.replica.kv.KvStateMachine;
 import io.pbft.replica.server.config.ServiceBuild;
+import io.pbft.replica.service.JarStore;
+import io.pbft.replica.service.PinnedJar;
 import io.pbft.replica.service.ServiceProvider;
 import io.pbft.replica.service.Services;
 import io.pbft.simulator.Runner;
 import io.pbft.simulator.junit.SimulatedCluster;
+import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 import java.util.SplittableRandom;
 import java.util.function.Supplier;
 import java.util.random.RandomGenerator;
+import java.util.stream.Collectors;
 import picocli.CommandLine.Option;
 
 /** The {@code --service} option of the simulator, which replaces the built-in workload with the services of a jar. */
 final class SimServiceOption {
     private static final double QUERY_SHARE = 0.25;
+    private static final String ORGANIZATIONS_HINT = ". If the samples need organizations, pass --organizations a,b,c,d";
 
     @Option(
             names = "--service",
             paramLabel = "FILE.jar",
-            description = "Simulate the services in this jar with their sample operations, and check that they are"
-                    + " deterministic.")
-    private Optional<Path> file = Optional.empty();
+            description = "Simulate the service in this jar with its sample operations, and check that it is deterministic."
+                    + " Repeat it with the pinned jars of later versions to simulate their rollout.")
+    private List<Path> files = List.of();
 
     private interface SampleSource {
         Optional<Bytes> of(ServiceProvider provider, long number, RandomGenerator random);
     }
 
     boolean isPresent() {
-        return file.isPresent();
+        return !files.isEmpty();
     }
 
-    /** @throws CliException if the jar cannot be loaded or has no sample operations */
-    Runner runner() {
-        return file.map(SimServiceOption::runner).orElse(Runner.BUILT_IN);
+    /** @throws CliException if a jar cannot be loaded, or if the jars have no sample operations */
+    Runner runner(List<String> organizations) {
+        if (files.isEmpty()) {
+            return Runner.BUILT_IN;
+        }
+        if (files.size() == 1 && !Files.isDirectory(files.get(0)) && !PinnedJar.isPinned(files.get(0))) {
+            return runner(files.get(0), organizations);
+        }
+        ServiceFiles sorted = ServiceFiles.of(files);
+        if (!sorted.releasesJars().isEmpty()) {
+            throw CliException.usage("--service: only pinned jars can be simulated together. Simulate a jar with Releases by itself");
+        }
+        JarStore store = sorted.store();
+        List<PinnedJar> jars = store.versions().stream()
+                .flatMap(version -> store.find(version.digest()).stream())
+                .toList();
+        SimulatedCluster cluster;
+        List<ServiceProvider> providers = new ArrayList<>();
+        try {
+            cluster = SimulatedCluster.ofJars(jars.toArray(PinnedJar[]::new));
+            jars.forEach(jar -> providers.add(jar.newProvider()));
+        } catch (IllegalArgumentException | IllegalStateException | LinkageError e) {
+            throw CliException.usage("--service: cannot simulate these jars, because " + e.getMessage(), e);
+        }
+        addSamples(cluster, providers, organizations);
+        return cluster.runner(files.stream().map(ServiceOptions::toCommandLine).collect(Collectors.joining()));
     }
 
-    private static Runner runner(Path file) {
+    private void addSamples(SimulatedCluster cluster, List<ServiceProvider> providers, List<String> organizations) {
+        cluster.operations(operationGenerator(
+                        providers, (provider, number, random) -> provider.sampleOperation(number, random, organizations))
+                .orElseThrow(() -> CliException.usage("--service: cannot simulate " + files.get(0)
+                        + " because it has no workload. Override ServiceProvider.sampleOperation" + ORGANIZATIONS_HINT)));
+        operationGenerator(providers, (provider, number, random) -> provider.sampleQuery(number, random, organizations))
+                .ifPresent(queries -> cluster.reads(QUERY_SHARE, queries));
+    }
+
+    private Runner runner(Path file, List<String> organizations) {
         ServiceJar jar = ServiceJar.load(file);
         Supplier<StateMachine> machines = () -> createStateMachine(jar);
-        SimulatedCluster cluster = SimulatedCluster.of(machines)
-                .operations(operationGenerator(jar, ServiceProvider::sampleOperation)
-                        .orElseThrow(() -> CliException.usage("--service: cannot simulate " + file
-                                + " because it has no workload. Override ServiceProvider.sampleOperation")));
-        operationGenerator(jar, ServiceProvider::sampleQuery).ifPresent(queries -> cluster.reads(QUERY_SHARE, queries));
+        SimulatedCluster cluster = SimulatedCluster.of(machines);
+        addSamples(cluster, jar.providers(), organizations);
         for (ServiceBuild build : jar.builds()) {
             if (build.versions().size() > 1) {
                 // This names the service that --activate-version refers to.
@@ -67,8 +103,8 @@ final class SimServiceOption {
     }
 
     /** Returns a generator that draws from all providers that have such samples, or empty if none has. */
-    private static Optional<SimulatedCluster.Operations> operationGenerator(ServiceJar jar, SampleSource sample) {
-        List<ServiceProvider> providers = jar.providers().stream()
+    private static Optional<SimulatedCluster.Operations> operationGenerator(List<ServiceProvider> all, SampleSource sample) {
+        List<ServiceProvider> providers = all.stream()
                 .filter(provider ->
                         drawSample(sample, provider, 0, new SplittableRandom(0)).isPresent())
                 .toList();
@@ -89,7 +125,7 @@ final class SimServiceOption {
         try {
             drawn = sample.of(provider, number, random);
         } catch (RuntimeException | LinkageError e) {
-            throw CliException.usage("--service: " + provider.name() + " cannot generate a sample: " + e, e);
+            throw CliException.usage("--service: " + provider.name() + " cannot generate a sample: " + e + ORGANIZATIONS_HINT, e);
         }
         if (drawn.isPresent() && !drawn.get().startsWith(Service.prefix(provider.name()))) {
             throw CliException.usage("--service: a sample of " + provider.name() + " is not addressed to that service."

@@ -193,6 +193,11 @@ final class AccessCheck {
                     && quota.change().isSigned(clusterId, scheme)
                     && timeMillis <= quota.change().change().validUntilMillis();
         }
+        if (operation instanceof AdminOperation.ChangeJar jar) {
+            return hasEnoughApprovals(jar.change().approvals())
+                    && jar.change().isSigned(clusterId, scheme)
+                    && timeMillis <= jar.change().change().validUntilMillis();
+        }
         return operation instanceof AdminOperation.ActivateService serve
                 && hasEnoughApprovals(serve.change().approvals())
                 && serve.change().isSigned(clusterId, scheme)

@@ -104,6 +104,8 @@ public final class CoverageProbes {
         TreeSet<String> all = new TreeSet<>(RARE_PATH_PROBES);
         Stream.of(CoreEvent.values()).map(CoverageProbes::coreEventProbe).forEach(all::add);
         Stream.of(NodeFault.Kind.values()).map(CoverageProbes::faultProbe).forEach(all::add);
+        // The built-in workloads have no jars.
+        all.remove(faultProbe(NodeFault.Kind.INSTALL_JARS));
         Stream.of(Rejection.values()).map(CoverageProbes::rejectionProbe).forEach(all::add);
         return all;
     }

@@ -2,7 +2,6 @@ package io.pbft.simulator.junit;
 
 import io.pbft.crypto.Bytes;
 import io.pbft.replica.Operation;
-import io.pbft.replica.StateMachine;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
@@ -49,7 +48,7 @@ final class DivergenceDetector {
     }
 
     /** Runs an operation on copies of the state machine from different class loaders, and compares the copies. */
-    void compareReloadedCopies(Operation operation, List<StateMachine> copies, Function<StateMachine, Outcome> run) {
+    <T> void compareReloadedCopies(Operation operation, List<T> copies, Function<T, Outcome> run) {
         try {
             List<Outcome> outcomes = copies.stream().map(run).distinct().toList();
             if (outcomes.size() > 1) {
@@ -81,11 +80,15 @@ final class DivergenceDetector {
         }
     }
 
+    /** Identifies an operation in the log. */
+    static Bytes position(Bytes wrapped, Operation operation) {
+        return Bytes.utf8(operation.seq() + " " + operation.timeMillis() + " " + operation.client() + " ")
+                .concat(wrapped);
+    }
+
     /** Compares an outcome with that of the first replica that executed the operation at this log position. */
     void compareWithFirstOutcome(Bytes wrapped, Operation operation, Outcome outcome, String where) {
-        Bytes place = Bytes.utf8(operation.seq() + " " + operation.timeMillis() + " " + operation.client() + " ")
-                .concat(wrapped);
-        Observation before = firstOutcomes.putIfAbsent(place, new Observation(where, outcome));
+        Observation before = firstOutcomes.putIfAbsent(position(wrapped, operation), new Observation(where, outcome));
         if (before != null) {
             compare(operation, before.outcome, before.source, outcome, where);
         }

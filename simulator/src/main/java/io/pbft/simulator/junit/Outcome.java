@@ -7,6 +7,8 @@ import io.pbft.protocol.Limits;
 import io.pbft.replica.Operation;
 import io.pbft.replica.StateMachine;
 import io.pbft.replica.VersionedService;
+import io.pbft.replica.service.ServiceProvider;
+import io.pbft.replica.service.Services;
 import java.util.List;
 import java.util.Optional;
 import java.util.SortedMap;
@@ -68,6 +70,14 @@ record Outcome(
         return of(operation, state, overlay -> {
             int active = VersionedService.find(machine, service).activation().activate(from, to, overlay);
             return Bytes.utf8(Integer.toString(active));
+        });
+    }
+
+    /** Runs the migration of a pinned jar on the keys of its service. */
+    static Outcome ofMigration(ServiceProvider provider, Operation operation, State state) {
+        return of(operation, state, overlay -> {
+            Services.migration(provider.name(), provider::migrate).accept(overlay);
+            return Bytes.EMPTY;
         });
     }
 

@@ -4,6 +4,8 @@ import io.pbft.crypto.Bytes;
 import io.pbft.protocol.Rights;
 import io.pbft.replica.StateMachine;
 import io.pbft.replica.VersionedService;
+import io.pbft.replica.service.PinnedJar;
+import io.pbft.replica.service.ServiceProvider;
 import io.pbft.simulator.CampaignOptions;
 import io.pbft.simulator.NodeFault;
 import io.pbft.simulator.Parties;
@@ -18,6 +20,8 @@ import io.pbft.simulator.world.SplitMix64;
 import java.io.Serializable;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Optional;
+import java.util.SplittableRandom;
 import java.util.function.Supplier;
 import java.util.random.RandomGenerator;
 import java.util.stream.Stream;
@@ -62,6 +66,7 @@ import org.jspecify.annotations.Nullable;
  */
 public final class SimulatedCluster {
     private static final int MINIMIZER_RUNS_MAX = 200;
+    private static final double SAMPLE_QUERY_SHARE = 0.25;
 
     /** Generates operation {@code number} of a run. {@code random} depends only on the seed and the number. */
     @FunctionalInterface
@@ -96,6 +101,7 @@ public final class SimulatedCluster {
     private String activatedService = "";
     private int activatedVersion;
     private Parties parties = Parties.NONE;
+    private Optional<JarSeries> jars = Optional.empty();
 
     private SimulatedCluster(Supplier<? extends StateMachine> machineFactory) {
         this.machineFactory = machineFactory;
@@ -109,6 +115,21 @@ public final class SimulatedCluster {
     /** Like {@link #of(Factory)}, but cannot detect hash tables with enum keys. */
     public static SimulatedCluster of(Supplier<? extends StateMachine> machines) {
         return new SimulatedCluster(machines);
+    }
+
+    /**
+     * Simulates pinned jars. The earliest is active from the start, and each run rolls out the later ones: replicas receive
+     * them at different times, and one of them only after the activation. Unless you call {@link #operations}, clients send
+     * the providers' samples of all versions throughout the run.
+     *
+     * @throws IllegalArgumentException unless the jars are consecutive versions of one service
+     */
+    public static SimulatedCluster ofJars(PinnedJar... versions) {
+        JarSeries series = new JarSeries(List.of(versions));
+        SimulatedCluster cluster = new SimulatedCluster(
+                () -> series.referenceMachine(series.providers(series.firstVersion()).get(0)));
+        cluster.jars = Optional.of(series);
+        return cluster;
     }
 
     /** Sets the generator of the operations that clients submit. */
@@ -224,12 +245,19 @@ public final class SimulatedCluster {
         if (activatedVersion == 0) {
             return drawn;
         }
-        // Clients think between operations, so most are still active at this time.
-        long span = drawn.thinkTimeMicros() * drawn.operationCount() / drawn.clients() + drawn.latencyMaxMicros();
-        long at = Long.remainderUnsigned(SplitMix64.mix(drawn.seed(), activatedVersion), span + 1);
+        long at = Long.remainderUnsigned(SplitMix64.mix(drawn.seed(), activatedVersion), workloadMicros(drawn) + 1);
         return drawn.toBuilder()
                 .addFault(NodeFault.Kind.ACTIVATE_VERSION, activatedVersion, at)
                 .build();
+    }
+
+    /** Returns a time until which most clients are still active, because they think between operations. */
+    static long workloadMicros(SimOptions options) {
+        return options.thinkTimeMicros() * options.operationCount() / options.clients() + options.latencyMaxMicros();
+    }
+
+    private SimOptions withRollout(SimOptions options) {
+        return jars.map(series -> series.withRollout(options)).orElse(options);
     }
 
     /** Adds the seed to any exception, including exceptions from the operation generator. */
@@ -268,10 +296,37 @@ public final class SimulatedCluster {
     public Runner runner(Supplier<StateMachine> reloaded, String arguments) {
         reloadedMachines =
                 Stream.generate(reloaded).limit(ReloadedMachines.COPY_COUNT).toList();
-        return Runner.of(keyed -> new UserApplication(new Settings(), keyed), arguments);
+        return runner(arguments);
+    }
+
+    /** Internal: returns a runner for {@code pbft sim} with pinned jars. */
+    @SuppressWarnings("exports")
+    public Runner runner(String arguments) {
+        return Runner.of(keyed -> new UserApplication(new Settings(), keyed), this::withRollout, arguments);
+    }
+
+    private interface SampleSource {
+        Optional<Bytes> draw(ServiceProvider provider, long number, RandomGenerator random, List<String> organizations);
+    }
+
+    /** Returns a generator that draws from all versions that have such samples, or empty if none has. */
+    private Optional<Operations> samples(SampleSource source) {
+        List<ServiceProvider> providers = jars.map(series -> series.providersWith(
+                        provider -> source.draw(provider, 0, new SplittableRandom(0), parties.sortedNames())))
+                .orElse(List.of());
+        Operations generator = (number, random) -> source.draw(
+                        providers.get(random.nextInt(providers.size())), number, random, parties.sortedNames())
+                .orElseThrow(() -> new IllegalStateException("a provider has no sample number " + number));
+        return providers.isEmpty() ? Optional.empty() : Optional.of(generator);
     }
 
     private void requireOperations() {
+        if (writeGenerator == null) {
+            samples(ServiceProvider::sampleOperation).ifPresent(this::operations);
+            if (readGenerator == null) {
+                samples(ServiceProvider::sampleQuery).ifPresent(queries -> reads(SAMPLE_QUERY_SHARE, queries));
+            }
+        }
         if (writeGenerator == null) {
             throw new IllegalStateException("no operations are configured; call operations(...) first");
         }
@@ -279,7 +334,7 @@ public final class SimulatedCluster {
 
     SimResult run(SimOptions options) {
         requireOperations();
-        return Simulation.run(options, false, keyed -> new UserApplication(new Settings(), keyed));
+        return Simulation.run(withRollout(options), false, keyed -> new UserApplication(new Settings(), keyed));
     }
 
     private AssertionError minimizedFailure(SimResult result) {
@@ -315,6 +370,11 @@ public final class SimulatedCluster {
         @Override
         public List<StateMachine> reloadedMachines() {
             return SimulatedCluster.this.reloadedMachines();
+        }
+
+        @Override
+        public Optional<JarSeries> jars() {
+            return jars;
         }
 
         @Override

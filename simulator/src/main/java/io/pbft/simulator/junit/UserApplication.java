@@ -6,11 +6,14 @@ import io.pbft.crypto.Bytes;
 import io.pbft.protocol.Administrators;
 import io.pbft.protocol.membership.AdminOperation;
 import io.pbft.protocol.membership.ServiceChange;
+import io.pbft.protocol.service.JarVersion;
 import io.pbft.replica.Operation;
 import io.pbft.replica.StateMachine;
 import io.pbft.replica.VersionedService;
 import io.pbft.replica.core.Effect;
 import io.pbft.replica.core.ResultBudget;
+import io.pbft.replica.service.PinnedServices;
+import io.pbft.replica.service.ServiceProvider;
 import io.pbft.simulator.workload.Application;
 import io.pbft.simulator.workload.Call;
 import io.pbft.simulator.workload.KeyModel;
@@ -26,6 +29,7 @@ import java.util.TreeMap;
 import java.util.function.Function;
 import java.util.function.Supplier;
 import java.util.random.RandomGenerator;
+import java.util.stream.Stream;
 
 /**
  * Adapts a user's state machine to the simulator. Operations are wrapped in uniquely numbered {@link Call}s so that the
@@ -40,6 +44,9 @@ final class UserApplication implements Application {
 
         /** Returns copies of the state machine, each from its own class loader. */
         List<StateMachine> reloadedMachines();
+
+        /** Returns the pinned jars that replace the two methods above, if there are any. */
+        Optional<JarSeries> jars();
 
         /** Returns the name of the service whose versions are activated. */
         String serviceName();
@@ -58,6 +65,7 @@ final class UserApplication implements Application {
 
     private final Settings settings;
     private final KeyedRandom keyedRandom;
+    private final Optional<JarRollout> rollout;
     private final DivergenceDetector divergences = new DivergenceDetector();
 
     /**
@@ -69,6 +77,24 @@ final class UserApplication implements Application {
     UserApplication(Settings settings, KeyedRandom keyedRandom) {
         this.settings = settings;
         this.keyedRandom = keyedRandom;
+        this.rollout = settings.jars().map(JarRollout::new);
+    }
+
+    @Override
+    public List<JarVersion> jars() {
+        return rollout.map(JarRollout::versions).orElse(List.of());
+    }
+
+    @Override
+    public void installJars(String node) {
+        rollout.ifPresent(jars -> jars.install(node));
+    }
+
+    /** Creates an instance for comparisons. The version matters only if the service has pinned jars. */
+    private StateMachine newInstance(int version) {
+        return settings.jars()
+                .map(jars -> jars.referenceMachine(jars.providers(version).get(0)))
+                .orElseGet(settings::newMachine);
     }
 
     @Override
@@ -138,18 +164,30 @@ final class UserApplication implements Application {
     private final class DeterminismCheckingMachine implements StateMachine {
         private final String replicaName;
         private final boolean correct;
-        private final StateMachine machine = settings.newMachine();
+        private final StateMachine machine;
 
         DeterminismCheckingMachine(String replicaName, boolean correct) {
             this.replicaName = replicaName;
             this.correct = correct;
+            this.machine = rollout.map(jars -> jars.newMachine(replicaName)).orElseGet(settings::newMachine);
+        }
+
+        @Override
+        public Optional<PinnedServices> pinnedServices() {
+            return machine.pinnedServices();
+        }
+
+        private int versionThatRan(Operation operation, Optional<Bytes> position) {
+            return rollout.map(jars -> jars.takeVersionThatRan(replicaName, correct, operation.seq(), position))
+                    .orElse(0);
         }
 
         @Override
         public Bytes apply(Operation wrapped, State state) {
             Operation operation = unwrap(wrapped);
-            Outcome trial = inUnusualLocale(() -> Outcome.ofApply(settings.newMachine(), operation, state));
             Outcome outcome = Outcome.ofApply(machine, operation, state);
+            int version = versionThatRan(operation, Optional.of(DivergenceDetector.position(wrapped.payload(), operation)));
+            Outcome trial = inUnusualLocale(() -> Outcome.ofApply(newInstance(version), operation, state));
             divergences.compare(operation, outcome, replicaName, trial, "a new instance elsewhere");
             if (correct) {
                 divergences.compareWithFirstOutcome(wrapped.payload(), operation, outcome, replicaName);
@@ -185,13 +223,14 @@ final class UserApplication implements Application {
             queriesByClient
                     .computeIfAbsent(operation.client(), client -> new TreeMap<>())
                     .put(operation.seq(), operation);
-            Outcome trial = inUnusualLocale(() -> Outcome.ofQuery(settings.newMachine(), operation, state));
             Outcome outcome = Outcome.ofQuery(machine, operation, state);
+            int version = versionThatRan(operation, Optional.empty());
+            Outcome trial = inUnusualLocale(() -> Outcome.ofQuery(newInstance(version), operation, state));
             divergences.compare(operation, outcome, replicaName, trial, "a new instance elsewhere");
             reportIfOversized(wrapped, operation, outcome);
             if (correct && outcome.failure().isEmpty() && isRead(wrapped.payload())) {
                 divergences.reportRejectedRead(
-                        operation, Outcome.ofApply(settings.newMachine(), operation, new BufferedState(state)));
+                        operation, Outcome.ofApply(newInstance(version), operation, new BufferedState(state)));
             }
             return outcome.resultOrThrow();
         }
@@ -205,18 +244,34 @@ final class UserApplication implements Application {
 
     /** Replays the agreed log at the end of the run. */
     private final class AgreedLogReplay implements Specification {
-        private final StateMachine machine = settings.newMachine();
         private final BufferedState state = new BufferedState(new EmptyState());
+        private StateMachine machine;
+        private List<StateMachine> copies;
         private long seq;
         private long timeMillis;
         private boolean anySucceeded;
         private Optional<String> firstFailure = Optional.empty();
 
         AgreedLogReplay() {
+            machine = newInstance(agreedVersion());
+            copies = reloadedCopies();
             long began = System.currentTimeMillis();
             while (System.currentTimeMillis() - began < REPLAY_DELAY_MILLIS) {
                 Thread.onSpinWait();
             }
+        }
+
+        private int agreedVersion() {
+            return rollout.map(JarRollout::agreedVersion).orElse(0);
+        }
+
+        private List<StateMachine> reloadedCopies() {
+            return settings.jars()
+                    .map(jars -> jars.providers(agreedVersion()).stream()
+                            .skip(1)
+                            .map(jars::referenceMachine)
+                            .toList())
+                    .orElseGet(settings::reloadedMachines);
         }
 
         @Override
@@ -225,9 +280,12 @@ final class UserApplication implements Application {
             seq = batch.seq();
             timeMillis = batch.timeMillis();
             if (call.client() >= Administrators.FIRST_ID) {
-                AdminOperation.ActivateService serve =
-                        (AdminOperation.ActivateService) AdminOperation.decode(call.operation());
-                activate(serve.change().change(), call.client(), meter);
+                AdminOperation adminOperation = AdminOperation.decode(call.operation());
+                if (adminOperation instanceof AdminOperation.ChangeJar change) {
+                    activate(change.change().change().action().next());
+                } else {
+                    activate(((AdminOperation.ActivateService) adminOperation).change().change(), call.client(), meter);
+                }
                 return Optional.empty();
             }
             Operation operation = new Operation(
@@ -241,6 +299,7 @@ final class UserApplication implements Application {
                     batch.revokedClients(),
                     Set.of(),
                     batch.ownership());
+            rollout.ifPresent(jars -> jars.onReplayedOperation(DivergenceDetector.position(call.operation(), operation)));
             Outcome outcome;
             try {
                 outcome = runAndCompareCopies(operation, instance -> Outcome.ofApply(instance, operation, state));
@@ -260,6 +319,31 @@ final class UserApplication implements Application {
             }
             outcome.applyWritesTo(state);
             return Optional.of(toResponse(outcome));
+        }
+
+        private void activate(JarVersion next) {
+            // An administrator that lost a reply repeats its request, which then fails harmlessly.
+            if (next.version() != agreedVersion() + 1) {
+                return;
+            }
+            Operation operation = activationOperation(next.service(), agreedVersion(), next.version()).withSeq(seq);
+            List<ServiceProvider> providers = settings.jars().orElseThrow().providers(next.version());
+            Function<ServiceProvider, Outcome> migrate = provider -> Outcome.ofMigration(provider, operation, state);
+            try {
+                Outcome outcome = migrate.apply(providers.get(0));
+                Outcome trial = inUnusualLocale(() -> migrate.apply(providers.get(0)));
+                divergences.compare(operation, outcome, "the replay at the end", trial, "a new instance elsewhere");
+                divergences.compareReloadedCopies(operation, providers.subList(1, providers.size()), migrate);
+                outcome.failure().ifPresent(failure -> divergences.reportFailedActivation(operation, failure));
+                if (outcome.failure().isEmpty()) {
+                    outcome.applyWritesTo(state);
+                    rollout.orElseThrow().onReplayedActivation(seq);
+                    machine = newInstance(agreedVersion());
+                    copies = reloadedCopies();
+                }
+            } catch (Outcome.Halting e) {
+                divergences.reportHalt(e);
+            }
         }
 
         private void activate(ServiceChange change, int client, ResultBudget.Meter meter) {
@@ -285,7 +369,7 @@ final class UserApplication implements Application {
 
         private Outcome runAndCompareCopies(Operation operation, Function<StateMachine, Outcome> call) {
             Outcome outcome = call.apply(machine);
-            divergences.compareReloadedCopies(operation, settings.reloadedMachines(), call);
+            divergences.compareReloadedCopies(operation, copies, call);
             return outcome;
         }
 
@@ -325,7 +409,8 @@ final class UserApplication implements Application {
 
         @Override
         public List<String> findings() {
-            return divergences.findings();
+            return Stream.concat(rollout.flatMap(JarRollout::findWrongVersion).stream(), divergences.findings().stream())
+                    .toList();
         }
     }
 

@@ -17,11 +17,13 @@ import io.pbft.protocol.governance.Proposal;
 import io.pbft.protocol.membership.AdminOperation;
 import io.pbft.protocol.membership.AdminResult;
 import io.pbft.protocol.membership.Change;
+import io.pbft.protocol.membership.JarChange;
 import io.pbft.protocol.membership.Plan;
 import io.pbft.protocol.membership.QuotaChange;
 import io.pbft.protocol.membership.Registration;
 import io.pbft.protocol.membership.ServiceChange;
 import io.pbft.protocol.message.Message;
+import io.pbft.protocol.service.JarVersion;
 import io.pbft.replica.core.GenesisRegistry;
 import io.pbft.simulator.NodeFault;
 import io.pbft.simulator.SimOptions;
@@ -89,6 +91,9 @@ public final class AdministratorNode implements SimNetwork.Endpoint {
     /** Present if the cluster has a charter. */
     private final Optional<OperatorProposals> proposals;
 
+    private final List<Runnable> afterRegistration = new ArrayList<>();
+    private boolean registering;
+    private long registeredAtMicros;
     private long currentTicket;
 
     /** The time of the next poll while waiting for an era, or 0 if not waiting. */
@@ -99,6 +104,9 @@ public final class AdministratorNode implements SimNetwork.Endpoint {
     private boolean requestInFlight;
     private long finishedTaskCount;
     private long settingsRevision;
+
+    /** The index of the last of the application's jars to be activated. */
+    private int jarIndex;
 
     /** Whether the next new replica was started as a learner. */
     private boolean learnerStarted;
@@ -170,8 +178,22 @@ public final class AdministratorNode implements SimNetwork.Endpoint {
         scheduleTick();
         // A genesis registers no clients.
         for (int id = 0; proposals.isPresent() && id < world.options().initialClientCount(); id += Proposal.ACTIONS_MAX) {
+            registering = true;
             addTask(NodeFault.Kind.ADD_CLIENT, id);
         }
+    }
+
+    /** Runs an action once the initial clients are registered, which is immediately unless the cluster has a charter. */
+    public void afterRegistration(Runnable action) {
+        if (registering) {
+            afterRegistration.add(action);
+        } else {
+            action.run();
+        }
+    }
+
+    public long registeredAtMicros() {
+        return registeredAtMicros;
     }
 
     private void scheduleTick() {
@@ -236,12 +258,38 @@ public final class AdministratorNode implements SimNetwork.Endpoint {
             requestedAtMicros = world.now();
             currentTicket++;
             process.step(new Input.Read(currentTicket, new AdminOperation.ReadEraStatus().encode(), false));
+        } else if (isActivatingJars()) {
+            activateNextJar();
         } else if (tasks.element().kind() == NodeFault.Kind.ACTIVATE_VERSION) {
             activateVersion(0, 0);
         } else if (tasks.element().kind() == NodeFault.Kind.SET_QUOTA) {
             setQuota(tasks.element().targetId());
         } else {
             submit(new AdminOperation.ListRegistrations(subjectId(tasks.element())));
+        }
+    }
+
+    private boolean isActivatingJars() {
+        return registryActivated
+                && tasks.element().kind() == NodeFault.Kind.ACTIVATE_VERSION
+                && !world.application().jars().isEmpty();
+    }
+
+    /** Activates the pinned jars one at a time, up to the task's version. */
+    private void activateNextJar() {
+        List<JarVersion> jars = world.application().jars();
+        if (jarIndex + 1 == jars.size() || jars.get(jarIndex).version() >= tasks.element().targetId()) {
+            completeTask(tasks.element());
+            pollForCurrentTask();
+            return;
+        }
+        Action.ChangeJar change = new Action.ChangeJar(jars.get(jarIndex + 1), jars.get(jarIndex).digest());
+        if (proposals.isPresent()) {
+            submit(proposals.get().propose(List.of(change)));
+        } else {
+            long until = World.START_WALL_MILLIS + world.now() / 1_000 + EraPlanBuilder.VALIDITY_PERIOD_MILLIS;
+            List<Signer> signers = chooseSigners(world.genesis().requiredApprovals(), jarIndex);
+            submit(new AdminOperation.ChangeJar(new JarChange(change, until).approve(world.clusterId(), signers)));
         }
     }
 
@@ -419,6 +467,8 @@ public final class AdministratorNode implements SimNetwork.Endpoint {
             onEraStatus(now);
         } else if (registryActivated && tasks.element().kind() == NodeFault.Kind.SET_QUOTA) {
             onQuotaResult((AdminResult.ChangeResult) result);
+        } else if (isActivatingJars()) {
+            jarIndex += ((AdminResult.ChangeResult) result).verdict() == AdminResult.Verdict.DONE ? 1 : 0;
         } else if (registryActivated && tasks.element().kind() == NodeFault.Kind.ACTIVATE_VERSION) {
             AdminResult.ChangeResult changeResult = (AdminResult.ChangeResult) result;
             if (changeResult.verdict() == AdminResult.Verdict.DONE) {
@@ -504,6 +554,11 @@ public final class AdministratorNode implements SimNetwork.Endpoint {
                         "administered", name(), task.targetId(), 0, task.kind().name());
         tasks.remove();
         finishedTaskCount++;
+        if (registering && tasks.isEmpty()) {
+            registering = false;
+            registeredAtMicros = world.now();
+            afterRegistration.forEach(Runnable::run);
+        }
         nextKey.ifPresent(key -> onKeyReplaced(task, key));
         nextKey = Optional.empty();
     }
@@ -536,6 +591,9 @@ public final class AdministratorNode implements SimNetwork.Endpoint {
             requestInFlight = false;
             if (reply.leaf().outcome() == Outcome.EXECUTED) {
                 onResult(AdminResult.decode(reply.result()));
+            } else if (reply.leaf().outcome() == Outcome.FAILED && isActivatingJars()) {
+                // Usually an earlier attempt succeeded. If the migration threw, the remaining activations fail too.
+                jarIndex++;
             } else if (reply.leaf().outcome() == Outcome.FAILED) {
                 // Only activations fail. Either an earlier attempt succeeded, or a migration threw and would again.
                 completeTask(tasks.element());

@@ -18,6 +18,7 @@ import io.pbft.replica.Outbox;
 import io.pbft.replica.core.Config;
 import io.pbft.replica.core.Input;
 import io.pbft.replica.core.ReplicaReport;
+import io.pbft.replica.service.MissingJarError;
 import io.pbft.simulator.SimOptions;
 import io.pbft.simulator.check.CoverageProbes;
 import io.pbft.simulator.world.DiskHealth;
@@ -78,6 +79,7 @@ public final class ReplicaNode implements SimNetwork.Endpoint, ProcessHost {
     private boolean tickWhilePaused;
     private boolean wasDiskLost;
     private boolean wasStoppedByDisk;
+    private boolean waitingForJar;
     private Runnable onStoppedByDisk = () -> {};
     private Runnable onEraEnded = () -> {};
 
@@ -237,7 +239,12 @@ public final class ReplicaNode implements SimNetwork.Endpoint, ProcessHost {
         return wasStoppedByDisk;
     }
 
-    /** Calls {@code observer} whenever a disk error stops the replica. */
+    /** Returns whether the replica is down because it lacks an agreed jar. A real server continues once it has the jar. */
+    public boolean isWaitingForJar() {
+        return waitingForJar;
+    }
+
+    /** Calls {@code observer} whenever a disk error or a missing jar stops the replica. */
     public void onStoppedByDisk(Runnable observer) {
         onStoppedByDisk = observer;
     }
@@ -337,6 +344,7 @@ public final class ReplicaNode implements SimNetwork.Endpoint, ProcessHost {
         world.trace().recordEvent("start", name, startCount, rejoin ? 1 : 0, "");
         SimOptions.Disk latency = world.options().disk();
         wasStoppedByDisk = false;
+        waitingForJar = false;
         SimJournal journal = new SimJournal(
                 journalDisk,
                 diskHealth,
@@ -399,6 +407,7 @@ public final class ReplicaNode implements SimNetwork.Endpoint, ProcessHost {
 
     /** Kills the process. Data that is not durable is lost. */
     public void crash() {
+        waitingForJar = false;
         enteringNextEra = false;
         SimProcess p = process;
         if (p != null) {
@@ -425,6 +434,7 @@ public final class ReplicaNode implements SimNetwork.Endpoint, ProcessHost {
 
     /** Shuts the process down gracefully. */
     public void stop() {
+        waitingForJar = false;
         enteringNextEra = false;
         SimProcess p = process;
         if (p != null) {
@@ -636,6 +646,14 @@ public final class ReplicaNode implements SimNetwork.Endpoint, ProcessHost {
 
     private void onFailure(Throwable cause) {
         world.trace().recordEvent("halt", name, startCount, 0, String.valueOf(cause));
+        if (cause instanceof MissingJarError) {
+            // If the replica does have the jar, nothing restarts it, and the liveness check fails.
+            world.hitProbe("halted for a missing jar");
+            onProcessEnded();
+            waitingForJar = true;
+            onStoppedByDisk.run();
+            return;
+        }
         ledger.crash();
         process = null;
         // A replica that rejoins counts as faulty, but only a corrupt disk may make it halt.

@@ -38,7 +38,7 @@ final class StartupFiles {
         this.world = world;
         this.index = index;
         this.sealer = sealer;
-        this.config = firstEraConfig(world, index);
+        this.config = withGenesisJars(world, firstEraConfig(world, index));
         this.initialConfig = config;
     }
 
@@ -65,12 +65,28 @@ final class StartupFiles {
                 List.of());
     }
 
+    /** Without a charter, a real administrator activates the first jar before clients start. A run omits that step. */
+    private static Config withGenesisJars(World world, Config config) {
+        if (world.genesisJars().isEmpty()) {
+            return config;
+        }
+        return new Config(
+                config.self(),
+                config.quorum(),
+                config.clients(),
+                config.parameters(),
+                config.terms(),
+                config.founders(),
+                config.era().withGenesisJars(world.genesisJars()),
+                config.links());
+    }
+
     Config config() {
         return config;
     }
 
     void setConfig(Config next) {
-        config = next;
+        config = withGenesisJars(world, next);
     }
 
     /** Returns the replica's sealer for its current era. */

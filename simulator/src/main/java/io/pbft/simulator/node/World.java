@@ -16,6 +16,7 @@ import io.pbft.protocol.governance.Descriptor;
 import io.pbft.protocol.membership.Registration;
 import io.pbft.protocol.message.Signed;
 import io.pbft.protocol.message.client.Request;
+import io.pbft.protocol.service.JarVersion;
 import io.pbft.replica.ReplicaDriver;
 import io.pbft.replica.core.Config;
 import io.pbft.replica.core.GenesisRegistry;
@@ -156,10 +157,15 @@ public final class World {
         List<Descriptor.Replica> replicas = IntStream.range(0, replicaKeys.size())
                 .mapToObj(id -> new Descriptor.Replica("127.0.0.1", 7_000 + id, replicaKeys.get(id)))
                 .toList();
-        ClusterConfig founded = consortium.found(options.parties().organizations(), replicas, options.parameters());
+        ClusterConfig founded = consortium.found(options.parties().organizations(), replicas, options.parameters(), genesisJars());
         PublicKey operator = founded.charter().organizations().get(0).operatorKey();
         unclaimedSigners.put(NodeId.client(Administrators.FIRST_ID), scheme.signer(consortium.privateKey(operator)));
         return founded;
+    }
+
+    /** Returns the jar that is active on the empty state, if the application has pinned jars. */
+    List<JarVersion> genesisJars() {
+        return application.jars().stream().limit(1).toList();
     }
 
     private GenesisRegistry administeredGenesis() {

@@ -1,6 +1,8 @@
 package io.pbft.simulator.workload;
 
+import io.pbft.protocol.service.JarVersion;
 import io.pbft.replica.StateMachine;
+import java.util.List;
 import java.util.Optional;
 
 /** The replicated application of a run: its state machine, its operations and the specification of its results. */
@@ -33,6 +35,14 @@ public interface Application {
     default String versionedService() {
         return WorkloadVersions.SERVICE_NAME;
     }
+
+    /** Returns the pinned jars of consecutive versions of the service, if it has any. The first is active from the start. */
+    default List<JarVersion> jars() {
+        return List.of();
+    }
+
+    /** Gives a replica all {@link #jars}. Until then, it has only the first. */
+    default void installJars(String node) {}
 
     /** Returns a custom specification, or empty if results are checked against {@link KeyModel}. */
     Optional<Specification> specification();

@@ -8,6 +8,7 @@ import io.pbft.simulator.SwarmGenerator;
 import io.pbft.simulator.attack.AttackPlan;
 import io.pbft.simulator.attack.AttackRun;
 import io.pbft.simulator.check.ViolationCollector;
+import io.pbft.simulator.junit.RolloutScenario;
 import io.pbft.simulator.world.Topology;
 import java.util.ArrayList;
 import java.util.List;
@@ -26,6 +27,7 @@ public final class BugSearch implements LongFunction<String> {
     private final List<String> words;
     private final boolean exactly;
     private final boolean charter;
+    private final boolean rollout;
     private final AttackPlan attack;
     private final Pattern aim;
 
@@ -33,7 +35,8 @@ public final class BugSearch implements LongFunction<String> {
      * Creates a seed runner.
      *
      * @param options the command-line options that all runs share. If they include the word {@code exactly},
-     *     no faults or parameters are generated. The word {@code charter} selects {@link CharterScenario}, and the word
+     *     no faults or parameters are generated. The word {@code charter} selects {@link CharterScenario}, {@code rollout}
+     *     selects the service of {@link RolloutScenario}, and
      *     {@code attack} runs the {@link AttackPlan} after it for ten minutes
      * @param aim a regular expression; runs whose command line does not match it are skipped
      */
@@ -42,6 +45,7 @@ public final class BugSearch implements LongFunction<String> {
         words = new ArrayList<>(List.of(options.split(" ")));
         exactly = words.remove(EXACTLY);
         charter = words.remove("charter");
+        rollout = words.remove("rollout");
         int attackIndex = words.indexOf("attack");
         attack = attackIndex < 0 ? null : AttackPlan.parse(words.get(attackIndex + 1));
         base = SimOptions.parse(attack == null ? words : List.of());
@@ -70,7 +74,7 @@ public final class BugSearch implements LongFunction<String> {
         if (tooMany || !aim.matcher(options.toCommandLine()).find()) {
             return "";
         }
-        SimResult result = Simulation.run(options, false);
+        SimResult result = rollout ? RolloutScenario.run(options) : Simulation.run(options, false);
         if (result.verdict() == SimResult.Verdict.OK) {
             return "";
         }
