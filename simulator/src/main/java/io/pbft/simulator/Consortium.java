@@ -32,7 +32,11 @@ public final class Consortium {
     }
 
     /** Builds a genesis in which the founders share the replicas evenly, and more than two thirds must approve. */
-    public ClusterConfig found(List<String> names, List<Descriptor.Replica> replicas, ProtocolParameters parameters, List<JarVersion> jars) {
+    public ClusterConfig found(
+            List<String> names,
+            List<Descriptor.Replica> replicas,
+            ProtocolParameters parameters,
+            List<JarVersion> jars) {
         // A genesis numbers the replicas in the order of their owners' names.
         List<String> sorted = names.stream().sorted().toList();
         List<Descriptor> founders = new ArrayList<>();

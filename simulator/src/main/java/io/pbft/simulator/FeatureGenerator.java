@@ -34,7 +34,9 @@ final class FeatureGenerator {
     /** Returns the options for {@code seed}. {@code swarm} adds the seed's ordinary faults to the given options. */
     static SimOptions extend(long seed, SimOptions base, UnaryOperator<SimOptions> swarm) {
         FeatureGenerator generator = new FeatureGenerator(seed);
-        return generator.chance(20) && base.parties().isEmpty() ? generator.generate(base.toBuilder().seed(seed), swarm) : swarm.apply(base);
+        return generator.chance(20) && base.parties().isEmpty()
+                ? generator.generate(base.toBuilder().seed(seed), swarm)
+                : swarm.apply(base);
     }
 
     private long between(long min, long max) {

@@ -15,7 +15,10 @@ public final class Runner {
     private final UnaryOperator<SimOptions> complete;
     private final String arguments;
 
-    private Runner(Optional<Function<KeyedRandom, Application>> application, UnaryOperator<SimOptions> complete, String arguments) {
+    private Runner(
+            Optional<Function<KeyedRandom, Application>> application,
+            UnaryOperator<SimOptions> complete,
+            String arguments) {
         this.application = application;
         this.complete = complete;
         this.arguments = arguments;
@@ -28,7 +31,8 @@ public final class Runner {
      * @param arguments the command-line options that select the application, with a leading space
      */
     @SuppressWarnings("exports")
-    public static Runner of(Function<KeyedRandom, Application> application, UnaryOperator<SimOptions> complete, String arguments) {
+    public static Runner of(
+            Function<KeyedRandom, Application> application, UnaryOperator<SimOptions> complete, String arguments) {
         return new Runner(Optional.of(application), complete, arguments);
     }
 

@@ -146,7 +146,9 @@ public record SimOptions(
         return faults.stream()
                 .filter(fault -> fault.kind().needsAdministrators())
                 .mapToInt(fault -> fault.kind() == NodeFault.Kind.ROTATE_ADMINISTRATOR ? fault.targetId() + 1 : 1)
-                .reduce(Math.max(administratorsMin, broadcastThresholdBytes > 0 || !parties.isEmpty() ? 1 : 0), Math::max);
+                .reduce(
+                        Math.max(administratorsMin, broadcastThresholdBytes > 0 || !parties.isEmpty() ? 1 : 0),
+                        Math::max);
     }
 
     /** Returns the number of clients that are registered from the start. */

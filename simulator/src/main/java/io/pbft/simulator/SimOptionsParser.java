@@ -364,7 +364,10 @@ final class SimOptionsParser {
         ArgumentList words = new ArgumentList();
         words.add("--seed", options.seed());
         words.addUnlessDefault("--replicas", options.replicas(), defaults.replicas());
-        words.addUnlessDefault("--clients", options.clients(), Math.max(defaults.clients(), options.parties().clientsMin()));
+        words.addUnlessDefault(
+                "--clients",
+                options.clients(),
+                Math.max(defaults.clients(), options.parties().clientsMin()));
         words.words.addAll(options.parties().toArguments());
         words.addUnlessDefault("--administrators", options.administratorsMin(), defaults.administratorsMin());
         words.addUnlessDefault(

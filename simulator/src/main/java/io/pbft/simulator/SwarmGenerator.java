@@ -129,7 +129,9 @@ public final class SwarmGenerator {
         drawn.broadcastThresholdBytes = base.broadcastThresholdBytes();
         drawn.clients = Math.max(drawn.clients, base.clients());
         drawn.faults.removeIf(fault -> fault.kind() == NodeFault.Kind.CONFIGURE);
-        base.faults().stream().filter(fault -> fault.kind().needsAdministrators()).forEach(drawn.faults::add);
+        base.faults().stream()
+                .filter(fault -> fault.kind().needsAdministrators())
+                .forEach(drawn.faults::add);
         reserveAdminResults(drawn);
         return drawn.build();
     }

@@ -94,12 +94,14 @@ public final class InMemoryState implements State {
 
     /** Executes an operation and returns its result. */
     public Bytes apply(StateMachine machine, Operation operation) {
-        return runAtomically(true, state -> OperationView.requireResultWithinLimit(machine.apply(inContext(operation), state)));
+        return runAtomically(
+                true, state -> OperationView.requireResultWithinLimit(machine.apply(inContext(operation), state)));
     }
 
     /** Executes a read-only query and returns its result. */
     public Bytes query(StateMachine machine, Operation operation) {
-        return runAtomically(false, state -> OperationView.requireResultWithinLimit(machine.query(inContext(operation), state)));
+        return runAtomically(
+                false, state -> OperationView.requireResultWithinLimit(machine.query(inContext(operation), state)));
     }
 
     /**

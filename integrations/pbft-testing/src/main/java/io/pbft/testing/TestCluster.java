@@ -169,7 +169,13 @@ public final class TestCluster implements AutoCloseable {
                     .withParameters(plan.parameters)
                     .in(directory);
             governance = plan.parties.hasCharter()
-                    ? new TestGovernance(directory, config, plan.parties.organizations(), plan.code.firstJars().stream().map(PinnedJar::version).toList())
+                    ? new TestGovernance(
+                            directory,
+                            config,
+                            plan.parties.organizations(),
+                            plan.code.firstJars().stream()
+                                    .map(PinnedJar::version)
+                                    .toList())
                     : null;
             for (int id = 0; id < plan.replicas; id++) {
                 faultInjectors.add(new FaultInjector());

@@ -29,19 +29,22 @@ import java.util.function.Function;
 /** Acts for all organizations of a {@link TestCluster} with a charter. Not thread-safe. */
 final class TestGovernance {
     private final Path directory;
-    private final Consortium consortium = new Consortium(new Ed25519(), () -> Ed25519.newPrivateKey(new SecureRandom()));
+    private final Consortium consortium =
+            new Consortium(new Ed25519(), () -> Ed25519.newPrivateKey(new SecureRandom()));
     private ClusterConfig config;
 
     /** Replaces the configuration of a new cluster directory with a genesis that has the same replicas. */
-    TestGovernance(Path directory, ClusterConfig administered, List<String> founders, List<JarVersion> jars) throws IOException {
+    TestGovernance(Path directory, ClusterConfig administered, List<String> founders, List<JarVersion> jars)
+            throws IOException {
         this.directory = directory;
         List<Descriptor.Replica> replicas = administered.replicas().stream()
                 .map(replica -> new Descriptor.Replica(replica.host(), replica.port(), replica.publicKey()))
                 .toList();
         config = consortium.found(founders, replicas, administered.parameters(), jars);
         config.write(directory.resolve("cluster.json"));
-        administered.replicas().forEach(replica -> ReplicaFolder.of(directory, replica.id())
-                .keepFirstCluster(config));
+        administered
+                .replicas()
+                .forEach(replica -> ReplicaFolder.of(directory, replica.id()).keepFirstCluster(config));
     }
 
     ClusterConfig config() {

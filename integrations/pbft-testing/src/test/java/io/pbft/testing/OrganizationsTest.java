@@ -121,7 +121,8 @@ class OrganizationsTest {
     @Test
     @Tag("slow")
     void replicaThatInstallsAJarLateRejoinsTheQuorum() {
-        try (TestCluster cluster = TestCluster.ofJars(jar(1)).withOrganizations("a", "b").start()) {
+        try (TestCluster cluster =
+                TestCluster.ofJars(jar(1)).withOrganizations("a", "b").start()) {
             cluster.install(jar(2), 0, 1);
             assertThatThrownBy(() -> cluster.activate(jar(2))).isInstanceOf(AdminException.class);
             assertThat(callJar(cluster)).isEqualTo("v1 a of [a, b]");

@@ -54,8 +54,10 @@ final class SimCampaignCommand implements Callable<Integer> {
             words.addAll(0, List.of("--threads", "1"));
         }
         CampaignOptions options = SimArguments.parse(CampaignOptions::parse, words);
-        CampaignResult result =
-                Campaign.run(options, new PrintStream(System.err, true, StandardCharsets.UTF_8), service.runner(options.baseOptions().parties().sortedNames()));
+        CampaignResult result = Campaign.run(
+                options,
+                new PrintStream(System.err, true, StandardCharsets.UTF_8),
+                service.runner(options.baseOptions().parties().sortedNames()));
         if (options.baseOptions().output().json()) {
             Json.print(spec.commandLine().getOut(), result.toJson());
         } else {

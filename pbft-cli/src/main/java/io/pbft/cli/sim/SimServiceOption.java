@@ -29,13 +29,15 @@ import picocli.CommandLine.Option;
 /** The {@code --service} option of the simulator, which replaces the built-in workload with the services of a jar. */
 final class SimServiceOption {
     private static final double QUERY_SHARE = 0.25;
-    private static final String ORGANIZATIONS_HINT = ". If the samples need organizations, pass --organizations a,b,c,d";
+    private static final String ORGANIZATIONS_HINT =
+            ". If the samples need organizations, pass --organizations a,b,c,d";
 
     @Option(
             names = "--service",
             paramLabel = "FILE.jar",
-            description = "Simulate the service in this jar with its sample operations, and check that it is deterministic."
-                    + " Repeat it with the pinned jars of later versions to simulate their rollout.")
+            description =
+                    "Simulate the service in this jar with its sample operations, and check that it is deterministic."
+                            + " Repeat it with the pinned jars of later versions to simulate their rollout.")
     private List<Path> files = List.of();
 
     private interface SampleSource {
@@ -56,7 +58,8 @@ final class SimServiceOption {
         }
         ServiceFiles sorted = ServiceFiles.of(files);
         if (!sorted.releasesJars().isEmpty()) {
-            throw CliException.usage("--service: only pinned jars can be simulated together. Simulate a jar with Releases by itself");
+            throw CliException.usage(
+                    "--service: only pinned jars can be simulated together. Simulate a jar with Releases by itself");
         }
         JarStore store = sorted.store();
         List<PinnedJar> jars = store.versions().stream()
@@ -76,9 +79,11 @@ final class SimServiceOption {
 
     private void addSamples(SimulatedCluster cluster, List<ServiceProvider> providers, List<String> organizations) {
         cluster.operations(operationGenerator(
-                        providers, (provider, number, random) -> provider.sampleOperation(number, random, organizations))
+                        providers,
+                        (provider, number, random) -> provider.sampleOperation(number, random, organizations))
                 .orElseThrow(() -> CliException.usage("--service: cannot simulate " + files.get(0)
-                        + " because it has no workload. Override ServiceProvider.sampleOperation" + ORGANIZATIONS_HINT)));
+                        + " because it has no workload. Override ServiceProvider.sampleOperation"
+                        + ORGANIZATIONS_HINT)));
         operationGenerator(providers, (provider, number, random) -> provider.sampleQuery(number, random, organizations))
                 .ifPresent(queries -> cluster.reads(QUERY_SHARE, queries));
     }
@@ -103,7 +108,8 @@ final class SimServiceOption {
     }
 
     /** Returns a generator that draws from all providers that have such samples, or empty if none has. */
-    private static Optional<SimulatedCluster.Operations> operationGenerator(List<ServiceProvider> all, SampleSource sample) {
+    private static Optional<SimulatedCluster.Operations> operationGenerator(
+            List<ServiceProvider> all, SampleSource sample) {
         List<ServiceProvider> providers = all.stream()
                 .filter(provider ->
                         drawSample(sample, provider, 0, new SplittableRandom(0)).isPresent())
@@ -125,7 +131,8 @@ final class SimServiceOption {
         try {
             drawn = sample.of(provider, number, random);
         } catch (RuntimeException | LinkageError e) {
-            throw CliException.usage("--service: " + provider.name() + " cannot generate a sample: " + e + ORGANIZATIONS_HINT, e);
+            throw CliException.usage(
+                    "--service: " + provider.name() + " cannot generate a sample: " + e + ORGANIZATIONS_HINT, e);
         }
         if (drawn.isPresent() && !drawn.get().startsWith(Service.prefix(provider.name()))) {
             throw CliException.usage("--service: a sample of " + provider.name() + " is not addressed to that service."

@@ -54,7 +54,8 @@ final class JarRollout {
 
     /** Twins share a store, which also survives the loss of the replica's data. */
     private JarStore store(String replica) {
-        return stores.computeIfAbsent(replica.replace("'", ""), name -> JarStore.of().add(jars.get(0)));
+        return stores.computeIfAbsent(
+                replica.replace("'", ""), name -> JarStore.of().add(jars.get(0)));
     }
 
     void install(String replica) {
@@ -94,7 +95,8 @@ final class JarRollout {
             List<Integer> agreed = execution
                     .position()
                     .map(versionsByPosition::get)
-                    .orElseGet(() -> List.of(versionAfterSeq.floorEntry(execution.seq()).getValue()));
+                    .orElseGet(() ->
+                            List.of(versionAfterSeq.floorEntry(execution.seq()).getValue()));
             if (!agreed.contains(execution.version())) {
                 return Optional.of(execution.replica() + " ran version " + execution.version() + " at sequence number "
                         + execution.seq() + ", but the agreed state names version " + agreed.get(0));

@@ -55,9 +55,11 @@ final class JarSeries {
 
     /** Returns {@code 1 + ReloadedMachines.COPY_COUNT} providers of a version. */
     List<ServiceProvider> providers(int version) {
-        return providers.computeIfAbsent(version, missing -> Stream.generate(jars().get(version - firstVersion())::newProvider)
-                .limit(1L + ReloadedMachines.COPY_COUNT)
-                .toList());
+        return providers.computeIfAbsent(
+                version,
+                missing -> Stream.generate(jars().get(version - firstVersion())::newProvider)
+                        .limit(1L + ReloadedMachines.COPY_COUNT)
+                        .toList());
     }
 
     /** Runs a provider without the mechanism that selects jars, so that the checks do not depend on that mechanism. */
@@ -79,7 +81,8 @@ final class JarSeries {
      */
     SimOptions withRollout(SimOptions options) {
         boolean isScheduled = options.faults().stream()
-                .anyMatch(fault -> fault.kind() == NodeFault.Kind.ACTIVATE_VERSION && fault.targetId() > firstVersion());
+                .anyMatch(
+                        fault -> fault.kind() == NodeFault.Kind.ACTIVATE_VERSION && fault.targetId() > firstVersion());
         if (jars.size() == 1 || isScheduled) {
             return options;
         }

@@ -126,8 +126,8 @@ public final class SimulatedCluster {
      */
     public static SimulatedCluster ofJars(PinnedJar... versions) {
         JarSeries series = new JarSeries(List.of(versions));
-        SimulatedCluster cluster = new SimulatedCluster(
-                () -> series.referenceMachine(series.providers(series.firstVersion()).get(0)));
+        SimulatedCluster cluster = new SimulatedCluster(() ->
+                series.referenceMachine(series.providers(series.firstVersion()).get(0)));
         cluster.jars = Optional.of(series);
         return cluster;
     }

@@ -186,7 +186,8 @@ final class UserApplication implements Application {
         public Bytes apply(Operation wrapped, State state) {
             Operation operation = unwrap(wrapped);
             Outcome outcome = Outcome.ofApply(machine, operation, state);
-            int version = versionThatRan(operation, Optional.of(DivergenceDetector.position(wrapped.payload(), operation)));
+            int version =
+                    versionThatRan(operation, Optional.of(DivergenceDetector.position(wrapped.payload(), operation)));
             Outcome trial = inUnusualLocale(() -> Outcome.ofApply(newInstance(version), operation, state));
             divergences.compare(operation, outcome, replicaName, trial, "a new instance elsewhere");
             if (correct) {
@@ -284,7 +285,12 @@ final class UserApplication implements Application {
                 if (adminOperation instanceof AdminOperation.ChangeJar change) {
                     activate(change.change().change().action().next());
                 } else {
-                    activate(((AdminOperation.ActivateService) adminOperation).change().change(), call.client(), meter);
+                    activate(
+                            ((AdminOperation.ActivateService) adminOperation)
+                                    .change()
+                                    .change(),
+                            call.client(),
+                            meter);
                 }
                 return Optional.empty();
             }
@@ -299,7 +305,8 @@ final class UserApplication implements Application {
                     batch.revokedClients(),
                     Set.of(),
                     batch.ownership());
-            rollout.ifPresent(jars -> jars.onReplayedOperation(DivergenceDetector.position(call.operation(), operation)));
+            rollout.ifPresent(
+                    jars -> jars.onReplayedOperation(DivergenceDetector.position(call.operation(), operation)));
             Outcome outcome;
             try {
                 outcome = runAndCompareCopies(operation, instance -> Outcome.ofApply(instance, operation, state));
@@ -326,7 +333,8 @@ final class UserApplication implements Application {
             if (next.version() != agreedVersion() + 1) {
                 return;
             }
-            Operation operation = activationOperation(next.service(), agreedVersion(), next.version()).withSeq(seq);
+            Operation operation = activationOperation(next.service(), agreedVersion(), next.version())
+                    .withSeq(seq);
             List<ServiceProvider> providers = settings.jars().orElseThrow().providers(next.version());
             Function<ServiceProvider, Outcome> migrate = provider -> Outcome.ofMigration(provider, operation, state);
             try {
@@ -409,7 +417,8 @@ final class UserApplication implements Application {
 
         @Override
         public List<String> findings() {
-            return Stream.concat(rollout.flatMap(JarRollout::findWrongVersion).stream(), divergences.findings().stream())
+            return Stream.concat(
+                            rollout.flatMap(JarRollout::findWrongVersion).stream(), divergences.findings().stream())
                     .toList();
         }
     }

@@ -177,7 +177,9 @@ public final class AdministratorNode implements SimNetwork.Endpoint {
         process.openSession();
         scheduleTick();
         // A genesis registers no clients.
-        for (int id = 0; proposals.isPresent() && id < world.options().initialClientCount(); id += Proposal.ACTIONS_MAX) {
+        for (int id = 0;
+                proposals.isPresent() && id < world.options().initialClientCount();
+                id += Proposal.ACTIONS_MAX) {
             registering = true;
             addTask(NodeFault.Kind.ADD_CLIENT, id);
         }
@@ -278,12 +280,14 @@ public final class AdministratorNode implements SimNetwork.Endpoint {
     /** Activates the pinned jars one at a time, up to the task's version. */
     private void activateNextJar() {
         List<JarVersion> jars = world.application().jars();
-        if (jarIndex + 1 == jars.size() || jars.get(jarIndex).version() >= tasks.element().targetId()) {
+        if (jarIndex + 1 == jars.size()
+                || jars.get(jarIndex).version() >= tasks.element().targetId()) {
             completeTask(tasks.element());
             pollForCurrentTask();
             return;
         }
-        Action.ChangeJar change = new Action.ChangeJar(jars.get(jarIndex + 1), jars.get(jarIndex).digest());
+        Action.ChangeJar change =
+                new Action.ChangeJar(jars.get(jarIndex + 1), jars.get(jarIndex).digest());
         if (proposals.isPresent()) {
             submit(proposals.get().propose(List.of(change)));
         } else {
@@ -520,7 +524,8 @@ public final class AdministratorNode implements SimNetwork.Endpoint {
     }
 
     private static Registration updatedRegistration(Registration before, PublicKey key, Rights rights, boolean active) {
-        return new Registration(before.id(), key, before.name(), rights, active, before.configuration(), before.owner());
+        return new Registration(
+                before.id(), key, before.name(), rights, active, before.configuration(), before.owner());
     }
 
     private Rights randomPermissions(Task task) {

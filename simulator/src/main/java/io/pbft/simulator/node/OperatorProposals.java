@@ -31,7 +31,11 @@ final class OperatorProposals {
         }
         Parties parties = world.options().parties();
         return propose(
-                clients.subList(after.id(), Math.max(after.id() + 1, world.options().initialClientCount())).stream()
+                clients
+                        .subList(
+                                after.id(),
+                                Math.max(after.id() + 1, world.options().initialClientCount()))
+                        .stream()
                         .limit(Proposal.ACTIONS_MAX)
                         .map(client -> new ClientRecord(
                                 client.key().publicKey(),

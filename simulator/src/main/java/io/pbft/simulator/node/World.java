@@ -157,7 +157,8 @@ public final class World {
         List<Descriptor.Replica> replicas = IntStream.range(0, replicaKeys.size())
                 .mapToObj(id -> new Descriptor.Replica("127.0.0.1", 7_000 + id, replicaKeys.get(id)))
                 .toList();
-        ClusterConfig founded = consortium.found(options.parties().organizations(), replicas, options.parameters(), genesisJars());
+        ClusterConfig founded =
+                consortium.found(options.parties().organizations(), replicas, options.parameters(), genesisJars());
         PublicKey operator = founded.charter().organizations().get(0).operatorKey();
         unclaimedSigners.put(NodeId.client(Administrators.FIRST_ID), scheme.signer(consortium.privateKey(operator)));
         return founded;

@@ -76,7 +76,9 @@ public final class RolloutScenario {
             if (operation.payload().isEmpty() || operation.payload().get(0) > '0' + version) {
                 throw new IllegalArgumentException("version " + version + " has no such operation");
             }
-            return append(state, operation.organization().orElse("") + operation.payload().toUtf8());
+            return append(
+                    state,
+                    operation.organization().orElse("") + operation.payload().toUtf8());
         }
 
         @Override

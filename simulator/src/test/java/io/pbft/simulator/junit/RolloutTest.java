@@ -24,12 +24,18 @@ class RolloutTest {
         SimResult result = SimulatedCluster.ofJars(jar(1), jar(2))
                 .operations((number, random) -> Service.prefix("log").concat(Bytes.utf8("" + (1 + number % 2))))
                 .runner("")
-                .run(SimOptions.parse(List.of("--organizations a,b,c,d --activate-version 2@100 --install-jars 0@200".split(" "))), true);
+                .run(
+                        SimOptions.parse(List.of(
+                                "--organizations a,b,c,d --activate-version 2@100 --install-jars 0@200".split(" "))),
+                        true);
 
         assertThat(result.violations()).isEmpty();
         assertThat(result.probeHits()).containsKey("halted for a missing jar");
         // Version 1 rejects the 24 operations of version 2 only until the activation.
-        assertThat(result.trace().lines().filter(line -> line.contains("refused: version 1 has")).count())
+        assertThat(result.trace()
+                        .lines()
+                        .filter(line -> line.contains("refused: version 1 has"))
+                        .count())
                 .isBetween(1L, 23L);
         assertThat(result.replyCount()).isEqualTo(48);
     }

@@ -36,8 +36,9 @@ class SimulatedOrganizationsTest {
 
         @Override
         public Bytes query(Operation operation, StateView state) {
-            return Bytes.utf8(operation.client() + " " + operation.organization().orElse("none") + " "
-                    + operation.organizations() + (operation.rights().equals(RESTRICTED) ? " restricted" : ""));
+            return Bytes.utf8(
+                    operation.client() + " " + operation.organization().orElse("none") + " " + operation.organizations()
+                            + (operation.rights().equals(RESTRICTED) ? " restricted" : ""));
         }
     }
 
@@ -91,7 +92,8 @@ class SimulatedOrganizationsTest {
                 "--restrict-client", "1=prefix:b '"));
 
         assertThat(options.parties().rightsOf(1)).isEqualTo(RESTRICTED);
-        assertThat(SimOptions.parse(List.of(options.toCommandLine().split(" ")))).isEqualTo(options);
+        assertThat(SimOptions.parse(List.of(options.toCommandLine().split(" "))))
+                .isEqualTo(options);
     }
 
     @ParameterizedTest
