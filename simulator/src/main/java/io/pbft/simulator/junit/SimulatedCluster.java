@@ -165,7 +165,7 @@ public final class SimulatedCluster {
         return this;
     }
 
-    /** Restricts a client, which then takes part in every run. Clients 0 to 2 take part too, and have all permissions by default. */
+    /** Restricts a client. Every run then has this client, and at least three clients in total. */
     public SimulatedCluster rights(int client, Rights rights) {
         parties = parties.withRights(client, rights);
         return this;
