@@ -1,5 +1,6 @@
 package io.pbft.replica;
 
+import java.util.function.BiConsumer;
 import io.pbft.checkpoint.StorageFailure;
 import io.pbft.checkpoint.store.StateStore;
 import io.pbft.crypto.Bytes;
@@ -52,6 +53,11 @@ final class OperationRunner {
 
     /** The sequence number of the current batch or query. */
     private long seq;
+
+    /** The position of the current call in its batch. */
+    private int position;
+
+    private @Nullable BiConsumer<Integer, List<StateWrite>> onWrites;
 
     OperationRunner(StateMachine stateMachine, StateStore store) {
         this(stateMachine, store, failure -> {});
@@ -116,6 +122,11 @@ final class OperationRunner {
         }
     }
 
+    /** Reports the writes of each successful call, with its position in the batch. */
+    void trackWrites(BiConsumer<Integer, List<StateWrite>> listener) {
+        onWrites = listener;
+    }
+
     /** Runs the operations of a batch in order. */
     List<Input.Result> run(Effect.Execute batch) {
         seq = batch.seq();
@@ -127,6 +138,7 @@ final class OperationRunner {
         ResultBudget.Meter budgetMeter = batch.budget().newMeter();
         OperationView.EventBudget events = new OperationView.EventBudget();
         for (Effect.OperationCall call : batch.calls()) {
+            position = results.size();
             if (call.client() >= Administrators.FIRST_ID) {
                 results.add(runAdminOperation(call, batch.budget(), budgetMeter, events));
                 continue;
@@ -275,13 +287,20 @@ final class OperationRunner {
     }
 
     private OperationView openView(int client, OperationView.EventBudget events) {
-        return new OperationView(store, true, events, settings.newGrowthMeter(client));
+        OperationView view = new OperationView(store, true, events, settings.newGrowthMeter(client));
+        if (onWrites != null) {
+            view.trackWrites();
+        }
+        return view;
     }
 
     /** Ends the view. The writes and events of a failed operation are discarded. */
     private Input.Result closeView(OperationView view, Input.Result result) {
         boolean keep = result.outcome() == Outcome.EXECUTED;
         view.end(keep);
+        if (keep && onWrites != null) {
+            onWrites.accept(position, view.writes());
+        }
         if (keep && view.sizeLimit() instanceof GrowthMeter meter) {
             settings.applyGrowth(meter);
         }

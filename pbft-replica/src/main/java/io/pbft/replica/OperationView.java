@@ -1,5 +1,6 @@
 package io.pbft.replica;
 
+import java.util.TreeMap;
 import io.pbft.checkpoint.SizeLimit;
 import io.pbft.checkpoint.State;
 import io.pbft.checkpoint.store.StateStore;
@@ -29,6 +30,7 @@ public final class OperationView implements State {
     private final List<Input.Event> events = new ArrayList<>(1);
     private final EventBudget eventBudget;
     private final @Nullable GrowthMeter growthMeter;
+    private @Nullable TreeMap<Bytes, StateWrite> writes;
     private int emittedBytes;
     private @Nullable RuntimeException storeFailure;
     private boolean ended;
@@ -90,6 +92,7 @@ public final class OperationView implements State {
     public void put(Bytes key, Bytes value) {
         requireWritable(key);
         WriteLimits.requireValue(value);
+        trackWrite(key, Optional.of(value));
         if (growthMeter != null && growthMeter.recordsWrites()) {
             growthMeter.recordWrite(key, get(key), Optional.of(value));
         }
@@ -102,10 +105,32 @@ public final class OperationView implements State {
     @Override
     public boolean delete(Bytes key) {
         requireWritable(key);
+        trackWrite(key, Optional.empty());
         if (growthMeter != null && growthMeter.recordsWrites()) {
             growthMeter.recordWrite(key, get(key), Optional.empty());
         }
         return accessStore(() -> state.delete(key));
+    }
+
+    /** Starts to collect the {@link #writes}, which costs a lookup for each key. */
+    void trackWrites() {
+        writes = new TreeMap<>();
+    }
+
+    private void trackWrite(Bytes key, Optional<Bytes> value) {
+        if (writes != null) {
+            StateWrite earlier = writes.get(key);
+            writes.put(key, new StateWrite(key, earlier == null ? get(key) : earlier.before(), value));
+        }
+    }
+
+    /** Returns the tracked writes in key order, except for keys that are absent both before and after them. */
+    List<StateWrite> writes() {
+        return writes == null
+                ? List.of()
+                : writes.values().stream()
+                        .filter(write -> write.before().isPresent() || write.after().isPresent())
+                        .toList();
     }
 
     @Override

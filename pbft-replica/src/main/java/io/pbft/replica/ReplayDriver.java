@@ -1,5 +1,8 @@
 package io.pbft.replica;
 
+import java.util.HashMap;
+import java.util.ArrayList;
+import io.pbft.protocol.membership.Registration;
 import io.pbft.checkpoint.store.StateStore;
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Digest;
@@ -37,6 +40,14 @@ public final class ReplayDriver {
     private final Effects effects = new Effects();
     private int checkpointsInFlight;
 
+    /** The facts about one outcome that the ledger does not record. */
+    public record Details(Bytes result, Optional<Registration> caller, List<StateWrite> writes) {}
+
+    private boolean tracksDetails;
+    private final Map<Integer, List<StateWrite>> writesByCall = new HashMap<>();
+    private final Map<Integer, Registration> callers = new HashMap<>();
+    private final List<Details> details = new ArrayList<>();
+
     /** Continues from the store's durable checkpoint, which must be the base of {@code era} or belong to that era. */
     public ReplayDriver(ClusterConfig genesis, ClusterConfig era, StateStore store, StateMachine stateMachine) {
         int clients = era.administrators().exist() ? 0 : era.clients().size();
@@ -61,6 +72,14 @@ public final class ReplayDriver {
 
     /** Executes the next sequence number, and returns the entry that a replica would add to its ledger. */
     public Optional<LedgerEntry> execute(Digest digest, Batch batch) {
+        writesByCall.clear();
+        callers.clear();
+        details.clear();
+        if (tracksDetails) {
+            batch.requests().stream()
+                    .flatMap(request -> state.registry.registration(request.statement().client()).stream())
+                    .forEach(caller -> callers.put(caller.id(), caller));
+        }
         execution.replayNextBatch(digest, batch, effects);
         for (Effect effect : effects.drain()) {
             if (effect instanceof Effect.Execute call) {
@@ -68,6 +87,32 @@ public final class ReplayDriver {
             }
         }
         return applyEffects();
+    }
+
+    /** Collects the {@link #details} of each batch from now on. */
+    public void trackDetails() {
+        tracksDetails = true;
+        operationRunner.trackWrites(writesByCall::put);
+    }
+
+    /** Returns the details of the last batch, in the order of its entry's outcomes. */
+    public List<Details> details() {
+        return List.copyOf(details);
+    }
+
+    /** Replies follow the order of the calls, except that rejected operations and those of the registry have no call. */
+    private void collectDetails(List<Effect.UnsignedReply> replies) {
+        int call = execution.quotaCallCount();
+        for (Effect.UnsignedReply reply : replies) {
+            boolean wasRun = switch (reply.outcome()) {
+                case EXECUTED, FAILED, RESULTS_FULL -> true;
+                case SESSION_EXPIRED, SESSION_IN_FUTURE, OUT_OF_WINDOW -> false;
+            };
+            details.add(new Details(
+                    reply.result(),
+                    Optional.ofNullable(callers.get(reply.client())),
+                    wasRun ? writesByCall.getOrDefault(call++, List.of()) : List.of()));
+        }
     }
 
     /** Takes a checkpoint at the last executed sequence number, as replicas do while they recover from a divergence. */
@@ -81,6 +126,8 @@ public final class ReplayDriver {
         for (Effect effect : effects.drain()) {
             if (effect instanceof Effect.AppendLedger append) {
                 entry = Optional.of(append.entry());
+            } else if (tracksDetails && effect instanceof Effect.SendReplies replies) {
+                collectDetails(replies.replies());
             } else if (effect instanceof Effect.TakeSnapshot snapshot) {
                 takeCheckpoint(snapshot.seq(), snapshot.systemChanges());
             }

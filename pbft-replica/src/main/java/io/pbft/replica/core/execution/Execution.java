@@ -106,6 +106,11 @@ public final class Execution {
         return runningBatch == null ? 0 : runningBatch.seq();
     }
 
+    /** Returns the number of leading calls of the last batch that apply quotas, and that have no reply. */
+    public int quotaCallCount() {
+        return quotaCallCount;
+    }
+
     public long executedOperations() {
         return executedOperations;
     }

@@ -177,6 +177,10 @@ public final class Registry {
         return !hasAdministrators() || (key != null && key.equals(activeKey(id)));
     }
 
+    public Optional<Registration> registration(int id) {
+        return Optional.ofNullable(registrations.get(id));
+    }
+
     public Rights permissions(int id) {
         Registration found = registrations.get(id);
         return found == null ? Rights.ALL : found.rights();

@@ -76,10 +76,22 @@ public sealed interface LedgerProof {
         }
     }
 
-    /** Proves the value or the absence of a key in the state at {@code head}. */
-    record Key(CheckpointCertificate head, KeyPath path) implements LedgerProof {
+    /**
+     * Proves the value or the absence of a key in the state at {@code head}.
+     *
+     * @param related the other entries that are needed to interpret the key, if its service encodes its data
+     */
+    record Key(CheckpointCertificate head, KeyPath path, List<KeyPath> related) implements LedgerProof {
         public Key {
-            require(path.root().equals(head.state()), "the path of the key does not lead to the certified state");
+            related = List.copyOf(related);
+            require(
+                    path.root().equals(head.state())
+                            && related.stream().allMatch(other -> other.root().equals(head.state())),
+                    "the path of the key does not lead to the certified state");
+        }
+
+        public Key(CheckpointCertificate head, KeyPath path) {
+            this(head, path, List.of());
         }
     }
 

@@ -25,6 +25,9 @@ final class ProofCodec {
     private static final int CONSISTENCY = 2;
     private static final int KEY = 3;
     private static final int FORK = 4;
+    private static final int ENCODED_KEY = 5;
+
+    private static final int RELATED_KEYS_MAX = 16;
 
     private ProofCodec() {}
 
@@ -44,8 +47,9 @@ final class ProofCodec {
             out.bytes(HeadFrames.encode(consistency.older()));
             putNextEntry(out, consistency.next());
         } else if (proof instanceof LedgerProof.Key key) {
-            out.u8(KEY);
+            out.u8(key.related().isEmpty() ? KEY : ENCODED_KEY);
             key.path().put(out);
+            key.related().forEach(path -> path.put(out));
         } else if (proof instanceof Fork fork) {
             out.u8(FORK);
             out.bytes(HeadFrames.encode(fork.shorter()));
@@ -87,10 +91,19 @@ final class ProofCodec {
             case CONSISTENCY -> new Consistency(head, readHead(in), readNextEntry(in));
             case KEY -> new LedgerProof.Key(head, KeyPath.read(in));
             case FORK -> new Fork(head, readHead(in), readNextEntry(in));
-            default -> throw in.malformed(Reason.UNKNOWN_CODE, "kind", INCLUSION + " to " + FORK, kind);
+            case ENCODED_KEY -> new LedgerProof.Key(head, KeyPath.read(in), readRelatedKeys(in));
+            default -> throw in.malformed(Reason.UNKNOWN_CODE, "kind", INCLUSION + " to " + ENCODED_KEY, kind);
         };
         in.requireEnd();
         return proof;
+    }
+
+    private static List<KeyPath> readRelatedKeys(WireReader in) {
+        List<KeyPath> related = new ArrayList<>();
+        do {
+            related.add(KeyPath.read(in));
+        } while (in.remaining() > 0 && related.size() < RELATED_KEYS_MAX);
+        return related;
     }
 
     private static CheckpointCertificate readHead(WireReader in) {

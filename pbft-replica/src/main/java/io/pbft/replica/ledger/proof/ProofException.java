@@ -4,7 +4,7 @@ package io.pbft.replica.ledger.proof;
 public final class ProofException extends RuntimeException {
     private static final long serialVersionUID = 1L;
 
-    ProofException(String reason) {
+    public ProofException(String reason) {
         super(reason);
     }
 

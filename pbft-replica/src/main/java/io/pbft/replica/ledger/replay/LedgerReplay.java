@@ -1,8 +1,10 @@
 package io.pbft.replica.ledger.replay;
 
+import java.util.function.BiConsumer;
+import java.util.function.Function;
+import java.util.stream.IntStream;
 import io.pbft.checkpoint.durable.LmdbStateStore;
 import io.pbft.checkpoint.store.StateStore;
-import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Digest;
 import io.pbft.crypto.SignatureScheme;
 import io.pbft.protocol.ClusterConfig;
@@ -11,7 +13,6 @@ import io.pbft.protocol.ledger.LedgerEntry;
 import io.pbft.protocol.ledger.LedgerHead;
 import io.pbft.protocol.message.Batch;
 import io.pbft.protocol.message.CheckpointCertificate;
-import io.pbft.protocol.message.StateNodes;
 import io.pbft.protocol.service.JarVersion;
 import io.pbft.replica.ReplayDriver;
 import io.pbft.replica.StateMachine;
@@ -22,8 +23,6 @@ import io.pbft.replica.ledger.LedgerBody;
 import io.pbft.replica.ledger.LedgerReader;
 import io.pbft.replica.ledger.LedgerScan;
 import io.pbft.replica.ledger.LedgerSource;
-import io.pbft.replica.ledger.proof.LedgerProof;
-import io.pbft.replica.ledger.proof.LedgerProver;
 import io.pbft.replica.service.MissingJarError;
 import java.nio.file.Path;
 import java.util.List;
@@ -45,7 +44,7 @@ import org.slf4j.LoggerFactory;
  * Executes the entries of a ledger on a state on disk, and compares each outcome root, the state root at each era
  * boundary and the state root of each given head. It continues from the state's last checkpoint after a restart.
  *
- * <p>One thread owns the replay. Other threads may call only {@link #proveKey}, {@link #missingJar} and {@link #stop}.
+ * <p>One thread owns the replay. Other threads may call only {@link #read}, {@link #missingJar} and {@link #stop}.
  */
 public final class LedgerReplay implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(LedgerReplay.class);
@@ -58,7 +57,7 @@ public final class LedgerReplay implements AutoCloseable {
     private static final long JAR_POLL_MILLIS = 250;
 
     /** A restored cluster starts far above this sequence number, which null requests alone never reach. */
-    private static final long FIRST_SEQ_MAX = 1L << 32;
+    public static final long FIRST_SEQ_MAX = 1L << 32;
 
     private static final String BACKUP_ADVICE = ". Pass --backup with a backup that was taken after the ledger began";
 
@@ -107,6 +106,7 @@ public final class LedgerReplay implements AutoCloseable {
     private long nextEntry;
     private long releasedSeq;
     private volatile boolean stopped;
+    private @Nullable BiConsumer<IndexRecord, List<ExecutedOperation>> observer;
     private boolean waitsForJars;
     private volatile Optional<String> missingJar = Optional.empty();
 
@@ -167,6 +167,18 @@ public final class LedgerReplay implements AutoCloseable {
         return !Thread.currentThread().isInterrupted();
     }
 
+    /** Passes the operations of each entry to {@code listener} once their outcomes have matched. Call it before {@link #advanceTo}. */
+    public void observe(BiConsumer<IndexRecord, List<ExecutedOperation>> listener) {
+        observer = listener;
+    }
+
+    private static List<ExecutedOperation> combine(List<LedgerBody.Operation> operations, List<ReplayDriver.Details> details) {
+        return IntStream.range(0, operations.size())
+                .mapToObj(i -> new ExecutedOperation(
+                        operations.get(i), details.get(i).result(), details.get(i).caller(), details.get(i).writes()))
+                .toList();
+    }
+
     /**
      * Executes everything up to a verified head, and compares its state root.
      *
@@ -191,6 +203,9 @@ public final class LedgerReplay implements AutoCloseable {
                         body.operations(record));
             }
             nextEntry++;
+            if (observer != null && driver != null) {
+                observer.accept(record, combine(body.operations(record), driver.details()));
+            }
             progress.accept(record);
         });
         executeNullRequests(head.seq(), lastEra);
@@ -259,6 +274,9 @@ public final class LedgerReplay implements AutoCloseable {
             }
             driver = new ReplayDriver(genesis, era, store, stateMachine);
             driver.setJarWaiter(this::awaitJar);
+            if (observer != null) {
+                driver.trackDetails();
+            }
         }
         return driver;
     }
@@ -322,18 +340,13 @@ public final class LedgerReplay implements AutoCloseable {
         }
     }
 
-    /** Proves a key at {@link #reproducedHead}. The owner creates the proof between two batches. Thread-safe. */
-    public CompletableFuture<LedgerProof.Key> proveKey(Bytes key) {
+    /** Reads the state at {@link #reproducedHead}. The owner runs the function between two batches. Thread-safe. */
+    public <T> CompletableFuture<T> read(Function<CertifiedState, T> function) {
         if (tasks.size() >= WAITING_TASKS_MAX) {
             return CompletableFuture.failedFuture(new RejectedExecutionException("too many requests are waiting"));
         }
         return CompletableFuture.supplyAsync(
-                () -> {
-                    CheckpointCertificate head = reproducedHead.orElseThrow();
-                    return LedgerProver.key(
-                            head, key, path -> store.node(head.seq(), path).map(StateNodes.Node::content));
-                },
-                tasks::add);
+                () -> function.apply(new CertifiedState(reproducedHead.orElseThrow(), store)), tasks::add);
     }
 
     /** Makes {@link #advanceTo} fail before its next batch. Thread-safe. */

@@ -70,7 +70,7 @@ final class StoreMetadata {
                 .orElseGet(() -> new StoreMetadata(hasIndex));
     }
 
-    private static StoreMetadata decode(Bytes encoded, boolean hasIndex) {
+    static StoreMetadata decode(Bytes encoded, boolean hasIndex) {
         WireReader in = new WireReader(encoded);
         StoreMetadata meta = new StoreMetadata(hasIndex);
         meta.revision = in.i64("revision");
