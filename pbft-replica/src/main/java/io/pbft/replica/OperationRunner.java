@@ -1,6 +1,5 @@
 package io.pbft.replica;
 
-import java.util.function.BiConsumer;
 import io.pbft.checkpoint.StorageFailure;
 import io.pbft.checkpoint.store.StateStore;
 import io.pbft.crypto.Bytes;
@@ -25,6 +24,7 @@ import io.pbft.replica.timer.TimerAdministration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Set;
+import java.util.function.BiConsumer;
 import java.util.function.Consumer;
 import java.util.function.Predicate;
 import java.util.function.Supplier;

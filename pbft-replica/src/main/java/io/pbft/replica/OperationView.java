@@ -1,6 +1,5 @@
 package io.pbft.replica;
 
-import java.util.TreeMap;
 import io.pbft.checkpoint.SizeLimit;
 import io.pbft.checkpoint.State;
 import io.pbft.checkpoint.store.StateStore;
@@ -10,6 +9,7 @@ import io.pbft.replica.core.Input;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
+import java.util.TreeMap;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
@@ -129,7 +129,8 @@ public final class OperationView implements State {
         return writes == null
                 ? List.of()
                 : writes.values().stream()
-                        .filter(write -> write.before().isPresent() || write.after().isPresent())
+                        .filter(write ->
+                                write.before().isPresent() || write.after().isPresent())
                         .toList();
     }
 

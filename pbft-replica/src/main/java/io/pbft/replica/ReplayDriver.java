@@ -1,13 +1,11 @@
 package io.pbft.replica;
 
-import java.util.HashMap;
-import java.util.ArrayList;
-import io.pbft.protocol.membership.Registration;
 import io.pbft.checkpoint.store.StateStore;
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Digest;
 import io.pbft.protocol.ClusterConfig;
 import io.pbft.protocol.ledger.LedgerEntry;
+import io.pbft.protocol.membership.Registration;
 import io.pbft.protocol.message.Batch;
 import io.pbft.protocol.message.CheckpointCertificate;
 import io.pbft.protocol.service.JarVersion;
@@ -22,6 +20,8 @@ import io.pbft.replica.core.execution.Execution;
 import io.pbft.replica.core.execution.Replies;
 import io.pbft.replica.core.state.ReplicaState;
 import io.pbft.replica.service.MissingJarError;
+import java.util.ArrayList;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -77,7 +77,8 @@ public final class ReplayDriver {
         details.clear();
         if (tracksDetails) {
             batch.requests().stream()
-                    .flatMap(request -> state.registry.registration(request.statement().client()).stream())
+                    .flatMap(request ->
+                            state.registry.registration(request.statement().client()).stream())
                     .forEach(caller -> callers.put(caller.id(), caller));
         }
         execution.replayNextBatch(digest, batch, effects);

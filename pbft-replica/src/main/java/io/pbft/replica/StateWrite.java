@@ -3,5 +3,5 @@ package io.pbft.replica;
 import io.pbft.crypto.Bytes;
 import java.util.Optional;
 
-/** The values of a key before and after an operation that wrote it. A value is empty if the key is absent. Not part of the API. */
+/** Internal. The values of a key before and after an operation that wrote it. A value is empty if the key is absent. */
 public record StateWrite(Bytes key, Optional<Bytes> before, Optional<Bytes> after) {}

@@ -1,15 +1,16 @@
 package io.pbft.cli.backup;
 
 import com.fasterxml.jackson.databind.node.ObjectNode;
+import io.pbft.cli.history.OperationText;
+import io.pbft.cli.history.ProvenKey;
 import io.pbft.cli.support.Json;
-import io.pbft.cli.support.KvText;
+import io.pbft.cli.text.Literal;
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Ed25519;
 import io.pbft.protocol.ClusterConfig;
 import io.pbft.protocol.ReplyLeaf;
 import io.pbft.protocol.ledger.LedgerHead;
 import io.pbft.protocol.message.CheckpointCertificate;
-import io.pbft.protocol.service.Service;
 import io.pbft.replica.ledger.HeadFrames;
 import io.pbft.replica.ledger.proof.LedgerProof;
 import io.pbft.replica.ledger.proof.ProofException;
@@ -47,7 +48,7 @@ final class ProofCheck {
         if (proof instanceof LedgerProof.Inclusion inclusion) {
             describe(inclusion);
         } else if (proof instanceof LedgerProof.Key key) {
-            describeKey(key.path().key(), key.path().value());
+            describeKey(ProvenKey.of(key), key.path().key());
         } else if (proof instanceof LedgerProof.Consistency consistency) {
             document.put("kind", "consistency");
             describeHead("older", "Older head", consistency.older());
@@ -88,25 +89,25 @@ final class ProofCheck {
                 .put("operationHex", proof.operation().toHex())
                 .put("resultHex", proof.result().toHex());
         lines.add("Entry " + proof.entryPath().index() + " records that client " + leaf.client() + " requested: "
-                + KvText.operation(proof.operation()));
+                + OperationText.operation(leaf.client(), proof.operation()));
         lines.add("It was ordered at sequence number " + leaf.seq() + ", at the agreed time "
                 + Instant.ofEpochMilli(leaf.timeMillis()) + ", and the result was: "
-                + VerifyCommand.describeResult(leaf.outcome(), proof.result()));
+                + OperationText.result(leaf.client(), proof.operation(), leaf.outcome(), proof.result()));
     }
 
-    /** Names the service of a key, so that its entry cannot be mistaken for one of the key-value service. */
-    private void describeKey(Bytes key, Optional<Bytes> value) {
-        document.put("kind", "key").put("keyHex", key.toHex()).put("present", value.isPresent());
-        value.ifPresent(present -> document.put("valueHex", present.toHex()));
-        Bytes inService = Service.withoutPrefix(key);
-        String service = inService.equals(key)
-                ? ""
-                : " of the service "
-                        + key.slice(2, key.size() - inService.size()).toUtf8();
-        // Anyone can prove the absence of a key that only looks like the expected one.
-        String hex = inService.toUtf8().matches("[!-~]*") ? "" : " (hexadecimal " + inService.toHex() + ")";
-        lines.add("At this head, the key " + Json.quote(inService) + hex + service
-                + (value.isPresent() ? " is present." : " is absent."));
-        value.ifPresent(present -> lines.add("Value: " + Json.quote(present)));
+    /** A decoded key has its own kind, so that a script cannot mistake a stored entry of the same name for it. */
+    private void describeKey(ProvenKey proven, Bytes storedKey) {
+        if (proven.decoded()) {
+            document.put("kind", proven.service() + "Key")
+                    .put("keyHex", proven.key().toHex());
+        } else {
+            document.put("kind", "key").put("keyHex", storedKey.toHex());
+        }
+        document.put("present", proven.value().isPresent());
+        lines.add(proven.describe());
+        proven.value().ifPresent(value -> {
+            document.put("valueHex", value.toHex());
+            lines.add("Value: " + Literal.of(value));
+        });
     }
 }

@@ -4,6 +4,7 @@ import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.pbft.cli.cluster.HeadFile;
 import io.pbft.cli.cluster.KnownEras;
 import io.pbft.cli.cluster.ReceiptProofFile;
+import io.pbft.cli.history.OperationText;
 import io.pbft.cli.support.CliException;
 import io.pbft.cli.support.Exit;
 import io.pbft.cli.support.InputFile;
@@ -163,20 +164,25 @@ public final class VerifyCommand implements Callable<Integer> {
         Receipt receipt = Receipt.decode(content);
         List<Integer> signed = new ArrayList<>();
         receipt.trees().forEach(tree -> tree.signatories().forEach(by -> signed.add(by.replica())));
-        String operation = KvText.operation(receipt.operation());
-        String result = describeResult(receipt.leaf().outcome(), receipt.result());
-        document.put("client", receipt.leaf().client());
+        int client = receipt.leaf().client();
+        String operation = OperationText.operation(client, receipt.operation());
+        String result =
+                OperationText.result(client, receipt.operation(), receipt.leaf().outcome(), receipt.result());
+        document.put("client", client);
         document.put("seq", receipt.leaf().seq());
         document.put("timeMillis", receipt.leaf().timeMillis());
-        document.put("operation", operation);
+        // The released text fields can be ambiguous, so each has an exact counterpart.
+        document.put("operation", KvText.operation(receipt.operation()));
+        document.put("operationHex", receipt.operation().toHex());
         document.put("outcome", receipt.leaf().outcome().name());
-        document.put("result", result);
+        document.put("result", releasedResultText(receipt.leaf().outcome(), receipt.result()));
+        document.put("resultHex", receipt.result().toHex());
         signed.forEach(document.putArray("replicas")::add);
         return new VerificationResult(
                 true,
                 List.of(
                         "The receipt is valid.",
-                        "Client " + receipt.leaf().client() + " requested: " + operation,
+                        "Client " + client + " requested: " + operation,
                         "It was ordered at sequence number " + receipt.leaf().seq() + ", at the agreed time "
                                 + Instant.ofEpochMilli(receipt.leaf().timeMillis()) + ", and the result was: " + result,
                         "Replicas " + signed + " signed the result. Signatures from "
@@ -227,7 +233,7 @@ public final class VerifyCommand implements Callable<Integer> {
         return statement.toString();
     }
 
-    static String describeResult(Outcome outcome, Bytes payload) {
+    private static String releasedResultText(Outcome outcome, Bytes payload) {
         if (outcome != Outcome.EXECUTED) {
             return outcome + " " + Json.quote(payload);
         }

@@ -113,7 +113,7 @@ final class BlameCommand implements Callable<Integer> {
                 document.put("commonEntries", common);
                 lines.add("The copies have the first " + common + " entries in common.");
             } catch (LedgerException | UncheckedIOException e) {
-                lines.add("The first difference is unknown: " + e.getMessage());
+                lines.add("The first difference is unknown: " + TerminalText.escapeLine("" + e.getMessage()));
             }
         }
         if (analysis.evidence().isEmpty()) {

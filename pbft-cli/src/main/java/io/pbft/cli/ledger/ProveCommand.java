@@ -1,16 +1,18 @@
 package io.pbft.cli.ledger;
 
+import com.fasterxml.jackson.databind.ObjectMapper;
 import io.pbft.cli.cluster.HeadFile;
+import io.pbft.cli.history.ProvenKey;
 import io.pbft.cli.support.CliException;
 import io.pbft.cli.support.Exit;
 import io.pbft.cli.support.InputFile;
 import io.pbft.cli.text.Encoding;
+import io.pbft.cli.text.Literal;
 import io.pbft.cli.text.TerminalText;
 import io.pbft.client.Receipt;
 import io.pbft.crypto.Bytes;
 import io.pbft.protocol.Era;
 import io.pbft.protocol.Limits;
-import io.pbft.protocol.service.Service;
 import io.pbft.replica.ledger.LedgerException;
 import io.pbft.replica.ledger.LedgerReader;
 import io.pbft.replica.ledger.LedgerSource;
@@ -21,9 +23,12 @@ import io.pbft.replica.ledger.proof.ProofFile;
 import java.io.ByteArrayInputStream;
 import java.io.IOException;
 import java.io.InputStream;
+import java.io.PrintWriter;
 import java.io.UncheckedIOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.Callable;
 import picocli.CommandLine.Command;
@@ -72,7 +77,8 @@ final class ProveCommand implements Callable<Integer> {
     @Option(
             names = "--service",
             paramLabel = "NAME",
-            description = "The named service that stores the key (default: the unnamed service).")
+            description = "The service that has the key, such as etcd, zookeeper or your own (default: the unnamed"
+                    + " key-value service).")
     private Optional<String> service = Optional.empty();
 
     @Option(
@@ -109,15 +115,17 @@ final class ProveCommand implements Callable<Integer> {
         LedgerProver prover = new LedgerProver(source);
         try {
             LedgerProof proof = keyText.isPresent()
-                    ? fetchKeyProof(source, key(keyText.get()))
+                    ? proveKey(source, keyText.get())
                     : receiptFile.isPresent()
                             ? proveInclusion(prover, new InputFile(receiptFile.get()))
                             : prover.consistency(HeadFile.read(olderHeadFile.orElseThrow()));
             NewFile.write(out, file -> prover.write(proof, fromEra, file));
-            spec.commandLine()
-                    .getOut()
-                    .println("Wrote " + out + " for the head at sequence number "
-                            + proof.head().seq() + ".");
+            PrintWriter report = spec.commandLine().getOut();
+            report.println("Wrote " + out + " for the head at sequence number "
+                    + proof.head().seq() + ".");
+            if (proof instanceof LedgerProof.Key key) {
+                report.println(ProvenKey.of(key).describe());
+            }
             return Exit.OK;
         } catch (ProofException | LedgerException e) {
             throw CliException.failed(
@@ -138,36 +146,66 @@ final class ProveCommand implements Callable<Integer> {
         }
     }
 
-    private Bytes key(String text) {
+    /** Requests the proof without its history, so that the response is bounded. The history comes from the files. */
+    private LedgerProof proveKey(LedgerSource source, String text) {
+        String name = service.orElse("");
+        Bytes key;
+        Bytes stored;
         try {
-            Bytes prefix = service.map(Service::prefix).orElse(Bytes.EMPTY);
-            Bytes key = encoding.decode(text);
-            CliException.checkRange("the size of --key", key.size(), 1, Limits.KEY_BYTES_MAX - prefix.size());
-            return prefix.concat(key);
+            key = encoding.decode(text);
+            stored = ProvenKey.storedKey(name, key);
+            CliException.checkRange(
+                    "the size of --key", key.size(), 1, Limits.KEY_BYTES_MAX - stored.size() + key.size());
         } catch (IllegalArgumentException e) {
             throw CliException.usage("invalid --key or --service: " + e.getMessage(), e);
         }
-    }
-
-    /** Requests the proof without its history, so that the response is bounded. The history comes from the files. */
-    private LedgerProof fetchKeyProof(LedgerSource source, Bytes key) {
-        String route = "proof/key?hex=" + key.toHex() + "&fromEra=" + Era.NUMBER_MAX;
+        String query = "key?hex=" + key.toHex() + "&service=" + name;
         Bytes response = Files.isDirectory(Path.of(location))
                 ? Bytes.EMPTY
-                : LedgerReader.await(source.read(route, 0, LedgerSource.READ_BYTES_MAX));
+                : fetch(source, "proof/" + query + "&fromEra=" + Era.NUMBER_MAX);
         if (response.isEmpty()) {
             throw CliException.usage(
                     "cannot prove a key, because " + source + " has no state. Pass the URL of an observer");
         }
+        if (!(readProof(response) instanceof LedgerProof.Key proof)
+                || !proof.path().key().equals(stored)
+                || ProvenKey.of(proof).decoded() != ProvenKey.encodesKeys(name)) {
+            throw CliException.failed(
+                    source + " sent a proof that is not about this key. Upgrade that observer, or try a different one");
+        }
+        if (service.isEmpty() && proof.path().value().isEmpty()) {
+            requireAbsentElsewhere(key, fetch(source, query));
+        }
+        return proof;
+    }
+
+    /** An absence is rarely the statement that a user wants if they have only forgotten {@code --service}. */
+    private static void requireAbsentElsewhere(Bytes key, Bytes lookup) {
+        List<String> services = new ArrayList<>();
         try {
-            if (ProofFile.readUnverified(new ByteArrayInputStream(response.toByteArray()))
-                            instanceof LedgerProof.Key proof
-                    && proof.path().key().equals(key)) {
-                return proof;
-            }
+            new ObjectMapper()
+                    .readTree(lookup.toByteArray())
+                    .path("presentIn")
+                    .forEach(name -> services.add(Literal.of(name.asText())));
+        } catch (IOException e) {
+            throw new UncheckedIOException("the observer's response about the key is not JSON", e);
+        }
+        if (!services.isEmpty()) {
+            throw CliException.usage("the key " + Literal.of(key) + " is absent from the unnamed service, but present"
+                    + " in " + String.join(" and ", services) + ". Pass --service NAME to prove its value, or"
+                    + " --service '' to prove that absence");
+        }
+    }
+
+    private static Bytes fetch(LedgerSource source, String route) {
+        return LedgerReader.await(source.read(route, 0, LedgerSource.READ_BYTES_MAX));
+    }
+
+    private static LedgerProof readProof(Bytes file) {
+        try {
+            return ProofFile.readUnverified(new ByteArrayInputStream(file.toByteArray()));
         } catch (IOException e) {
             throw new UncheckedIOException(e);
         }
-        throw CliException.failed(source + " sent a proof that is not about this key. Try a different observer");
     }
 }

@@ -13,13 +13,9 @@ import io.pbft.replica.ledger.HeadFrames;
 import io.pbft.replica.ledger.LedgerReader;
 import io.pbft.replica.ledger.LedgerSource;
 import io.pbft.replica.ledger.replay.LedgerReplay;
-import io.pbft.replica.server.disk.BackupFile;
-import java.io.IOException;
 import java.io.PrintWriter;
-import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.concurrent.Callable;
-import java.util.function.Consumer;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Model.CommandSpec;
@@ -63,18 +59,11 @@ final class ReplayCommand implements Callable<Integer> {
         SignatureScheme scheme = Ed25519.accelerated();
         ClusterConfig genesis = ledger.genesis(scheme);
         LedgerSource source = ledger.source();
-        Path temporary;
-        try {
-            temporary = Files.createTempDirectory(workDirectory, "pbft-replay-");
-        } catch (IOException e) {
-            throw CliException.usage(
-                    "--work-dir: cannot write to " + workDirectory + ". Specify an existing, writable directory", e);
-        }
+        Path temporary = ReplayOptions.createTemporaryDirectory(workDirectory);
         try {
             return LedgerOptions.reportFailures(() -> replay(source, genesis, scheme, temporary.resolve("replay")));
         } catch (LedgerReplay.ReplayException e) {
-            String message = (e.isMismatch() ? "cannot reproduce" : "cannot check") + " the history: " + e.getMessage();
-            throw e.getCause() == null ? CliException.failed(message) : CliException.usage(message, e);
+            throw ReplayOptions.failure(e);
         } finally {
             Directories.delete(temporary);
         }
@@ -85,14 +74,7 @@ final class ReplayCommand implements Callable<Integer> {
         CheckpointCertificate head =
                 ledger.verifiedHead(reader, genesis, scheme).certificate();
         long size = HeadFrames.tree(head).size();
-        Consumer<BackupFile.Header> checkBackup = backup -> {
-            if (backup.checkpoint().seq() > head.seq()) {
-                throw new BackupFile.InvalidBackupException("it is newer than this copy of the ledger");
-            }
-            long era = backup.cluster().era().number();
-            BackupFile.requireCertified(backup, LedgerReader.await(reader.newestEra(genesis, scheme, era)));
-        };
-        try (LedgerReplay replay = replayOptions.open(source, genesis, directory, checkBackup)) {
+        try (LedgerReplay replay = replayOptions.openBefore(head, source, genesis, directory)) {
             long first = replay.nextEntry();
             long firstSeq = replay.executedSeq();
             long pruned = LedgerReader.await(reader.pruned());

@@ -6,6 +6,8 @@ import io.pbft.cli.support.CliException;
 import io.pbft.cli.support.InputFile;
 import io.pbft.crypto.Ed25519;
 import io.pbft.protocol.ClusterConfig;
+import io.pbft.protocol.message.CheckpointCertificate;
+import io.pbft.replica.ledger.LedgerReader;
 import io.pbft.replica.ledger.LedgerSource;
 import io.pbft.replica.ledger.replay.LedgerReplay;
 import io.pbft.replica.ledger.replay.ReplayBackup;
@@ -13,6 +15,7 @@ import io.pbft.replica.server.disk.BackupFile;
 import io.pbft.replica.service.Services;
 import java.io.IOException;
 import java.io.InputStream;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Optional;
@@ -51,5 +54,32 @@ public final class ReplayOptions {
             }
         });
         return new LedgerReplay(source, genesis, Ed25519.accelerated(), services, directory);
+    }
+
+    /** Opens a replay whose backup, if there is one, the ledger's replicas have certified before {@code head}. */
+    LedgerReplay openBefore(CheckpointCertificate head, LedgerSource source, ClusterConfig genesis, Path directory) {
+        return open(source, genesis, directory, backup -> {
+            if (backup.checkpoint().seq() > head.seq()) {
+                throw new BackupFile.InvalidBackupException("it is newer than this copy of the ledger");
+            }
+            long era = backup.cluster().era().number();
+            BackupFile.requireCertified(
+                    backup,
+                    LedgerReader.await(new LedgerReader(source).newestEra(genesis, Ed25519.accelerated(), era)));
+        });
+    }
+
+    static Path createTemporaryDirectory(Path workDirectory) {
+        try {
+            return Files.createTempDirectory(workDirectory, "pbft-replay-");
+        } catch (IOException e) {
+            throw CliException.usage(
+                    "--work-dir: cannot write to " + workDirectory + ". Specify an existing, writable directory", e);
+        }
+    }
+
+    static CliException failure(LedgerReplay.ReplayException e) {
+        String message = (e.isMismatch() ? "cannot reproduce" : "cannot check") + " the history: " + e.getMessage();
+        return e.getCause() == null ? CliException.failed(message) : CliException.usage(message, e);
     }
 }

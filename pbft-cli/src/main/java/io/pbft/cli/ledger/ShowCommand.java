@@ -1,28 +1,24 @@
 package io.pbft.cli.ledger;
 
-import com.fasterxml.jackson.databind.node.ObjectNode;
+import io.pbft.cli.history.OperationDescriber;
+import io.pbft.cli.ledger.OperationListing.Format;
 import io.pbft.cli.support.CliException;
 import io.pbft.cli.support.Exit;
-import io.pbft.cli.support.Json;
-import io.pbft.cli.text.ArgumentBytes;
-import io.pbft.cli.text.TerminalText;
-import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Ed25519;
 import io.pbft.crypto.SignatureScheme;
 import io.pbft.protocol.ClusterConfig;
-import io.pbft.protocol.ReplyLeaf;
 import io.pbft.protocol.ledger.LedgerHead;
-import io.pbft.replica.ledger.LedgerBody;
 import io.pbft.replica.ledger.LedgerReader;
 import io.pbft.replica.ledger.LedgerScan;
+import io.pbft.replica.ledger.LedgerSource;
 import java.io.PrintWriter;
+import java.nio.file.Path;
 import java.time.DateTimeException;
-import java.time.Instant;
 import java.time.OffsetDateTime;
 import java.util.Optional;
 import java.util.concurrent.Callable;
 import java.util.concurrent.CancellationException;
-import java.util.function.Predicate;
+import java.util.stream.Stream;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Model.CommandSpec;
@@ -35,13 +31,15 @@ import picocli.CommandLine.Spec;
         description = {
             "List the operations with their clients and times, in execution order.",
             "Each operation is verified against the certified head before it is printed. Requests that the replicas"
-                    + " ordered but skipped, such as duplicates, are not listed. A client's name is shown if it was"
-                    + " registered within the selected range."
+                    + " ordered but skipped, such as duplicates, are not listed. The ledger has neither results nor"
+                    + " the keys that your own service changes, so these need a replay with its jars. Notes on standard"
+                    + " error name anything that the list omits."
         },
         footer = {
             "Examples:",
             "  pbft ledger show copy --genesis genesis.json --key greeting",
-            "  pbft ledger show copy --genesis genesis.json --client 3 --since 2026-01-31"
+            "  pbft ledger show copy --genesis genesis.json --client 3 --since 2026-01-31",
+            "  pbft ledger show copy --genesis genesis.json --service jars/ --key alice"
         })
 final class ShowCommand implements Callable<Integer> {
     @Spec
@@ -68,16 +66,37 @@ final class ShowCommand implements Callable<Integer> {
     @Option(names = "--until", paramLabel = "TIME", description = "List only operations before this agreed time.")
     private Optional<String> until = Optional.empty();
 
-    @Option(names = "--key", paramLabel = "KEY", description = "List only key-value operations on this key.")
+    @Option(
+            names = "--key",
+            paramLabel = "KEY",
+            description = "List only the operations that name or change this key, in any service.")
     private Optional<String> key = Optional.empty();
 
-    @Option(
-            names = "--prefix",
-            paramLabel = "PREFIX",
-            description = "List only key-value operations under this prefix.")
+    @Option(names = "--prefix", paramLabel = "PREFIX", description = "Like --key, for all keys with this prefix.")
     private Optional<String> prefix = Optional.empty();
 
-    @Option(names = "--json", description = "Print one JSON object per operation.")
+    @Option(
+            names = "--all",
+            description = "Also list housekeeping: session probes, heartbeats, and the reads of administrators and"
+                    + " front ends.")
+    private boolean all;
+
+    @Option(
+            names = "--replay",
+            description = "Execute the ledger, to show results, failure reasons, changed keys and every client's"
+                    + " organization. Implied by --service and --backup.")
+    private boolean replay;
+
+    @Mixin
+    private ReplayOptions replayOptions;
+
+    @Option(
+            names = "--work-dir",
+            paramLabel = "DIR",
+            description = "Build the temporary state of a replay in this directory (default: the current one).")
+    private Path workDirectory = Path.of(".");
+
+    @Option(names = "--json", description = "Print one JSON object per operation, including housekeeping.")
     private boolean json;
 
     @Override
@@ -86,7 +105,8 @@ final class ShowCommand implements Callable<Integer> {
         long untilMillis = until.map(time -> parseTime("--until", time)).orElse(Long.MAX_VALUE);
         SignatureScheme scheme = new Ed25519();
         ClusterConfig genesis = ledger.genesis(scheme);
-        LedgerReader reader = new LedgerReader(ledger.source());
+        LedgerSource source = ledger.source();
+        LedgerReader reader = new LedgerReader(source);
         return LedgerOptions.reportFailures(() -> {
             LedgerReader.VerifiedHead head = ledger.verifiedHead(reader, genesis, scheme);
             LedgerHead tree = head.tree();
@@ -99,9 +119,41 @@ final class ShowCommand implements Callable<Integer> {
                     ? tree.size()
                     : LedgerScan.firstEntry(
                             reader, tree, from, entry -> entry.seq() > lastSeq || entry.timeMillis() >= untilMillis);
-            list(reader, tree, from, to, new OperationDescriber(genesis, head.config()));
+            OperationListing listing = new OperationListing(
+                    new OperationDescriber(new EraCursor(reader, scheme, genesis, head.config())::at),
+                    OperationFilter.of(client, key, prefix),
+                    json ? Format.JSON : all ? Format.TEXT_WITH_HOUSEKEEPING : Format.TEXT,
+                    head.config().charter().exists());
+            ListedRange range = new ListedRange(source, genesis, head.certificate(), from, to);
+            try {
+                if (replays()) {
+                    range.listWithReplay(listing, replayOptions, workDirectory, spec.commandLine());
+                } else {
+                    range.list(listing, spec.commandLine().getOut());
+                }
+            } catch (CancellationException e) {
+                // Main reports the write error, unless the reader has only closed the pipe.
+                return Exit.OK;
+            }
+            PrintWriter err = spec.commandLine().getErr();
+            Stream.of(range.missingHistory().stream(), implicitFilter().stream(), listing.notes(replays()).stream())
+                    .flatMap(notes -> notes)
+                    .forEach(note -> err.println("Note: " + note));
+            err.flush();
             return Exit.OK;
         });
+    }
+
+    private Optional<String> implicitFilter() {
+        return client.filter(id -> !spec.commandLine().getParseResult().hasMatchedOption("--client"))
+                .map(id -> "The list contains only the operations of client " + id + ", because PBFT_CLIENT is set.");
+    }
+
+    /** Jars that are only named in the environment do not start a replay, which may take hours. */
+    private boolean replays() {
+        return replay
+                || Stream.of("--service", "--backup")
+                        .anyMatch(spec.commandLine().getParseResult()::hasMatchedOption);
     }
 
     private static long parseTime(String option, String text) {
@@ -113,60 +165,5 @@ final class ShowCommand implements Callable<Integer> {
             throw CliException.usage(
                     option + ": expected a time such as 2026-01-31 or 2026-01-31T12:00:00Z, found " + text, e);
         }
-    }
-
-    private void list(LedgerReader reader, LedgerHead tree, long from, long to, OperationDescriber describer) {
-        PrintWriter out = spec.commandLine().getOut();
-        Optional<Bytes> exact = key.map(ArgumentBytes::toBytes);
-        Bytes start = prefix.map(ArgumentBytes::toBytes).orElse(Bytes.EMPTY);
-        Predicate<Bytes> selected =
-                used -> used.startsWith(start) && exact.map(used::equals).orElse(true);
-        try {
-            LedgerScan.forEach(reader, tree, from, to, (record, body) -> {
-                for (LedgerBody.Operation operation : body.operations(record)) {
-                    if (client.map(id -> id == operation.leaf().client()).orElse(true)
-                            && ((key.isEmpty() && prefix.isEmpty())
-                                    || OperationDescriber.keys(operation).stream()
-                                            .anyMatch(selected))) {
-                        print(out, record.index(), operation, describer);
-                    }
-                    describer.learnNames(operation);
-                }
-                if (out.checkError()) {
-                    throw new CancellationException();
-                }
-            });
-        } catch (CancellationException e) {
-            // Main reports the write error, unless the reader has only closed the pipe.
-        }
-    }
-
-    private void print(PrintWriter out, long entry, LedgerBody.Operation operation, OperationDescriber describer) {
-        ReplyLeaf leaf = operation.leaf();
-        OperationDescriber.Identity who = describer.identity(operation);
-        Optional<String> result = describer.result(operation);
-        String what = OperationDescriber.text(operation);
-        if (!json) {
-            out.println(TerminalText.escapeLine(Instant.ofEpochMilli(leaf.timeMillis()) + "  seq " + leaf.seq() + "  "
-                    + who.describe(leaf.client()) + "  " + leaf.outcome()
-                    + result.map(text -> " (" + text + ")").orElse("") + "  " + what));
-            return;
-        }
-        ObjectNode line = Json.object()
-                .put("entry", entry)
-                .put("seq", leaf.seq())
-                .put("timeMillis", leaf.timeMillis())
-                .put("client", leaf.client());
-        operation.key().ifPresent(signer -> line.put("clientKey", signer.toString()));
-        if (!who.name().isEmpty()) {
-            line.put("name", who.name());
-        }
-        if (!who.organization().isEmpty()) {
-            line.put("organization", who.organization());
-        }
-        line.put("operation", what).put("operationHex", operation.bytes().toHex());
-        line.put("outcome", leaf.outcome().name());
-        result.ifPresent(text -> line.put("result", text));
-        Json.print(out, line.put("resultDigest", leaf.result().toHex()));
     }
 }

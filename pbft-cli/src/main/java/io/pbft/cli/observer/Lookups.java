@@ -1,19 +1,19 @@
 package io.pbft.cli.observer;
 
 import com.fasterxml.jackson.databind.node.ObjectNode;
+import io.pbft.cli.history.KeyLookup;
+import io.pbft.cli.history.ProvenKey;
 import io.pbft.cli.observer.ObserverEndpoint.RequestException;
 import io.pbft.cli.support.Json;
 import io.pbft.client.Receipt;
 import io.pbft.crypto.Bytes;
 import io.pbft.protocol.Limits;
 import io.pbft.protocol.ReplyLeaf;
-import io.pbft.protocol.service.Service;
 import io.pbft.replica.ledger.LedgerSource;
 import io.pbft.replica.ledger.proof.LedgerProof;
 import io.pbft.replica.ledger.proof.LedgerProver;
 import java.time.Instant;
 import java.util.Map;
-import java.util.Optional;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.Semaphore;
 
@@ -34,16 +34,17 @@ final class Lookups {
     }
 
     /** Proves the key in the parameter {@code hex}, within the optional {@code service}. */
-    LedgerProof.Key key(Map<String, String> query) throws InterruptedException {
+    KeyLookup key(Map<String, String> query) throws InterruptedException {
+        String service = query.getOrDefault("service", "");
         Bytes key;
+        Bytes stored;
         try {
-            String service = query.getOrDefault("service", "");
-            Bytes prefix = service.isEmpty() ? Bytes.EMPTY : Service.prefix(service);
-            key = prefix.concat(Bytes.fromHex(query.getOrDefault("hex", "")));
+            key = Bytes.fromHex(query.getOrDefault("hex", ""));
+            stored = ProvenKey.storedKey(service, key);
         } catch (IllegalArgumentException e) {
             throw new RequestException(400, "expected hexadecimal digits in hex, and a valid name in service");
         }
-        if (key.isEmpty() || key.size() > Limits.KEY_BYTES_MAX) {
+        if (stored.isEmpty() || stored.size() > Limits.KEY_BYTES_MAX) {
             throw new RequestException(400, "the key must have 1 to " + Limits.KEY_BYTES_MAX + " bytes");
         }
         observer.keyReadProblem().ifPresent(problem -> {
@@ -51,7 +52,7 @@ final class Lookups {
         });
         permits.acquire();
         try {
-            return observer.proveKey(key).get();
+            return observer.lookUp(service, key).get();
         } catch (ExecutionException e) {
             throw e.getCause() instanceof RuntimeException cause ? cause : new IllegalStateException(e);
         } finally {
@@ -73,14 +74,6 @@ final class Lookups {
         } finally {
             permits.release();
         }
-    }
-
-    static ObjectNode describe(LedgerProof.Key proof) {
-        Optional<Bytes> value = proof.path().value();
-        ObjectNode document = Json.object().put("headSeq", proof.head().seq()).put("present", value.isPresent());
-        Json.putTextOrHex(document, "key", proof.path().key());
-        value.ifPresent(bytes -> Json.putTextOrHex(document, "value", bytes));
-        return document;
     }
 
     static ObjectNode describe(LedgerProof.Inclusion proof) {

@@ -2,6 +2,7 @@ package io.pbft.cli.observer;
 
 import com.fasterxml.jackson.databind.node.ArrayNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
+import io.pbft.cli.history.KeyLookup;
 import io.pbft.cli.ledger.Conflicts;
 import io.pbft.cli.support.Json;
 import io.pbft.cli.text.TerminalText;
@@ -16,7 +17,6 @@ import io.pbft.replica.ledger.LedgerException;
 import io.pbft.replica.ledger.LedgerFollower;
 import io.pbft.replica.ledger.LedgerReader;
 import io.pbft.replica.ledger.LedgerSource;
-import io.pbft.replica.ledger.proof.LedgerProof;
 import io.pbft.replica.ledger.replay.LedgerReplay;
 import java.util.List;
 import java.util.Objects;
@@ -230,8 +230,8 @@ final class Observer implements AutoCloseable {
                         : Optional.of("the replay has not reached a certified head yet. Retry later"));
     }
 
-    CompletableFuture<LedgerProof.Key> proveKey(Bytes key) {
-        return replay.proveKey(key);
+    CompletableFuture<KeyLookup> lookUp(String service, Bytes key) {
+        return replay.read(state -> KeyLookup.of(state, service, key));
     }
 
     /** Describes the newest head and the progress of both threads. */

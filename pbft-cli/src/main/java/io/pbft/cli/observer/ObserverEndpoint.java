@@ -4,6 +4,8 @@ import com.fasterxml.jackson.databind.node.ObjectNode;
 import com.sun.net.httpserver.Headers;
 import com.sun.net.httpserver.HttpExchange;
 import com.sun.net.httpserver.HttpServer;
+import io.pbft.cli.history.KeyLookup;
+import io.pbft.cli.history.ProvenKey;
 import io.pbft.crypto.Bytes;
 import io.pbft.replica.ledger.LedgerException;
 import io.pbft.replica.ledger.LedgerFiles;
@@ -189,8 +191,8 @@ final class ObserverEndpoint implements AutoCloseable {
         }
         try (Reservation reservation = new Reservation()) {
             switch (name) {
-                case "key" -> sendJson(exchange, Lookups.describe(key(query, reservation)));
-                case "proof/key" -> sendProof(exchange, key(query, reservation), query);
+                case "key" -> sendJson(exchange, key(query, reservation).toJson());
+                case "proof/key" -> sendProof(exchange, key(query, reservation).proof(), query);
                 case "receipt" -> sendJson(exchange, Lookups.describe(receipt(exchange, reservation)));
                 case "proof/inclusion" -> sendProof(exchange, receipt(exchange, reservation), query);
                 default -> throw new RequestException(404, "there is no such route");
@@ -198,10 +200,10 @@ final class ObserverEndpoint implements AutoCloseable {
         }
     }
 
-    private LedgerProof.Key key(Map<String, String> query, Reservation reservation) throws InterruptedException {
-        LedgerProof.Key proof = lookups.key(query);
-        proof.path().value().ifPresent(value -> reservation.cover(value.size()));
-        return proof;
+    private KeyLookup key(Map<String, String> query, Reservation reservation) throws InterruptedException {
+        KeyLookup found = lookups.key(query);
+        ProvenKey.of(found.proof()).value().ifPresent(value -> reservation.cover(value.size()));
+        return found;
     }
 
     private LedgerProof.Inclusion receipt(HttpExchange exchange, Reservation reservation)

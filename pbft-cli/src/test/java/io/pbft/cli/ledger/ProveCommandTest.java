@@ -1,17 +1,30 @@
 package io.pbft.cli.ledger;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import com.sun.net.httpserver.HttpServer;
+import io.pbft.checkpoint.tree.KeyPath;
 import io.pbft.cli.CommandRun;
+import io.pbft.cli.history.KeyLookup;
+import io.pbft.cli.history.ProvenKey;
 import io.pbft.cli.support.Exit;
 import io.pbft.client.Receipt;
 import io.pbft.crypto.Bytes;
+import io.pbft.etcd.store.EtcdMachine;
 import io.pbft.protocol.ReplyLeaf;
 import io.pbft.protocol.message.CheckpointCertificate;
 import io.pbft.protocol.service.Service;
+import io.pbft.replica.Operation;
+import io.pbft.replica.kv.KvStateMachine;
 import io.pbft.replica.ledger.DiskLedgerFiles;
 import io.pbft.replica.ledger.HeadFrames;
+import io.pbft.replica.ledger.proof.LedgerProof;
+import io.pbft.replica.ledger.proof.ProofException;
+import io.pbft.replica.ledger.replay.CertifiedState;
+import io.pbft.replica.service.Services;
+import io.pbft.zookeeper.tree.TreeMachine;
+import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
@@ -167,11 +180,118 @@ class ProveCommandTest {
         assertFails(run, Exit.NEGATIVE_RESULT, "not about this key");
     }
 
+    @Test
+    void refusesToProveAnAbsenceIfTheServiceWasForgotten() throws IOException {
+        assertFails(proveWithObserver(key -> key, "--key", "alice"), Exit.USAGE, "present in \"bank\"");
+
+        proveWithObserver(key -> key, "--key", "alice", "--service", "");
+        assertThat(verify(genesis).out()).contains("\"alice\" is absent. This covers only the unnamed service");
+    }
+
+    private FrontEndRequests frontEnds() {
+        Services machine = Services.of(new KvStateMachine())
+                .with("etcd", new EtcdMachine())
+                .with("zookeeper", TreeMachine.version2());
+        return new FrontEndRequests(operation -> machine.apply(Operation.of(operation), ledger.store.state()));
+    }
+
+    private String provenText(String service, String key) throws IOException {
+        Files.deleteIfExists(proof);
+        CommandRun run = proveWithObserver(asked -> asked, "--key", key, "--service", service);
+        assertThat(run.exit()).as(run.err()).isEqualTo(Exit.OK);
+        return verify(genesis).out();
+    }
+
+    @Test
+    void provesKeysOfEtcdAndNodesOfZookeeper() throws IOException {
+        String large = "x".repeat(210 << 10) + "y";
+        FrontEndRequests requests = frontEnds();
+        requests.put("salary", "1", 0);
+        requests.put("salary", "9000", 0);
+        requests.put("large", large, 0);
+        requests.put("deleted", "1", 0);
+        requests.delete("deleted", "");
+        requests.openSession();
+        requests.create("/small", "data", 0);
+        requests.create("/large", large, 0);
+        ledger.checkpoint(20);
+
+        assertFails(proveWithObserver(key -> key, "--key", "salary"), Exit.USAGE, "present in \"etcd\"");
+        assertThat(provenText("etcd", "salary"))
+                .contains("\"salary\" of the service etcd is present", "Value: \"9000\"");
+        assertThat(CommandRun.of("verify", "--config", genesis, proof, "--json").out())
+                .contains(
+                        "\"kind\":\"etcdKey\",\"keyHex\":\"73616c617279\",\"present\":true,\"valueHex\":\"39303030\"");
+        assertThat(provenText("etcd", "large")).contains("Value: \"" + large + "\"");
+        assertThat(provenText("etcd", "deleted")).contains("the key \"deleted\" of the service etcd is absent");
+        assertThat(provenText("zookeeper", "/small")).contains("Value: \"data\"");
+        assertThat(provenText("zookeeper", "/large")).contains("Value: \"" + large + "\"");
+        assertThat(provenText("zookeeper", "/none")).contains("the key \"/none\" of the service zookeeper is absent");
+    }
+
+    @Test
+    void keyInAnUnfinishedRangeDeleteIsAbsent() throws IOException {
+        FrontEndRequests requests = frontEnds();
+        for (int i = 0; i < 11_000; i++) {
+            requests.put("k" + i, "v", 0);
+        }
+        requests.paddedBytes = 100_000;
+        requests.delete("k", "l");
+        ledger.checkpoint(20);
+
+        assertThat(ledger.store.state().get(ProvenKey.storedKey("etcd", Bytes.utf8("k9"))))
+                .hasValueSatisfying(
+                        head -> assertThat(head.getLong(16)).as("version").isEqualTo(1));
+        assertThat(provenText("etcd", "k9")).contains("is absent");
+    }
+
+    @Test
+    void proofOfStoredEntriesCannotPassForAProofOfAnEtcdKey() throws IOException {
+        frontEnds().put("salary", "9000", 0);
+        CertifiedState older = new CertifiedState(ledger.checkpoint(20).head, ledger.store);
+        LedgerProof.Key complete =
+                KeyLookup.of(older, "etcd", Bytes.utf8("salary")).proof();
+
+        Files.write(
+                proof,
+                ledger.proveKey(Service.prefix("etcd").concat(Bytes.utf8("salary")))
+                        .toByteArray());
+        assertThat(verify(genesis).out()).contains("internal entry \"salary\"", "proves nothing");
+        for (KeyPath kept : complete.related()) {
+            Files.write(proof, encode(new LedgerProof.Key(complete.head(), complete.path(), List.of(kept))));
+            assertThat(verify(genesis).out()).contains("invalid: it lacks an entry");
+        }
+        CheckpointCertificate newer = ledger.put("other", "state").checkpoint(30).head;
+        KeyPath current =
+                new CertifiedState(newer, ledger.store).path(complete.path().key());
+        assertThatThrownBy(() -> new LedgerProof.Key(newer, current, complete.related()))
+                .isInstanceOf(ProofException.class);
+    }
+
+    @Test
+    void verifyQuotesTheOperationAndTheValueOfAProof() throws IOException {
+        ledger.put("a\" \"b", "\u202e\u0430").checkpoint(20);
+
+        Files.write(proof, ledger.proveInclusion(4).toByteArray());
+        assertThat(verify(genesis).out()).contains("put \"a\\\" \\\"b\" \"\\u{202e}\\u{430}\"");
+        assertThat(provenText("", "a\" \"b")).contains("key \"a\\\" \\\"b\" is", "Value: \"\\u{202e}\\u{430}\"");
+    }
+
+    private byte[] encode(LedgerProof content) throws IOException {
+        ByteArrayOutputStream out = new ByteArrayOutputStream();
+        ledger.prover.write(content, 0, out);
+        return out.toByteArray();
+    }
+
     private CommandRun proveWithObserver(UnaryOperator<Bytes> provenKey, Object... options) throws IOException {
         HttpServer observer = HttpServer.create(new InetSocketAddress(InetAddress.getByName("127.0.0.1"), 0), 0);
-        observer.createContext("/proof/key", exchange -> {
-            Bytes key = Bytes.fromHex(exchange.getRequestURI().getQuery().split("[=&]", -1)[1]);
-            byte[] response = ledger.proveKey(provenKey.apply(key)).toByteArray();
+        observer.createContext("/", exchange -> {
+            String[] query = exchange.getRequestURI().getQuery().split("[=&]", -1);
+            KeyLookup found = KeyLookup.of(
+                    new CertifiedState(ledger.head, ledger.store), query[3], provenKey.apply(Bytes.fromHex(query[1])));
+            byte[] response = exchange.getRequestURI().getPath().equals("/key")
+                    ? Bytes.utf8(found.toJson().toString()).toByteArray()
+                    : encode(found.proof());
             exchange.sendResponseHeaders(200, response.length);
             exchange.getResponseBody().write(response);
             exchange.close();

@@ -1,8 +1,5 @@
 package io.pbft.replica.ledger.replay;
 
-import java.util.function.BiConsumer;
-import java.util.function.Function;
-import java.util.stream.IntStream;
 import io.pbft.checkpoint.durable.LmdbStateStore;
 import io.pbft.checkpoint.store.StateStore;
 import io.pbft.crypto.Digest;
@@ -35,7 +32,10 @@ import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
+import java.util.function.BiConsumer;
 import java.util.function.Consumer;
+import java.util.function.Function;
+import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -167,15 +167,19 @@ public final class LedgerReplay implements AutoCloseable {
         return !Thread.currentThread().isInterrupted();
     }
 
-    /** Passes the operations of each entry to {@code listener} once their outcomes have matched. Call it before {@link #advanceTo}. */
+    /** Reports the operations of each entry once their outcomes have matched. Call it before {@link #advanceTo}. */
     public void observe(BiConsumer<IndexRecord, List<ExecutedOperation>> listener) {
         observer = listener;
     }
 
-    private static List<ExecutedOperation> combine(List<LedgerBody.Operation> operations, List<ReplayDriver.Details> details) {
+    private static List<ExecutedOperation> combine(
+            List<LedgerBody.Operation> operations, List<ReplayDriver.Details> details) {
         return IntStream.range(0, operations.size())
                 .mapToObj(i -> new ExecutedOperation(
-                        operations.get(i), details.get(i).result(), details.get(i).caller(), details.get(i).writes()))
+                        operations.get(i),
+                        details.get(i).result(),
+                        details.get(i).caller(),
+                        details.get(i).writes()))
                 .toList();
     }
 
