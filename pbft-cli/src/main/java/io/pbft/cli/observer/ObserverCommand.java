@@ -129,6 +129,7 @@ public final class ObserverCommand implements Callable<Integer> {
             requireSameGenesis(genesis);
             // The backup needs no signatures, because the observer serves a state only if a head certifies it.
             LedgerReplay replay = replayOptions.open(directory.source(), genesis, data.resolve("replay"), backup -> {});
+            replay.waitForMissingJars();
             Optional<VoterSources> voters = privateKey.map(key -> new VoterSources(peers, client.orElseThrow(), key));
             Stream.of("ledger", "replay").map(data::resolve).forEach(ObserverCommand::closeToOthers);
             Conflicts conflicts = new Conflicts(data.resolve("ledger"));

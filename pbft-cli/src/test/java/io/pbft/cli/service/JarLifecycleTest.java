@@ -12,21 +12,26 @@ import io.pbft.cli.support.Json;
 import io.pbft.client.ClientConfig;
 import io.pbft.client.OperationFailedException;
 import io.pbft.client.PbftClient;
+import io.pbft.client.admin.AdminClient;
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Digest;
 import io.pbft.crypto.Ed25519;
+import io.pbft.crypto.KeyFiles;
 import io.pbft.protocol.ClusterConfig;
+import io.pbft.protocol.ClusterConfig.ReplicaInfo;
 import io.pbft.protocol.ProtocolParameters;
 import io.pbft.replica.StateMachine;
 import io.pbft.replica.ledger.LedgerReader;
 import io.pbft.replica.ledger.LedgerSource;
 import io.pbft.replica.server.NewCluster;
+import io.pbft.replica.server.ReplicaFolder;
 import io.pbft.replica.server.ReplicaServer;
 import io.pbft.replica.server.ServerOptions;
 import io.pbft.replica.server.net.FreePorts;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
@@ -153,7 +158,7 @@ class JarLifecycleTest {
     }
 
     @Test
-    void addedServiceReplaysAndSurvivesARestoreAndAStateTransfer() throws IOException {
+    void addedServiceReplaysAndReachesALearnerAndARestoredCluster() throws IOException {
         Path dir = createCluster();
         Path first = TestJars.pinned(jars(0), 1, "one");
         Files.createDirectories(jars(3));
@@ -169,6 +174,8 @@ class JarLifecycleTest {
         assertThat(call()).isEqualTo("one");
         Path backup = certify(dir);
         assertReplays(dir, first);
+
+        assertLearnerWaitsFor(first, dir);
 
         running.values().forEach(ReplicaServer::close);
         running.clear();
@@ -196,6 +203,25 @@ class JarLifecycleTest {
         assertThat(run("status", "--dir", restored)).contains("lacks the jar with version 1 of the service echo");
         TestJars.pinned(jars(3), 1, "one");
         awaitCaughtUp(3);
+    }
+
+    private void assertLearnerWaitsFor(Path jar, Path dir) throws IOException {
+        Bytes secret = Digest.of(Bytes.utf8("learner")).toBytes();
+        ReplicaInfo joining = new ReplicaInfo(
+                4, "127.0.0.1", FreePorts.reserveOn("127.0.0.1", 1).get(0), new Ed25519().signer(secret).publicKey());
+        ReplicaFolder folder = ReplicaFolder.of(dir, 4);
+        Files.createDirectory(folder.path());
+        KeyFiles.writePrivate(folder.key(), secret);
+        folder.markNew();
+        folder.markJoining(joining.address());
+        try (AdminClient admin = AdminClient.fromDirectory(dir)) {
+            admin.addMember(joining);
+            start(dir, 4, Files.createDirectory(jars(4)));
+            awaitHalt(4, jar);
+            assertThat(admin.pendingMembers()).isPresent();
+            Files.copy(jar, jars(4).resolve("any-name.jar"));
+            assertThat(admin.awaitMembers(Duration.ofMinutes(2)).replicas()).contains(joining);
+        }
     }
 
     @Test

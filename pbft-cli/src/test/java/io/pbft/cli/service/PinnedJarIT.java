@@ -34,7 +34,7 @@ class PinnedJarIT {
         Path jars = Files.createDirectory(temp.resolve("jars"));
         Path first = TestJars.pinned(temp, 1, "one");
         try (PbftProcess up = PbftProcess.start(
-                "up", "--dir", dir, "--base-port", reserveFourPorts(), "--service", first + ":" + jars)) {
+                "up", "--ledger", "--dir", dir, "--base-port", reserveFourPorts(), "--service", first + ":" + jars)) {
             up.awaitErr(line -> line.contains("4 replicas are up"));
             try (PbftClient client = PbftClient.connect(ClientConfig.fromDirectory(dir, 0))) {
                 assertThat(client.call(TestJars.CALL).result().toUtf8()).isEqualTo("one");
@@ -43,6 +43,22 @@ class PinnedJarIT {
                 assertThat(activation.exit()).as(activation.err()).isZero();
                 assertThat(client.call(TestJars.CALL).result().toUtf8()).isEqualTo("two");
             }
+            assertObserverWaitsFor(first, dir, jars);
+        }
+    }
+
+    private static void assertObserverWaitsFor(Path jar, Path cluster, Path jars) throws Exception {
+        try (PbftProcess observer = PbftProcess.start(
+                "observer",
+                "--data=" + cluster.resolveSibling("observer"),
+                "--genesis=" + cluster.resolve("cluster.json"),
+                "--from=" + cluster.resolve("replica-0/ledger"),
+                "--http=127.0.0.1:" + FreePorts.reserveOn("127.0.0.1", 1).get(0),
+                "--service=" + jars)) {
+            assertThat(observer.awaitErr(line -> line.contains("The replay is waiting")))
+                    .contains("version 1 of the service echo", TestJars.sha256(jar));
+            Files.copy(jar, jars.resolve(jar.getFileName()));
+            observer.awaitErr(line -> line.contains("Replayed from entry 0"));
         }
     }
 }

@@ -1,7 +1,6 @@
 package io.pbft.replica.server.status;
 
 import io.pbft.checkpoint.State;
-import io.pbft.checkpoint.StorageFailure;
 import io.pbft.protocol.BuiltInService;
 import io.pbft.protocol.membership.ServiceReport;
 import io.pbft.protocol.membership.ServiceReport.Entry;
@@ -38,8 +37,8 @@ public final class ServiceReporter {
             releases = machine.versionedServices().stream()
                     .map(service -> describe(service, state))
                     .toList();
-        } catch (StorageFailure e) {
-            // A corrupt record can be repaired from peers as long as no operation needs it.
+        } catch (RuntimeException e) {
+            // The status must not halt the replica, which can repair a corrupt record as long as no operation needs it.
             LOG.debug("Cannot read the active versions", e);
         }
     }

@@ -21,6 +21,8 @@ class PeerJarsTest {
             delimiter = '|',
             value = {
                 "jars=bank SAME 1 2              | false | false",
+                "pinned=shop,bank                | false | false",
+                "pinned=shop                     | true  | true",
                 "jars=bank OTHER 1               | false | false",
                 "jars=bank OTHER 2 3             | false | true",
                 "jars=bank OTHER 1 2             | true  | true",
@@ -166,6 +168,15 @@ class PeerJarsTest {
         assertThat(peers.onGreeting(1, greeting("jars=bank SAME 1 2"))).isEmpty();
         assertThat(peers.onGreeting(2, greeting("jars=bank SAME 1 2"))).isEmpty();
         assertThat(peers.shouldDrop(1, frame(MessageType.DECISION))).isFalse();
+    }
+
+    @Test
+    void replicaWhoseServiceHasMovedToAPinnedJarAcceptsPeersWithAnyOldJar() {
+        PeerJars peers = new PeerJars(0, 1, 0, List.of(), Set.of("bank"), () -> false, false);
+        assertThat(peers.onGreeting(1, greeting("jars=bank OTHER 1 2"))).isEmpty();
+        assertThat(peers.onGreeting(2, greeting("jars=shop OTHER 1 2"))).isEmpty();
+        assertThat(peers.shouldDrop(1, frame(MessageType.COMMIT))).isFalse();
+        assertThat(peers.shouldDrop(2, frame(MessageType.COMMIT))).isTrue();
     }
 
     @Test
