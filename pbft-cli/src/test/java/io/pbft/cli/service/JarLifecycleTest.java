@@ -208,7 +208,10 @@ class JarLifecycleTest {
     private void assertLearnerWaitsFor(Path jar, Path dir) throws IOException {
         Bytes secret = Digest.of(Bytes.utf8("learner")).toBytes();
         ReplicaInfo joining = new ReplicaInfo(
-                4, "127.0.0.1", FreePorts.reserveOn("127.0.0.1", 1).get(0), new Ed25519().signer(secret).publicKey());
+                4,
+                "127.0.0.1",
+                FreePorts.reserveOn("127.0.0.1", 1).get(0),
+                new Ed25519().signer(secret).publicKey());
         ReplicaFolder folder = ReplicaFolder.of(dir, 4);
         Files.createDirectory(folder.path());
         KeyFiles.writePrivate(folder.key(), secret);

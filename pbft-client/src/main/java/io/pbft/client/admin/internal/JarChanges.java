@@ -114,7 +114,7 @@ public final class JarChanges {
         if (!next.isRetired() && !report.jars().contains(Entry.of(next))) {
             return Optional.of("lacks the jar");
         }
-        // A replica that is already out of service leaves no margin for one that lacks the jar.
+        // A replica that is already out of service leaves no margin for a replica without the jar.
         boolean working = summary.serving() && report.missingJars().isEmpty();
         return working || !activeConfig.charter().exists() ? Optional.empty() : Optional.of("is not serving requests");
     }
