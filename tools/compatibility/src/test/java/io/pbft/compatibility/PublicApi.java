@@ -28,6 +28,7 @@ final class PublicApi {
                             "Corruption",
                             "DiskStatus",
                             "NewCluster",
+                            "Replay",
                             "ReplicaFolder",
                             "ReplicaServer",
                             "ReplicaStatus",
