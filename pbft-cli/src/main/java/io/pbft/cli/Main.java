@@ -4,6 +4,7 @@ import io.pbft.cli.cluster.PackCommand;
 import io.pbft.cli.cluster.ProvisionCommand;
 import io.pbft.cli.diagnose.DoctorCommand;
 import io.pbft.cli.guest.GuestCommand;
+import io.pbft.cli.ledger.TryCommand;
 import io.pbft.cli.support.EnvironmentDefaults;
 import io.pbft.cli.support.Exit;
 import io.pbft.cli.support.Failures;
@@ -85,6 +86,7 @@ public final class Main {
         command.addSubcommand(new PackCommand());
         command.addSubcommand(new ProvisionCommand());
         command.addSubcommand(new GuestCommand());
+        Objects.requireNonNull(command.getSubcommands().get("service")).addSubcommand(new TryCommand());
         command.setDefaultValueProvider(new EnvironmentDefaults(System::getenv));
         // The simulator parses its own options.
         Objects.requireNonNull(command.getSubcommands().get("sim")).setUnmatchedArgumentsAllowed(true);

@@ -319,6 +319,20 @@ public final class LmdbStateStore implements StateStore {
         return overlay;
     }
 
+    /** A key with its values in the last durable checkpoint and now. An empty value means that the key is absent. */
+    public record Difference(Bytes key, Optional<Bytes> before, Optional<Bytes> after) {}
+
+    /** Reports the keys that have changed since the last checkpoint, which must be durable, in ascending order. */
+    public void forEachDifference(Consumer<Difference> visitor) {
+        overlay.writtenKeys().forEachRemaining(key -> {
+            Optional<Bytes> before = currentReader.get(StateTree.prefixedKey(StateTree.APPLICATION_KEYSPACE, key));
+            Optional<Bytes> after = overlay.get(key);
+            if (!before.equals(after)) {
+                visitor.accept(new Difference(key, before, after));
+            }
+        });
+    }
+
     @Override
     public void setUndoMark() {
         overlay.mark();

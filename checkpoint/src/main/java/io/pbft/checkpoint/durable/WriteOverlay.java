@@ -110,6 +110,11 @@ final class WriteOverlay implements State {
         }
     }
 
+    /** Returns the keys that were written since the last checkpoint, in ascending order. */
+    Iterator<Bytes> writtenKeys() {
+        return currentWriteSet.keysFrom(Bytes.EMPTY);
+    }
+
     int emptyRangeCount() {
         return emptyRanges.size();
     }

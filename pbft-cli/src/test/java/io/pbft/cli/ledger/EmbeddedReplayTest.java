@@ -32,7 +32,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 
-/** Replays the ledger of embedded replicas, which have a layer and versions that no command knows. */
+/** Replays the ledger of embedded replicas, which have a layer and versions that no command can load. */
 @Tag("slow")
 @Timeout(120)
 class EmbeddedReplayTest {
@@ -52,12 +52,15 @@ class EmbeddedReplayTest {
     }
 
     private static long seqOf(CommandRun verified) {
-        return verified.exit() == Exit.OK ? Json.parse(verified.out()).required("seq").asLong() : -1;
+        return verified.exit() == Exit.OK
+                ? Json.parse(verified.out()).required("seq").asLong()
+                : -1;
     }
 
     @Test
     void replayReproducesTheHistoryOnlyWithTheStateMachineOfTheReplicas() throws Exception {
-        ProtocolParameters parameters = ProtocolParameters.NEW_CLUSTER.toBuilder().ledger(1).build();
+        ProtocolParameters parameters =
+                ProtocolParameters.NEW_CLUSTER.toBuilder().ledger(1).build();
         ClusterConfig genesis = NewCluster.local(4).withParameters(parameters).in(dir);
         String ledger = dir.resolve("replica-0/ledger").toString();
         Path backup = dir.resolve("state.backup");
@@ -74,7 +77,9 @@ class EmbeddedReplayTest {
             run("backup", "--dir", dir, dir.resolve("second.backup")); // makes the replicas take a checkpoint
             Eventually.holds(
                     "the head covers the last write",
-                    () -> seqOf(CommandRun.of("ledger", "verify", ledger, "--genesis", dir.resolve("cluster.json"), "--json")) >= last);
+                    () -> seqOf(CommandRun.of(
+                                    "ledger", "verify", ledger, "--genesis", dir.resolve("cluster.json"), "--json"))
+                            >= last);
         } finally {
             replicas.forEach(ReplicaServer::close);
         }
@@ -98,6 +103,7 @@ class EmbeddedReplayTest {
         assertThatThrownBy(() -> replay.run(machine, work))
                 .hasMessageContaining(text)
                 .isInstanceOfSatisfying(
-                        Replay.FailedException.class, e -> assertThat(e.isMismatch()).isEqualTo(mismatch));
+                        Replay.FailedException.class,
+                        e -> assertThat(e.isMismatch()).isEqualTo(mismatch));
     }
 }

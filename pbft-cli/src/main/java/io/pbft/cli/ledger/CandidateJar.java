@@ -1,0 +1,58 @@
+package io.pbft.cli.ledger;
+
+import io.pbft.cli.run.BuiltInServices;
+import io.pbft.cli.service.ServiceFiles;
+import io.pbft.cli.service.ServiceJar;
+import io.pbft.protocol.ClusterConfig;
+import io.pbft.protocol.service.JarVersion;
+import io.pbft.replica.StateMachine;
+import io.pbft.replica.server.config.ServiceBuild;
+import io.pbft.replica.service.PinnedJar;
+import io.pbft.replica.service.ServiceProvider;
+import java.nio.file.Path;
+import java.util.Collections;
+import java.util.List;
+import java.util.Optional;
+import java.util.stream.Stream;
+
+/**
+ * The jar that {@code pbft service try} examines, which is either pinned or has {@code Releases}.
+ *
+ * @param builds the services in the jar
+ * @param installed the jars of a replica that has installed this jar
+ */
+record CandidateJar(Path file, Optional<PinnedJar> pinned, List<ServiceBuild> builds, ServiceFiles installed) {
+    static CandidateJar read(Path file, ServiceFiles current) {
+        if (PinnedJar.isPinned(file)) {
+            PinnedJar jar = ServiceFiles.readPinned(file);
+            current.store().add(jar);
+            JarVersion version = jar.version();
+            ServiceBuild build =
+                    new ServiceBuild(version.service(), version.digest().toHex(), List.of(version.version()));
+            return new CandidateJar(file, Optional.of(jar), List.of(build), current);
+        }
+        // A jar with Releases replaces its predecessor on the replicas, so its own copies of the old versions must run.
+        List<ServiceBuild> builds = ServiceJar.load(file).builds();
+        Stream<Path> others = current.releasesJars().stream()
+                .filter(other -> Collections.disjoint(
+                        names(builds), names(ServiceJar.load(other).builds())));
+        List<Path> releases = Stream.concat(others, Stream.of(file)).toList();
+        return new CandidateJar(
+                file, Optional.empty(), builds, new ServiceFiles(current.store(), current.pinnedFiles(), releases));
+    }
+
+    /** Returns the state machine of a replica, with every jar in a new class loader. */
+    StateMachine newMachine(ClusterConfig cluster) {
+        return installed.forReplay(BuiltInServices.of(cluster));
+    }
+
+    ServiceProvider newProvider(String service) {
+        return pinned.map(PinnedJar::newProvider)
+                .orElseGet(() ->
+                        ServiceJar.load(file).providers().get(names(builds).indexOf(service)));
+    }
+
+    private static List<String> names(List<ServiceBuild> builds) {
+        return builds.stream().map(ServiceBuild::name).toList();
+    }
+}

@@ -1,0 +1,267 @@
+package io.pbft.cli.ledger;
+
+import com.fasterxml.jackson.databind.node.ObjectNode;
+import io.pbft.checkpoint.StorageFailure;
+import io.pbft.checkpoint.durable.LmdbStateStore;
+import io.pbft.cli.support.Json;
+import io.pbft.crypto.Bytes;
+import io.pbft.crypto.Digest;
+import io.pbft.protocol.ClusterConfig;
+import io.pbft.protocol.ClusterSettings;
+import io.pbft.protocol.service.Format;
+import io.pbft.protocol.service.JarVersion;
+import io.pbft.protocol.service.Service;
+import io.pbft.replica.ActivationTrial;
+import io.pbft.replica.StateMachine;
+import io.pbft.replica.VersionedService;
+import io.pbft.replica.core.Input;
+import io.pbft.replica.server.config.ServiceBuild;
+import io.pbft.replica.service.MissingJarError;
+import io.pbft.replica.service.ServiceProvider;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Optional;
+import java.util.Random;
+import java.util.stream.LongStream;
+
+/** Activates one service of a jar twice on the same stored state, and reports the findings. */
+final class ServiceTrial {
+    private static final int SAMPLE_QUERIES = 100;
+
+    private final CandidateJar jar;
+    private final ServiceBuild build;
+    private final ClusterConfig cluster;
+    private final Path directory;
+    private final TrialReport report;
+    private final ObjectNode json;
+    private final int version;
+
+    /** A sample query's result, of which only the digest is retained. */
+    private record Answer(Bytes query, Digest result, Optional<Exception> failure) {}
+
+    /** One activation, which is empty if the version needs none, and the answers to the sample queries after it. */
+    private record Run(
+            Optional<ActivationTrial.Call> activation,
+            MigrationChanges changes,
+            ClusterSettings settings,
+            List<Answer> answers) {
+        List<Object> replicatedEffects() {
+            return List.of(
+                    activation.map(call -> call.result().content()),
+                    changes.digest(),
+                    answers.stream().map(Answer::result).toList());
+        }
+
+        Duration pause() {
+            return activation.map(ActivationTrial.Call::duration).orElse(Duration.ZERO);
+        }
+    }
+
+    ServiceTrial(CandidateJar jar, ServiceBuild build, ClusterConfig cluster, Path directory, TrialReport report) {
+        this.jar = jar;
+        this.build = build;
+        this.cluster = cluster;
+        this.directory = directory;
+        this.report = report;
+        this.version = build.versions().get(build.versions().size() - 1);
+        this.json = report.json()
+                .withArray("services")
+                .addObject()
+                .put("name", build.name())
+                .put("version", version);
+    }
+
+    void run(long pauseMillisMax) {
+        report.line("service", build.name() + ", version " + version);
+        try {
+            Run first = activateAndQuery();
+            if (reportMigration(first)) {
+                Run second = activateAndQuery();
+                // In the second run the service's code is as cold as on a replica, and the code of pbft is warm.
+                reportPause(second.pause(), pauseMillisMax);
+                reportDeterminism(first.replicatedEffects().equals(second.replicatedEffects()));
+                reportQueries(first.answers());
+            }
+        } catch (MissingJarError | StorageFailure notTheJar) {
+            throw notTheJar;
+        } catch (IncompatibleJarException e) {
+            fault("INCOMPATIBLE", String.valueOf(e.getMessage()));
+        } catch (OutOfMemoryError e) {
+            fault(
+                    "HALTS",
+                    "the jar exhausted the heap of " + (Runtime.getRuntime().maxMemory() >> 20)
+                            + " MiB. A replica keeps all writes of a migration in memory,"
+                            + " so convert the data in smaller steps");
+        } catch (RuntimeException | Error e) {
+            fault("HALTS", "the jar's code threw " + e);
+        }
+    }
+
+    private LmdbStateStore openState() {
+        return LmdbStateStore.open(directory, Runnable::run, failure -> {
+            throw failure;
+        });
+    }
+
+    private Run activateAndQuery() {
+        try (LmdbStateStore store = openState()) {
+            StateMachine machine = jar.newMachine(cluster);
+            ActivationTrial trial = new ActivationTrial(cluster, store, machine);
+            Optional<ActivationTrial.Call> activation = jar.pinned()
+                    .map(pinned -> trial.activate(pinned.version()))
+                    .or(() -> activateRelease(trial, machine, store));
+            List<Input.Event> events =
+                    activation.map(call -> call.result().events()).orElse(List.of());
+            MigrationChanges changes = new MigrationChanges(store, events);
+            List<Answer> answers = new ArrayList<>();
+            if (activation.flatMap(ActivationTrial.Call::failure).isEmpty()) {
+                for (Bytes query : sampleQueries(trial.organizations())) {
+                    ActivationTrial.Call call = trial.query(query);
+                    answers.add(new Answer(query, Digest.of(call.result().content()), call.failure()));
+                }
+            }
+            return new Run(activation, changes, trial.settings(), answers);
+        }
+    }
+
+    private Optional<ActivationTrial.Call> activateRelease(
+            ActivationTrial trial, StateMachine machine, LmdbStateStore store) {
+        Optional<JarVersion> moved = trial.activeJar(build.name());
+        if (moved.isPresent()) {
+            throw new IncompatibleJarException(
+                    "the service has moved to pinned jars, so replicas would never run this jar");
+        }
+        Bytes prefix = Service.prefix(build.name());
+        boolean isNew = store.state().scan(prefix, prefix, 1).isEmpty();
+        int active = isNew
+                ? build.versions().get(0)
+                : VersionedService.find(machine, build.name()).activeVersion(store.state());
+        if (!build.versions().contains(active)) {
+            throw new IncompatibleJarException(
+                    "version " + active + " is active, but the jar has only " + build.versions());
+        }
+        return active == version ? Optional.empty() : Optional.of(trial.activate(build.name(), active, version));
+    }
+
+    private static final class IncompatibleJarException extends RuntimeException {
+        private static final long serialVersionUID = 1L;
+
+        IncompatibleJarException(String message) {
+            super(message);
+        }
+    }
+
+    private List<Bytes> sampleQueries(List<String> organizations) {
+        Random random = new Random(0);
+        List<Bytes> queries;
+        try {
+            ServiceProvider provider = jar.newProvider(build.name());
+            queries = LongStream.range(0, SAMPLE_QUERIES)
+                    .mapToObj(number -> provider.sampleQuery(number, random, organizations))
+                    .flatMap(Optional::stream)
+                    .toList();
+        } catch (RuntimeException | LinkageError e) {
+            throw new IncompatibleJarException("the provider's sampleQuery threw " + e);
+        }
+        if (!queries.stream().allMatch(query -> query.startsWith(Service.prefix(build.name())))) {
+            throw new IncompatibleJarException("a sample query is not addressed to the service. Use Service.named");
+        }
+        return queries;
+    }
+
+    private boolean reportMigration(Run run) {
+        Optional<Exception> failure = run.activation().flatMap(ActivationTrial.Call::failure);
+        String outcome = run.activation().isEmpty() ? "unnecessary" : failure.isPresent() ? "failed" : "succeeded";
+        json.put("activation", outcome);
+        report.line("  activation", outcome);
+        if (failure.isPresent()) {
+            fault("ACTIVATION", "the activation fails with " + describe(failure.get()));
+            return false;
+        }
+        run.changes().addTo(report, json.putObject("changes"));
+        ClusterSettings after = run.settings();
+        if (after.limitBytes() > 0
+                && after.stateBytes() > after.limitBytes()
+                && run.changes().growthBytes() > 0) {
+            fault(
+                    "SIZE_LIMIT",
+                    "the state grows to " + after.stateBytes() + " bytes, beyond its limit of " + after.limitBytes()
+                            + ", so later writes would fail. Raise the limit first");
+        }
+        return true;
+    }
+
+    private void reportPause(Duration pause, long millisMax) {
+        long millis = pause.plusMillis(1).minusNanos(1).toMillis();
+        json.put("pauseMillis", millis).put("pauseMillisMax", millisMax);
+        report.line("  pause", millis + " ms on this machine (limit: " + millisMax + " ms)");
+        if (millis > millisMax) {
+            fault(
+                    "PAUSE",
+                    "the activation blocks all operations for " + millis + " ms, which exceeds the limit."
+                            + " Convert the data in smaller steps, or accept the pause with --max-pause");
+        }
+    }
+
+    private void reportDeterminism(boolean same) {
+        json.put("deterministic", same);
+        report.line("  second run", same ? "same changes and results" : "differs");
+        if (!same) {
+            fault(
+                    "NONDETERMINISTIC",
+                    "two runs produced different changes, events or results, so replicas would"
+                            + " diverge. Look for clocks, random numbers and the iteration order of hash tables");
+        }
+    }
+
+    /** A sample may name a key that does not exist, so a rejection is a fault only if the active version answers it. */
+    private void reportQueries(List<Answer> answers) {
+        List<Answer> failed =
+                answers.stream().filter(answer -> answer.failure().isPresent()).toList();
+        ObjectNode queries =
+                json.putObject("queries").put("sent", answers.size()).put("failed", failed.size());
+        report.line(
+                "  queries",
+                answers.isEmpty()
+                        ? "not checked, because the provider has no sampleQuery"
+                        : answers.size() - failed.size() + " of " + answers.size() + " samples answered");
+        if (failed.isEmpty()) {
+            return;
+        }
+        String first = describe(failed.get(0).failure().orElseThrow());
+        queries.put("firstFailure", first);
+        report.line("", "first failure: " + first);
+        try (LmdbStateStore store = openState()) {
+            ActivationTrial before = new ActivationTrial(cluster, store, jar.newMachine(cluster));
+            failed.stream()
+                    .filter(answer -> isDefect(answer.failure().orElseThrow())
+                            || before.query(answer.query()).failure().isEmpty())
+                    .findFirst()
+                    .ifPresent(answer -> fault(
+                            "QUERY",
+                            "after the activation, the query "
+                                    + Json.quoteForTerminal(Service.withoutPrefix(answer.query())) + " fails with "
+                                    + describe(answer.failure().orElseThrow())));
+        }
+    }
+
+    /** Returns whether the service crashed or could not decode a value, as opposed to rejecting a query on purpose. */
+    private static boolean isDefect(Exception failure) {
+        StackTraceElement[] stack = failure.getStackTrace();
+        return failure.getCause() instanceof Error
+                || (stack.length > 0 && stack[0].getClassName().startsWith(Format.class.getPackageName()))
+                || (failure.getClass().getName().startsWith("java")
+                        && failure.getClass() != IllegalArgumentException.class
+                        && failure.getClass() != IllegalStateException.class);
+    }
+
+    private static String describe(Exception failure) {
+        return String.valueOf(failure.getCause() instanceof Error error ? error : failure);
+    }
+
+    private void fault(String code, String message) {
+        report.fault(code, build.name() + ": " + message);
+    }
+}

@@ -1,0 +1,197 @@
+package io.pbft.cli.ledger;
+
+import io.pbft.checkpoint.io.Directories;
+import io.pbft.cli.service.ServiceFiles;
+import io.pbft.cli.support.CliException;
+import io.pbft.cli.support.Exit;
+import io.pbft.cli.support.InputFile;
+import io.pbft.cli.support.ProgressReporter;
+import io.pbft.crypto.Ed25519;
+import io.pbft.crypto.NativeProvider;
+import io.pbft.protocol.ClusterConfig;
+import io.pbft.replica.ledger.replay.CompleteReplay;
+import io.pbft.replica.ledger.replay.LedgerReplay;
+import io.pbft.replica.ledger.replay.ReplayBackup;
+import io.pbft.replica.server.config.ServiceBuild;
+import io.pbft.replica.server.disk.BackupFile;
+import io.pbft.replica.service.MissingJarError;
+import java.io.IOException;
+import java.io.InputStream;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.Objects;
+import java.util.Optional;
+import java.util.concurrent.Callable;
+import java.util.concurrent.atomic.AtomicLong;
+import java.util.concurrent.atomic.AtomicReference;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Model.CommandSpec;
+import picocli.CommandLine.Option;
+import picocli.CommandLine.Parameters;
+import picocli.CommandLine.Spec;
+
+/** {@code pbft service try}: builds a temporary state from a backup or a ledger, and tries a jar on it. */
+@Command(
+        name = "try",
+        description = {
+            "Try a jar and its migration on a backup or a ledger, without contacting the cluster.",
+            "Exits with 1 if the activation fails, is too slow or is not deterministic, if a sample query breaks, or if"
+                    + " the jars do not reproduce the ledger. The jar's code runs with your privileges."
+        },
+        footer = {
+            "Examples:",
+            "  pbft service try bank-2.jar --backup monday.backup --service bank-1.jar",
+            "  pbft service try bank-2.jar --ledger copy --genesis G --service jars/"
+        })
+public final class TryCommand implements Callable<Integer> {
+    private static final String RELEASES_ADVICE = ". An old version may behave differently in this jar,"
+            + " for example because it shares a changed type with the new version. Otherwise, name the jars of all"
+            + " other services with --service, and start from a --backup that is newer than any dropped version"
+            + " or added service";
+
+    @Spec
+    private CommandSpec spec;
+
+    @Parameters(index = "0", paramLabel = "FILE.jar", description = "The new jar, which is pinned or has Releases.")
+    private Path jarFile;
+
+    @Option(names = "--backup", paramLabel = "FILE", description = "Use this state, or start the replay from it.")
+    private Optional<Path> backupFile = Optional.empty();
+
+    @Option(names = "--ledger", paramLabel = "DIR|URL", description = "Replay this ledger, and use its latest state.")
+    private Optional<String> ledger = Optional.empty();
+
+    @Option(names = "--genesis", paramLabel = "FILE", description = "The trusted genesis, which --ledger needs.")
+    private Optional<Path> genesisFile = Optional.empty();
+
+    @Option(
+            names = "--service",
+            paramLabel = "JAR|DIR",
+            description = "A jar that the replicas run or ran, or a directory of pinned jars. Repeat it for several.")
+    private List<Path> currentJars = List.of();
+
+    @Option(
+            names = "--max-pause",
+            paramLabel = "MILLIS",
+            description = "Accept an activation of this duration (default: the cluster's requestTimeoutMillis).")
+    private Optional<Integer> pauseMillisMax = Optional.empty();
+
+    @Option(
+            names = "--work-dir",
+            paramLabel = "DIR",
+            description = "Build the temporary state in this directory (default: the current one).")
+    private Path workDirectory = Path.of(".");
+
+    @Option(names = "--json", description = "Print the report as JSON.")
+    private boolean json;
+
+    private final TrialReport report = new TrialReport();
+
+    @Override
+    public Integer call() throws Exception {
+        if (ledger.isPresent() != genesisFile.isPresent() || (ledger.isEmpty() && backupFile.isEmpty())) {
+            throw CliException.usage("specify --backup, or --ledger together with --genesis, or all three");
+        }
+        pauseMillisMax.ifPresent(millis -> CliException.checkRange("--max-pause", millis, 0, Integer.MAX_VALUE));
+        NativeProvider.register();
+        CandidateJar jar = CandidateJar.read(jarFile, ServiceFiles.of(currentJars));
+        String kind = jar.pinned().isPresent() ? "pinned" : "releases";
+        String digest = jar.builds().get(0).digest();
+        report.json().put("kind", kind).put("sha256", digest).putArray("services");
+        report.line("jar", jarFile + " (" + kind + ")");
+        report.line("sha256", digest);
+        Path temporary;
+        try {
+            temporary = Files.createTempDirectory(workDirectory, "pbft-try-");
+        } catch (IOException e) {
+            throw CliException.usage(
+                    "--work-dir: cannot write to " + workDirectory + ". Specify an existing, writable directory", e);
+        }
+        try {
+            Path state = temporary.resolve("state");
+            LedgerOptions.reportFailures(() -> ledger.isPresent() ? replay(jar, state) : Optional.of(restore(state)))
+                    .ifPresent(cluster -> tryServices(jar, cluster, state));
+        } catch (MissingJarError e) {
+            throw CliException.usage("cannot try the jar: " + e.getMessage(), e);
+        } finally {
+            Directories.delete(temporary);
+        }
+        report.print(spec.commandLine().getOut(), json);
+        return report.hasFaults() ? Exit.NEGATIVE_RESULT : Exit.OK;
+    }
+
+    private void tryServices(CandidateJar jar, ClusterConfig cluster, Path state) {
+        for (ServiceBuild build : jar.builds()) {
+            new ServiceTrial(jar, build, cluster, state, report)
+                    .run(pauseMillisMax.orElse(cluster.parameters().requestTimeoutMillis()));
+        }
+    }
+
+    private ClusterConfig restore(Path state) {
+        AtomicReference<BackupFile.Header> found = new AtomicReference<>();
+        readBackup(in -> ReplayBackup.load(in, state, header -> {
+            BackupFile.requireCertified(header, header.cluster());
+            found.set(header);
+        }));
+        BackupFile.Header header = Objects.requireNonNull(found.get());
+        reportState(header.cluster(), header.checkpoint().seq());
+        report.json().put("history", "unchecked");
+        report.line(
+                "history", "not checked, which needs --ledger. Check the backup's origin with pbft verify --config");
+        return header.cluster();
+    }
+
+    /** Returns the configuration at the ledger's head, or empty if the jars do not reproduce the history. */
+    private Optional<ClusterConfig> replay(CandidateJar jar, Path state) {
+        ClusterConfig genesis = ClusterConfig.read(genesisFile.orElseThrow(), Ed25519.accelerated());
+        CompleteReplay replay = new CompleteReplay(LedgerOptions.open(ledger.orElseThrow()), genesis, state);
+        readBackup(replay::startFrom);
+        reportState(replay.head().config(), replay.head().certificate().seq());
+        ProgressReporter progress = new ProgressReporter(spec.commandLine().getErr(), "replayed", 0);
+        AtomicLong bytes = new AtomicLong();
+        try {
+            long entries = replay.run(
+                    jar.newMachine(genesis),
+                    entry -> progress.report(
+                            entry.index() + 1, replay.head().tree().size(), bytes.addAndGet(entry.length())));
+            report.json().put("history", "reproduced").put("replayedEntries", entries);
+            report.line(
+                    "history", "reproduced; entries: " + entries + (backupFile.isPresent() ? " after the backup" : ""));
+            return Optional.of(replay.head().config());
+        } catch (LedgerReplay.ReplayException e) {
+            if (e.difference().isEmpty() || (jar.pinned().isPresent() && !e.isMismatch())) {
+                throw CliException.usage("cannot try the jar: " + e.getMessage(), e);
+            }
+            report.json().put("history", "differs");
+            report.line("history", "differs");
+            report.fault(
+                    "HISTORY",
+                    jar.pinned().isPresent()
+                            ? String.valueOf(e.getMessage())
+                            : e.difference().get() + RELEASES_ADVICE);
+            return Optional.empty();
+        }
+    }
+
+    private void reportState(ClusterConfig cluster, long seq) {
+        report.json().put("clusterId", cluster.clusterId().toHex()).put("seq", seq);
+        report.line("state", "sequence number " + seq + " of the cluster " + cluster.clusterId());
+    }
+
+    private interface BackupReader {
+        void read(InputStream in) throws IOException;
+    }
+
+    private void readBackup(BackupReader reader) {
+        backupFile.map(InputFile::new).ifPresent(file -> {
+            try (InputStream in = file.open()) {
+                reader.read(in);
+            } catch (BackupFile.InvalidBackupException e) {
+                throw CliException.usage("cannot use the backup " + file + ": " + e.getMessage(), e);
+            } catch (IOException e) {
+                throw file.readError(e);
+            }
+        });
+    }
+}

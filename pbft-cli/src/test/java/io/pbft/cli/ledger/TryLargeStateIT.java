@@ -1,0 +1,69 @@
+package io.pbft.cli.ledger;
+
+import static io.pbft.cli.ClusterFixture.run;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.pbft.cli.PbftProcess;
+import io.pbft.cli.run.BuiltInServices;
+import io.pbft.cli.support.Exit;
+import io.pbft.client.ClientConfig;
+import io.pbft.client.PbftClient;
+import io.pbft.protocol.ClusterConfig;
+import io.pbft.replica.server.NewCluster;
+import io.pbft.replica.server.ReplicaServer;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.stream.IntStream;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+@Tag("slow")
+class TryLargeStateIT {
+    private static final int HEAP_MIB = 128;
+
+    @TempDir
+    private Path temp;
+
+    @Test
+    void stateMayExceedTheHeapButTheWritesOfAMigrationMayNot() throws Exception {
+        Path dir = temp.resolve("cluster");
+        ClusterConfig config = NewCluster.local(4).in(dir);
+        List<ReplicaServer> replicas = new ArrayList<>();
+        try (PbftClient client = PbftClient.connect(ClientConfig.fromDirectory(dir, 0))) {
+            for (int id = 0; id < 4; id++) {
+                replicas.add(ReplicaServer.fromDirectory(
+                        dir, id, BuiltInServices.of(config).with("notes", new TrialJars.Notes())));
+            }
+            IntStream.range(0, 4 * (HEAP_MIB + 8))
+                    .mapToObj(i -> client.submit(TrialJars.request("notes", "large" + i)))
+                    .toList()
+                    .forEach(PbftClient::await);
+            run("backup", "--dir", dir, temp.resolve("backup"));
+        } finally {
+            replicas.forEach(ReplicaServer::close);
+        }
+        assertThat(Files.size(temp.resolve("backup"))).isGreaterThan(HEAP_MIB << 20);
+
+        PbftProcess.Result reads = attempt(TrialJars.ReadsAll.class);
+        assertThat(reads.exit()).as(reads.toString()).isEqualTo(Exit.OK);
+        PbftProcess.Result writes = attempt(TrialJars.RewritesAll.class);
+        assertThat(writes.exit()).as(writes.toString()).isEqualTo(Exit.NEGATIVE_RESULT);
+        assertThat(writes.out()).contains("exhausted the heap");
+    }
+
+    private PbftProcess.Result attempt(Class<? extends TrialJars.Notes> provider) throws Exception {
+        try (PbftProcess process = PbftProcess.startAfter(
+                "export JAVA_TOOL_OPTIONS=-Xmx" + HEAP_MIB + "m",
+                "service",
+                "try",
+                TrialJars.pinned(temp, provider, "notes", 2),
+                "--backup=" + temp.resolve("backup"),
+                "--work-dir=" + temp,
+                "--max-pause=" + Integer.MAX_VALUE)) {
+            return process.result();
+        }
+    }
+}

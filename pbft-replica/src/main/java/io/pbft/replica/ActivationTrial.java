@@ -1,0 +1,127 @@
+package io.pbft.replica;
+
+import io.pbft.checkpoint.durable.LmdbStateStore;
+import io.pbft.crypto.Bytes;
+import io.pbft.crypto.Digest;
+import io.pbft.protocol.Administrators;
+import io.pbft.protocol.ClusterConfig;
+import io.pbft.protocol.ClusterSettings;
+import io.pbft.protocol.Rights;
+import io.pbft.protocol.governance.Action;
+import io.pbft.protocol.governance.Ownership;
+import io.pbft.protocol.membership.AdminOperation;
+import io.pbft.protocol.membership.JarChange;
+import io.pbft.protocol.membership.ServiceChange;
+import io.pbft.protocol.service.JarVersion;
+import io.pbft.replica.core.Config;
+import io.pbft.replica.core.Effect;
+import io.pbft.replica.core.ExecutionParameters;
+import io.pbft.replica.core.GenesisRegistry;
+import io.pbft.replica.core.Input;
+import io.pbft.replica.core.ResultBudget;
+import io.pbft.replica.core.execution.Execution;
+import io.pbft.replica.core.replicated.Registry;
+import java.time.Duration;
+import java.util.List;
+import java.util.Optional;
+import java.util.function.Supplier;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Internal. Runs an activation and queries on a stored state with the same code as a replica, as if the activation had been
+ * approved. It takes no checkpoint, so its writes end with the open store. Not thread-safe.
+ */
+public final class ActivationTrial {
+    private final LmdbStateStore store;
+    private final ActiveSettings settings;
+    private final OperationRunner runner;
+    private final Ownership ownership;
+    private final long timeMillis;
+    private @Nullable Exception failure;
+
+    /** The result of a call, and the exception that caused it if the call failed. */
+    public record Call(Input.Result result, Optional<Exception> failure, Duration duration) {}
+
+    /** @param era the configuration under which the store's checkpoint was certified */
+    public ActivationTrial(ClusterConfig era, LmdbStateStore store, StateMachine machine) {
+        this.store = store;
+        this.settings = new ActiveSettings(store, era.clusterId(), era.era().genesisJars());
+        this.runner = new OperationRunner(machine, store, settings, failed -> failure = failed.cause());
+        Ownership agreed = storedOwnership(era, store);
+        // Queries come from client 0, which must have an organization even if it was revoked.
+        this.ownership = new Ownership(
+                agreed.organizations(),
+                agreed.owners(),
+                agreed.organizations().stream().findFirst());
+        this.timeMillis = Execution.agreedTimeMillis(store.systemEntries());
+        runner.useActiveJars();
+    }
+
+    private static Ownership storedOwnership(ClusterConfig era, LmdbStateStore store) {
+        if (!era.administrators().exist()) {
+            return Ownership.NONE;
+        }
+        Registry registry = new Registry(new Config(
+                era.replicas().get(0).id(),
+                era.quorum(),
+                era.clients().size(),
+                era.parameters(),
+                List.of(ExecutionParameters.of(0, 0, era.parameters())),
+                GenesisRegistry.of(era),
+                era.era(),
+                List.of()));
+        registry.load(store.systemEntries());
+        return registry.ownership();
+    }
+
+    public Optional<JarVersion> activeJar(String service) {
+        return JarVersion.find(settings.jars(), service);
+    }
+
+    public ClusterSettings settings() {
+        return settings.get();
+    }
+
+    public List<String> organizations() {
+        return ownership.organizations();
+    }
+
+    public Call activate(JarVersion jar) {
+        Digest replaced = activeJar(jar.service()).map(JarVersion::digest).orElse(Digest.ZERO);
+        JarChange change = new JarChange(new Action.ChangeJar(jar, replaced), timeMillis);
+        return activate(new AdminOperation.ChangeJar(new JarChange.Approved(change, List.of())));
+    }
+
+    /** Activates a version in a {@link Releases}. */
+    public Call activate(String service, int from, int to) {
+        ServiceChange change = new ServiceChange(service, from, to, timeMillis);
+        return activate(new AdminOperation.ActivateService(new ServiceChange.Approved(change, List.of())));
+    }
+
+    private Call activate(AdminOperation operation) {
+        Effect.Execute batch = new Effect.Execute(
+                store.durableSeq() + 1,
+                timeMillis,
+                Digest.ZERO,
+                List.of(new Effect.OperationCall(Administrators.FIRST_ID, operation.encode())),
+                ResultBudget.UNBOUNDED);
+        try {
+            return call(() -> runner.run(batch).get(0));
+        } catch (OutOfMemoryError e) {
+            store.undoToMark(); // frees the memory that the caller needs to report the error
+            throw e;
+        }
+    }
+
+    public Call query(Bytes query) {
+        return call(() -> runner.query(
+                new Effect.RunQuery(0, 0, store.durableSeq(), timeMillis, true, query, Rights.ALL, ownership)));
+    }
+
+    private Call call(Supplier<Input.Result> work) {
+        failure = null;
+        long start = System.nanoTime();
+        Input.Result result = work.get();
+        return new Call(result, Optional.ofNullable(failure), Duration.ofNanos(System.nanoTime() - start));
+    }
+}
