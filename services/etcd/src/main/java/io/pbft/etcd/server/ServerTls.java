@@ -17,6 +17,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Arrays;
 import java.util.List;
+import java.util.Objects;
 import javax.net.ssl.SSLContext;
 import org.jspecify.annotations.Nullable;
 
@@ -36,7 +37,7 @@ public final class ServerTls {
     private final SslContext context;
 
     ServerTls(ListenOptions.Tls files) throws IOException {
-        this(files.certificate(), files.key(), files.clientAuthorities());
+        this(files.certificate(), files.key(), Objects.requireNonNull(files.clientAuthorities()));
     }
 
     private ServerTls(Path certificate, Path key, @Nullable Path clientAuthorities) throws IOException {
