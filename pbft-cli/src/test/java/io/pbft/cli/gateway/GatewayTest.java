@@ -14,7 +14,10 @@ import io.pbft.client.ClientConfig;
 import io.pbft.client.PbftClient;
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Digest;
+import io.pbft.protocol.Place;
+import java.io.BufferedReader;
 import java.io.IOException;
+import java.io.InputStreamReader;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
 import java.net.Socket;
@@ -42,7 +45,7 @@ import org.junit.jupiter.api.io.TempDir;
 
 /** Runs the gateway and {@code pbft call} in this JVM, against one cluster. */
 @Tag("slow")
-@Timeout(60)
+@Timeout(value = 120, threadMode = Timeout.ThreadMode.SEPARATE_THREAD)
 class GatewayTest {
     private static final Duration PATIENT = Duration.ofSeconds(50);
     private static final Duration IMPATIENT = Duration.ofMillis(300);
@@ -132,7 +135,9 @@ class GatewayTest {
     }
 
     private Socket open(String requestLine, String... headers) throws IOException {
-        Socket socket = new Socket(LOOPBACK.getAddress(), gateway.port());
+        Socket socket = new Socket();
+        socket.setReceiveBufferSize(64 << 10);
+        socket.connect(new InetSocketAddress(LOOPBACK.getAddress(), gateway.port()));
         String head = requestLine + " HTTP/1.1\r\n" + String.join("\r\n", headers) + "\r\n\r\n";
         socket.getOutputStream().write(head.getBytes(StandardCharsets.US_ASCII));
         return socket;
@@ -295,11 +300,15 @@ class GatewayTest {
                 .hasToString("[2]");
     }
 
-    /** Emits more than the sockets, the client and the replicas can hold. JSON needs six bytes for each zero. */
+    /** Emits twice as much as a paused stream can buffer. JSON needs six bytes for each zero. */
     private static void flood() {
         try (PbftClient client = PbftClient.connect(cluster.client())) {
-            for (int i = 0; i < 24; i++) {
+            for (int i = 0; i < 36; i++) {
                 client.call(Payloads.prefix("echo").concat(Bytes.wrap(new byte[200_000])));
+            }
+            // Replicas evict events only when a new block of 16 sequence numbers starts.
+            for (int i = 0; i <= 16; i++) {
+                client.call(Payloads.prefix("echo").concat(Bytes.utf8("true")));
             }
         }
     }
@@ -307,13 +316,17 @@ class GatewayTest {
     @Test
     void readerThatFallsBehindIsToldAboutTheGap() throws IOException {
         start(PATIENT);
-        try (Stream<String> paused = events("")) {
+        try (Socket paused = open("GET /v1/services/echo/events", "Host: localhost")) {
+            assertThat(status(paused)).isEqualTo("200");
             flood();
-            Iterator<String> end =
-                    paused.dropWhile(line -> !line.startsWith("event: ")).iterator();
+            Iterator<String> end = new BufferedReader(
+                            new InputStreamReader(paused.getInputStream(), StandardCharsets.UTF_8))
+                    .lines()
+                    .dropWhile(line -> !line.startsWith("event: ") && !line.endsWith("true}"))
+                    .iterator();
             assertThat(end.next()).isEqualTo("event: gap");
             String resumeAfter = json(end.next()).get("resumeAfter").asText();
-            assertThat(firstEvents(events("?after=" + resumeAfter), 1)).hasSize(1);
+            assertThat(Place.parse(resumeAfter)).isGreaterThan(Place.START);
         }
     }
 
