@@ -2,6 +2,7 @@ package io.pbft.cli.observer;
 
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.pbft.cli.history.KeyLookup;
+import io.pbft.cli.history.OperationText;
 import io.pbft.cli.history.ProvenKey;
 import io.pbft.cli.observer.ObserverEndpoint.RequestException;
 import io.pbft.cli.support.Json;
@@ -25,6 +26,9 @@ final class Lookups {
     /** Never held while waiting for a client. */
     private final Semaphore permits = new Semaphore(CONCURRENT_PROOFS_MAX, true);
 
+    /** A search reads far more than a proof, so searches wait only for each other. */
+    private final Semaphore searchPermit = new Semaphore(1, true);
+
     private final Observer observer;
     private final LedgerSource source;
 
@@ -35,6 +39,34 @@ final class Lookups {
 
     /** Proves the key in the parameter {@code hex}, within the optional {@code service}. */
     KeyLookup key(Map<String, String> query) throws InterruptedException {
+        Bytes key = readableKey(query);
+        permits.acquire();
+        try {
+            return observer.lookUp(query.getOrDefault("service", ""), key).get();
+        } catch (ExecutionException e) {
+            throw e.getCause() instanceof RuntimeException cause ? cause : new IllegalStateException(e);
+        } finally {
+            permits.release();
+        }
+    }
+
+    /** Lists the newest changes of that key, or those {@code before} the end of an earlier response. */
+    ObjectNode history(Map<String, String> query) throws InterruptedException {
+        String before = query.get("before");
+        if (before != null && !before.matches("[0-9]{1,18}")) {
+            throw new RequestException(400, "before must be the field older of an earlier response");
+        }
+        Bytes key = readableKey(query);
+        searchPermit.acquire();
+        try {
+            return observer.changesOf(
+                    query.getOrDefault("service", ""), key, before == null ? Long.MAX_VALUE : Long.parseLong(before));
+        } finally {
+            searchPermit.release();
+        }
+    }
+
+    private Bytes readableKey(Map<String, String> query) {
         String service = query.getOrDefault("service", "");
         Bytes key;
         Bytes stored;
@@ -50,14 +82,7 @@ final class Lookups {
         observer.keyReadProblem().ifPresent(problem -> {
             throw new RequestException(503, problem);
         });
-        permits.acquire();
-        try {
-            return observer.lookUp(service, key).get();
-        } catch (ExecutionException e) {
-            throw e.getCause() instanceof RuntimeException cause ? cause : new IllegalStateException(e);
-        } finally {
-            permits.release();
-        }
+        return key;
     }
 
     /** Proves that the ledger records the operation and the result of a receipt. */
@@ -84,6 +109,10 @@ final class Lookups {
                 .put("seq", leaf.seq())
                 .put("time", Instant.ofEpochMilli(leaf.timeMillis()).toString())
                 .put("client", leaf.client())
-                .put("outcome", leaf.outcome().name());
+                .put("outcome", leaf.outcome().name())
+                .put("operationText", OperationText.operation(leaf.client(), proof.operation()))
+                .put(
+                        "resultText",
+                        OperationText.result(leaf.client(), proof.operation(), leaf.outcome(), proof.result()));
     }
 }

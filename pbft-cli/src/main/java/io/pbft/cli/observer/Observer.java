@@ -18,6 +18,7 @@ import io.pbft.replica.ledger.LedgerFollower;
 import io.pbft.replica.ledger.LedgerReader;
 import io.pbft.replica.ledger.LedgerSource;
 import io.pbft.replica.ledger.replay.LedgerReplay;
+import java.nio.file.Path;
 import java.util.List;
 import java.util.Objects;
 import java.util.Optional;
@@ -48,6 +49,7 @@ final class Observer implements AutoCloseable {
     private final LedgerDirectory directory;
     private final Conflicts conflicts;
     private final LedgerReplay replay;
+    private final KeyHistory history;
     private final List<LedgerSource> otherCopies;
     private final Optional<VoterSources> voters;
     private final ExecutorService copierExecutor = Executors.newSingleThreadExecutor();
@@ -61,23 +63,31 @@ final class Observer implements AutoCloseable {
     private volatile long replayedEntries;
     private volatile Optional<String> replayFailure = Optional.empty();
 
-    /** Takes ownership of the replay and of the connections. The directory must have a genesis. */
+    /**
+     * Takes ownership of the replay and of the connections.
+     *
+     * @param data the observer's directory, which contains the ledger and the replay's state
+     * @param directory the ledger, which must have a genesis
+     */
     Observer(
             ClusterConfig genesis,
+            Path data,
             LedgerDirectory directory,
-            Conflicts conflicts,
             LedgerReplay replay,
             List<LedgerSource> otherCopies,
             Optional<VoterSources> voters) {
         this.genesis = genesis;
         this.directory = directory;
-        this.conflicts = conflicts;
+        this.conflicts = new Conflicts(data.resolve("ledger"));
+        // The history is derived like the state, so deleting the state must delete both.
+        this.history = new KeyHistory(data.resolve("replay").resolve("history"));
         this.replay = replay;
         this.otherCopies = otherCopies;
         this.voters = voters;
         this.copier = new LedgerCopier(directory, Ed25519.accelerated(), copierExecutor);
         this.follower = new LedgerFollower(directory, copier, new FollowerHost());
         this.replayedEntries = replay.nextEntry();
+        replay.observe((record, operations) -> history.record(record.index(), operations));
         readConflicts();
     }
 
@@ -173,6 +183,7 @@ final class Observer implements AutoCloseable {
                     triedSeq = head.get().seq();
                     advanceTo(head.get());
                 }
+                history.prune(directory.pruned());
                 replay.runNextTask(POLL_MILLIS);
             }
         } catch (CancellationException e) {
@@ -224,6 +235,7 @@ final class Observer implements AutoCloseable {
                 .findFirst()
                 .map(file -> "the history has forked; see " + file)
                 .or(() -> replayFailure.map(reason -> "the replay has stopped: " + reason))
+                .or(replay::missingJar)
                 .or(this::pruningProblem)
                 .or(() -> replay.reproducedHead().isPresent()
                         ? Optional.empty()
@@ -232,6 +244,13 @@ final class Observer implements AutoCloseable {
 
     CompletableFuture<KeyLookup> lookUp(String service, Bytes key) {
         return replay.read(state -> KeyLookup.of(state, service, key));
+    }
+
+    /** Lists changes up to the replayed head, because only its state root confirms them. */
+    ObjectNode changesOf(String service, Bytes key, long before) {
+        CheckpointCertificate head = replay.reproducedHead().orElseThrow();
+        return history.search(service, key, HeadFrames.tree(head).size(), before)
+                .put("headSeq", head.seq());
     }
 
     /** Describes the newest head and the progress of both threads. */
@@ -288,6 +307,7 @@ final class Observer implements AutoCloseable {
             replayThread.join();
             copierExecutor.shutdown();
             copierExecutor.awaitTermination(1, TimeUnit.MINUTES);
+            history.close();
             replay.close();
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();

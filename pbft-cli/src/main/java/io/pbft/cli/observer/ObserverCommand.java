@@ -1,7 +1,6 @@
 package io.pbft.cli.observer;
 
 import io.pbft.checkpoint.io.DirectoryLock;
-import io.pbft.cli.ledger.Conflicts;
 import io.pbft.cli.ledger.LedgerOptions;
 import io.pbft.cli.ledger.ReplayOptions;
 import io.pbft.cli.support.CliException;
@@ -132,8 +131,7 @@ public final class ObserverCommand implements Callable<Integer> {
             replay.waitForMissingJars();
             Optional<VoterSources> voters = privateKey.map(key -> new VoterSources(peers, client.orElseThrow(), key));
             Stream.of("ledger", "replay").map(data::resolve).forEach(ObserverCommand::closeToOthers);
-            Conflicts conflicts = new Conflicts(data.resolve("ledger"));
-            return serve(new Observer(genesis, directory, conflicts, replay, otherCopies, voters), address, files);
+            return serve(new Observer(genesis, data, directory, replay, otherCopies, voters), address, files);
         }
     }
 

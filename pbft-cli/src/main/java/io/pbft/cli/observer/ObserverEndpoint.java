@@ -41,8 +41,8 @@ import org.slf4j.LoggerFactory;
 
 /**
  * Serves an observer's page, files and proofs over HTTP, without authentication. {@code docs/reference/ledger.md} lists
- * the routes. Request threads never touch a file, because aborting a request interrupts its thread, which would close
- * a channel that the observer shares. Thread-safe.
+ * the routes. Request threads never use a file that the observer has open, because aborting a request interrupts its
+ * thread, which would close that channel. Thread-safe.
  */
 final class ObserverEndpoint implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(ObserverEndpoint.class);
@@ -193,6 +193,7 @@ final class ObserverEndpoint implements AutoCloseable {
             switch (name) {
                 case "key" -> sendJson(exchange, key(query, reservation).toJson());
                 case "proof/key" -> sendProof(exchange, key(query, reservation).proof(), query);
+                case "history" -> sendJson(exchange, lookups.history(query));
                 case "receipt" -> sendJson(exchange, Lookups.describe(receipt(exchange, reservation)));
                 case "proof/inclusion" -> sendProof(exchange, receipt(exchange, reservation), query);
                 default -> throw new RequestException(404, "there is no such route");

@@ -20,24 +20,47 @@ async function request(path, options) {
   return response;
 }
 
+function duration(seconds) {
+  const [size, unit] = [[86400, 'days'], [3600, 'hours'], [60, 'minutes']].find(([each]) => seconds >= 2 * each) ?? [1, 's'];
+  return `${Math.floor(seconds / size)} ${unit}`;
+}
+
+/** Escapes control and bidirectional characters, because a source chooses the text of its errors. */
+const printable = text => text.replace(/[^ -~]/g, unit => '\\u' + unit.charCodeAt(0).toString(16).padStart(4, '0'));
+
+/** Leaves unchanged content in place, so that a refresh does not clear the user's selection. */
+function update(id, node) {
+  if (byId(id).textContent !== node.textContent) byId(id).replaceChildren(node);
+}
+
 async function refresh() {
   try {
     const status = await (await request('status')).json();
     const head = status.head;
-    byId('head').replaceChildren(head ? table({
+    update('cluster', table({'ID': status.clusterId, 'Organizations': status.organizations.join(', ') || undefined}));
+    update('head', head ? table({
       'Sequence number': head.seq, 'Era': head.era, 'Entries': head.entries, 'Ledger root': head.root,
       'State root': head.stateRoot, 'Signed by replicas': head.replicas.join(', '),
+      'Age of last entry': head.timeMillis && `${duration(head.ageSeconds)} (${new Date(head.timeMillis).toISOString()})`,
+      'Matched its sources': status.lagSeconds < 5 ? 'just now' : duration(status.lagSeconds) + ' ago, or before the start',
       'Replayed up to': status.replayedSeq, 'Missing entries': status.missingEntries || undefined,
+      'Pruned entries': status.prunedEntries || undefined,
     }) : element('p', 'The observer has no certified head yet.'));
-    byId('problems').textContent = [
+    const failures = new Set([status.sourceFailure, ...status.failingSources].filter(Boolean));
+    update('problems', element('span', [
+      ...status.forks.map(file => `The history has forked. Investigate ${file} with pbft ledger blame.`),
+      ...status.retiredKeyConflicts.map(file => `Retired keys signed a different history. Investigate ${file}.`),
       status.keyReadProblem && 'Keys are unavailable, because ' + status.keyReadProblem,
-      status.sourceFailure && 'Cannot copy from ' + status.sourceFailure,
-    ].filter(Boolean).join('\n');
+      status.corruptions && `The observer has found corrupt data on its disk ${status.corruptions} times. See its log.`,
+      ...Array.from(failures, failure => 'Cannot copy from ' + failure),
+    ].filter(Boolean).map(printable).join('\n')));
   } catch (error) {
     byId('problems').textContent = 'The observer does not respond: ' + error.message;
   }
   setTimeout(refresh, 2000);
 }
+
+const describeError = error => [element('p', printable(error.message.trim()), {className: 'problem'})];
 
 /** Shows the result of a form's latest lookup, and drops the results of earlier ones. */
 function onLookup(name, lookUp) {
@@ -47,9 +70,40 @@ function onLookup(name, lookUp) {
     const number = ++latest;
     const result = byId(name + '-result');
     result.replaceChildren();
-    const nodes = await lookUp().catch(error => [element('p', error.message, {className: 'problem'})]);
+    const nodes = await lookUp().catch(describeError);
     if (number === latest) result.replaceChildren(...nodes);
   });
+}
+
+function describeChange(change) {
+  const rows = table({
+    'Time': `${change.time}, sequence number ${change.seq}`, 'Caller': change.caller,
+    'Operation': change.operationText, 'Size of operation': change.operationText ? undefined : change.operationBytes,
+    'New value': change.valueText, 'Size of new value': change.valueText ? undefined : change.valueBytes,
+    'Effect': change.deleted ? 'deleted' : undefined,
+  });
+  return Object.assign(rows, {className: 'change'});
+}
+
+/** Returns one page of a key's changes, and a button that replaces itself with the next page. */
+async function changesOf(query, before) {
+  const page = await (await request('history?' + query + (before ? '&before=' + before : ''))).json();
+  const nodes = page.changes.map(describeChange);
+  if (page.unrecordedEntries) {
+    nodes.push(element('p', `The observer has no record of ${page.unrecordedEntries} entries, which may have changed`
+      + ' the key. Use pbft ledger show with a complete copy.', {className: 'problem'}));
+  }
+  if (page.older) {
+    const more = element('button', `Search from entry ${page.fromEntry} backwards`, {id: 'older'});
+    more.onclick = async () => {
+      more.disabled = true;
+      more.replaceWith(...await changesOf(query, page.older).catch(describeError));
+    };
+    nodes.push(more);
+  } else {
+    nodes.push(element('p', 'The search has reached the start of the ledger.'));
+  }
+  return nodes;
 }
 
 onLookup('key', async () => {
@@ -58,9 +112,15 @@ onLookup('key', async () => {
   const query = new URLSearchParams({hex, service: byId('service').value});
   const found = await (await request('key?' + query)).json();
   return [
-    element('p', `The key is ${found.present ? 'present' : 'absent'} at sequence number ${found.headSeq}.`),
-    table({'Value': found.value, 'Value (hex)': found.valueHex}),
+    element('p', found.statement),
+    table({
+      'Sequence number': found.headSeq, 'Value': found.valueText,
+      'Present in': found.presentIn.map(service => service || 'the unnamed service').join(', ') || undefined,
+    }),
     element('a', 'Download a proof for the latest head', {href: 'proof/key?' + query, download: 'key.proof'}),
+    element('h3', 'Changes, newest first'),
+    element('p', 'The proof does not cover this list.'),
+    ...await changesOf(query).catch(describeError),
   ];
 });
 
@@ -73,7 +133,10 @@ onLookup('receipt', async () => {
   proofUrl = URL.createObjectURL(proof);
   return [
     element('p', `The ledger includes this operation in entry ${found.entry}.`),
-    table({'Sequence number': found.seq, 'Agreed time': found.time, 'Client': found.client, 'Outcome': found.outcome}),
+    table({
+      'Sequence number': found.seq, 'Agreed time': found.time, 'Client': found.client, 'Operation': found.operationText,
+      'Outcome': found.outcome, 'Result': found.resultText,
+    }),
     element('a', 'Download the inclusion proof', {href: proofUrl, download: 'receipt.proof'}),
   ];
 });

@@ -4,7 +4,6 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.pbft.cli.ClusterFixture;
 import io.pbft.cli.Eventually;
-import io.pbft.cli.ledger.Conflicts;
 import io.pbft.crypto.Ed25519;
 import io.pbft.protocol.ClusterConfig;
 import io.pbft.replica.kv.KvStateMachine;
@@ -41,7 +40,7 @@ class ObserverEndpointTest {
         LedgerDirectory copy = new LedgerDirectory(files);
         LedgerReplay replay =
                 new LedgerReplay(copy.source(), genesis, new Ed25519(), new KvStateMachine(), dir.resolve("replay"));
-        observer = new Observer(genesis, copy, new Conflicts(dir), replay, List.of(), Optional.empty());
+        observer = new Observer(genesis, dir, copy, replay, List.of(), Optional.empty());
         endpoint = new ObserverEndpoint(new InetSocketAddress(InetAddress.getLoopbackAddress(), 0), observer, files);
     }
 

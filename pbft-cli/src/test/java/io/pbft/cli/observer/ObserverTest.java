@@ -7,7 +7,6 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import com.fasterxml.jackson.databind.JsonNode;
 import io.pbft.cli.CommandRun;
 import io.pbft.cli.Eventually;
-import io.pbft.cli.ledger.Conflicts;
 import io.pbft.cli.ledger.ExampleLedger;
 import io.pbft.cli.support.Json;
 import io.pbft.crypto.Bytes;
@@ -65,8 +64,7 @@ class ObserverTest {
             directory.putGenesis(Bytes.utf8(genesis.toJson()));
             LedgerReplay replay = new LedgerReplay(
                     directory.source(), genesis, new Ed25519(), new KvStateMachine(), data.resolve("replay"));
-            Conflicts conflicts = new Conflicts(data.resolve("ledger"));
-            observer = new Observer(genesis, directory, conflicts, replay, List.of(sources), Optional.empty());
+            observer = new Observer(genesis, data, directory, replay, List.of(sources), Optional.empty());
             endpoint =
                     new ObserverEndpoint(new InetSocketAddress(InetAddress.getLoopbackAddress(), 0), observer, files);
             ended = observer.start();

@@ -47,6 +47,7 @@ import org.junit.jupiter.api.io.TempDir;
 @Tag("slow")
 class ObserverIT {
     private static final String MARKUP = "<b id=injected>bold</b>";
+    private static final String RIGHT_TO_LEFT = Character.toString(0x202e);
 
     private final HttpClient http =
             HttpClient.newBuilder().version(HttpClient.Version.HTTP_1_1).build();
@@ -163,6 +164,10 @@ class ObserverIT {
             assertThat(replay.out()).as(replay.err()).contains("Reproduced the certified state root");
             run("ledger", "prove", first.url, "--key", "missing", "--out", temp.resolve("absent.proof"));
             run("verify", "--config", genesisFile, temp.resolve("absent.proof"));
+            assertThat(Json.parse(first.get("/history?hex=6b")).findValuesAsText("valueText"))
+                    .as("the changes before and after the restart")
+                    .startsWith("\"three\"")
+                    .endsWith("\"two\"", "\"one\"");
             checkBadRequests(first);
 
             try (PbftClient writer = PbftClient.connect(ClientConfig.fromDirectory(dir, 0))) {
@@ -196,6 +201,8 @@ class ObserverIT {
                         "/key?hex=zz",
                         400,
                         "/key",
+                        400,
+                        "/history?hex=6b&before=x",
                         400,
                         "/proof/key?hex=6b&fromEra=x",
                         400,
@@ -232,6 +239,9 @@ class ObserverIT {
         run("backup", "--dir", dir, backup);
         Path receipt = temp.resolve("receipt");
         run("put", "--dir", dir, "--receipt", receipt, "other", "value");
+        try (PbftClient writer = PbftClient.connect(ClientConfig.fromDirectory(dir, 0))) {
+            writer.call(new KvOperation.Put(Bytes.utf8("other"), Bytes.utf8(RIGHT_TO_LEFT + "eulav")).encode());
+        }
         writeAndCheckpoint("two");
         try (RunningObserver observer = observeVoters("observer", client, "--backup", backup)) {
             observer.awaitValue("two");
@@ -249,6 +259,8 @@ class ObserverIT {
         try (Browser browser = new Browser(temp)) {
             browser.open(observer.url);
             browser.awaitText("head", "Ledger root");
+            browser.awaitText("head", "Age of last entry");
+            browser.awaitText("cluster", genesis.clusterId().toHex());
             browser.type("key", "missing");
             browser.click("find-key");
             browser.awaitText("key-result", "absent");
@@ -257,6 +269,13 @@ class ObserverIT {
             browser.awaitText("key-result", MARKUP);
             assertThat(browser.evaluate("document.getElementById('injected') === null"))
                     .isEqualTo("true");
+            browser.awaitText("key-result", "has no record of");
+            browser.type("key", "other");
+            browser.click("find-key");
+            browser.awaitText("key-result", "New value");
+            assertThat(browser.evaluate("document.querySelector('.change').textContent"))
+                    .contains("client 0", "202e")
+                    .doesNotContain(RIGHT_TO_LEFT);
             browser.type("receipt", genesisFile.toString());
             browser.click("find-receipt");
             browser.awaitText("receipt-result", "not a receipt");
