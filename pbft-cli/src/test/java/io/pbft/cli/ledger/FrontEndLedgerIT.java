@@ -1,5 +1,6 @@
 package io.pbft.cli.ledger;
 
+import io.pbft.cli.PbftProcess;
 import static io.pbft.cli.ClusterFixture.run;
 import static org.assertj.core.api.Assertions.assertThat;
 
@@ -28,7 +29,7 @@ import org.junit.jupiter.api.io.TempDir;
 
 /** Reads a ledger that a real cluster enabled late, and that contains the operations of etcd and ZooKeeper. */
 @Tag("slow")
-class ShowFrontEndsTest {
+class FrontEndLedgerIT {
     private static final int EPHEMERAL_SEQUENTIAL = 3;
 
     private static Path root;
@@ -63,7 +64,7 @@ class ShowFrontEndsTest {
     private static void write(FrontEndRequests requests) {
         requests.put("salary", "9000", 0);
         requests.put("salary", "1", 404);
-        requests.put("unrelated", "x", 0);
+        requests.put("rent", "800", 0);
         requests.etcd(new Call.Heartbeat(1, 0));
         requests.delete("s", "t");
         requests.etcd(new Call.GrantLease(5, 600));
@@ -110,6 +111,32 @@ class ShowFrontEndsTest {
         assertThat(run.err()).contains("may be incomplete", "service \"etcd\"", "--replay");
         assertThat(tryShow("--prefix", "sal").out()).isEqualTo(run.out());
         assertThat(tryShow("--key", "/locks").out()).containsOnlyOnce("path=\"/locks");
+    }
+
+    @Test
+    void observerProvesAKeyOfEtcdAndNamesItsService() throws Exception {
+        String address = "127.0.0.1:" + FreePorts.reserveOn("127.0.0.1", 1).get(0);
+        Path genesis = root.resolve("genesis.json");
+        Path proof = root.resolve("rent.proof");
+        try (PbftProcess observer = PbftProcess.start(
+                "observer", "--data", root.resolve("observer"), "--genesis", genesis, "--http", address,
+                "--from", root.resolve("cluster/replica-0/ledger"), "--backup", root.resolve("backup"))) {
+            observer.awaitErr(line -> line.contains("Replayed from"));
+            String url = "http://" + address;
+
+            CommandRun forgotten = CommandRun.of("ledger", "prove", url, "--key", "rent", "--out", proof);
+            assertThat(forgotten.err()).contains("present in \"etcd\"");
+            run("ledger", "prove", url, "--service", "etcd", "--key", "rent", "--out", proof);
+        }
+        assertThat(run("verify", "--config", genesis, proof)).contains("of the service etcd is present", "\"800\"");
+    }
+
+    @Test
+    void reportsAFilterThatComesFromTheEnvironment() throws Exception {
+        try (PbftProcess show = PbftProcess.startAfter(
+                "export PBFT_CLIENT=0", "ledger", "show", root.resolve("cluster/replica-0/ledger"), "--genesis", root.resolve("genesis.json"))) {
+            assertThat(show.result().err()).contains("only the operations of client 0, because PBFT_CLIENT is set");
+        }
     }
 
     @Test
