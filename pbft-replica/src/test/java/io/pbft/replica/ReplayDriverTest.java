@@ -36,24 +36,30 @@ class ReplayDriverTest {
             IntStream.range(0, 4).mapToObj(ReplayDriverTest::founder).toList(),
             3,
             ProtocolParameters.builder().ledger(1).build());
-    private final ReplayDriver driver = new ReplayDriver(
-            genesis, genesis, new MemoryStateStore(new MemoryStateStore.Disk()), new KvStateMachine());
+    private final ReplayDriver driver =
+            new ReplayDriver(genesis, genesis, new MemoryStateStore(new MemoryStateStore.Disk()), new KvStateMachine());
 
     private static Signer signer(String name) {
         return new Ed25519().signer(Digest.of(Bytes.utf8(name)).toBytes());
     }
 
     private static Descriptor founder(int id) {
-        Descriptor.Replica replica = new Descriptor.Replica("127.0.0.1", 7000 + id, signer("replica " + id).publicKey());
+        Descriptor.Replica replica = new Descriptor.Replica(
+                "127.0.0.1", 7000 + id, signer("replica " + id).publicKey());
         return new Descriptor(
-                "org" + id, signer("approver " + id).publicKey(), signer("operator " + id).publicKey(), List.of(replica));
+                "org" + id,
+                signer("approver " + id).publicKey(),
+                signer("operator " + id).publicKey(),
+                List.of(replica));
     }
 
     private void execute(Signer sender, Request... requests) {
         Sealer sealer = new Sealer(genesis.clusterId(), NodeId.client(requests[0].client()), sender);
         Batch batch = new Batch(
                 NOW,
-                Stream.of(requests).map(request -> sealer.seal(request).message()).toList(),
+                Stream.of(requests)
+                        .map(request -> sealer.seal(request).message())
+                        .toList(),
                 Collections.nCopies(requests.length, sender.publicKey()));
         driver.execute(batch.digest(), batch);
     }
@@ -68,9 +74,16 @@ class ReplayDriverTest {
         driver.trackDetails();
         ClientRecord shop = new ClientRecord(signer("shop").publicKey(), "shop", "org1", Rights.ALL);
         Proposal proposal = new Proposal(
-                genesis.clusterId(), genesis.charter().id(), 1, NOW + 1_000, List.of(new Action.AddClient(shop, 1 << 20)));
+                genesis.clusterId(),
+                genesis.charter().id(),
+                1,
+                NOW + 1_000,
+                List.of(new Action.AddClient(shop, 1 << 20)));
         Proposal.Approved approved = new Proposal.Approved(
-                proposal, Stream.of(0, 1, 2).map(id -> proposal.approve(signer("approver " + id))).toList());
+                proposal,
+                Stream.of(0, 1, 2)
+                        .map(id -> proposal.approve(signer("approver " + id)))
+                        .toList());
         Bytes submit = new AdminOperation.SubmitProposal(approved).encode();
         execute(signer("operator 0"), new Request(Administrators.FIRST_ID, 1, 1, 1, 0, List.of(submit)));
 
@@ -82,7 +95,9 @@ class ReplayDriverTest {
 
         assertThat(driver.details())
                 .allMatch(details -> details.caller().orElseThrow().owner().equals("org1"))
-                .map(details -> details.writes().stream().map(write -> write.key().toUtf8()).toList())
+                .map(details -> details.writes().stream()
+                        .map(write -> write.key().toUtf8())
+                        .toList())
                 .containsExactly(List.of("a"), List.of(), List.of(), List.of("b"));
     }
 }

@@ -1,11 +1,11 @@
 package io.pbft.cli.ledger;
 
-import io.pbft.cli.PbftProcess;
 import static io.pbft.cli.ClusterFixture.run;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.pbft.cli.CommandRun;
 import io.pbft.cli.Eventually;
+import io.pbft.cli.PbftProcess;
 import io.pbft.cli.cluster.ClusterDirectory;
 import io.pbft.cli.run.BuiltInServices;
 import io.pbft.cli.support.Exit;
@@ -119,8 +119,17 @@ class FrontEndLedgerIT {
         Path genesis = root.resolve("genesis.json");
         Path proof = root.resolve("rent.proof");
         try (PbftProcess observer = PbftProcess.start(
-                "observer", "--data", root.resolve("observer"), "--genesis", genesis, "--http", address,
-                "--from", root.resolve("cluster/replica-0/ledger"), "--backup", root.resolve("backup"))) {
+                "observer",
+                "--data",
+                root.resolve("observer"),
+                "--genesis",
+                genesis,
+                "--http",
+                address,
+                "--from",
+                root.resolve("cluster/replica-0/ledger"),
+                "--backup",
+                root.resolve("backup"))) {
             observer.awaitErr(line -> line.contains("Replayed from"));
             String url = "http://" + address;
 
@@ -134,7 +143,12 @@ class FrontEndLedgerIT {
     @Test
     void reportsAFilterThatComesFromTheEnvironment() throws Exception {
         try (PbftProcess show = PbftProcess.startAfter(
-                "export PBFT_CLIENT=0", "ledger", "show", root.resolve("cluster/replica-0/ledger"), "--genesis", root.resolve("genesis.json"))) {
+                "export PBFT_CLIENT=0",
+                "ledger",
+                "show",
+                root.resolve("cluster/replica-0/ledger"),
+                "--genesis",
+                root.resolve("genesis.json"))) {
             assertThat(show.result().err()).contains("only the operations of client 0, because PBFT_CLIENT is set");
         }
     }
