@@ -112,6 +112,12 @@ public final class Genesis {
         }
     }
 
+    /** Internal. Checks a configuration of era 0 that names no jars. */
+    public static void check(
+            Digest clusterId, Charter charter, List<ReplicaInfo> replicas, ProtocolParameters parameters) {
+        check(clusterId, Era.first(clusterId, replicas.size()).withCharter(charter), replicas, parameters);
+    }
+
     /** Returns whether the genesis contains exactly this descriptor, which a founder must check before it approves. */
     public static boolean contains(ClusterConfig genesis, Descriptor founder) {
         return genesis.charter()
