@@ -53,8 +53,11 @@ public final class LedgerOptions {
         try {
             return work.call();
         } catch (LedgerException e) {
-            throw CliException.failed("cannot use this copy of the ledger: " + TerminalText.escapeLine("" + e.problem())
-                    + ". " + Verdict.advice(e.problem().cause()));
+            LedgerException.Cause cause = e.problem().cause();
+            String start = cause == LedgerException.Cause.ALTERED
+                    ? "cannot use this copy of the ledger, because it is forged or corrupt: "
+                    : "cannot check this copy of the ledger: ";
+            throw CliException.failed(start + TerminalText.escapeLine("" + e.problem()) + ". " + Verdict.advice(cause));
         } catch (UncheckedIOException e) {
             throw CliException.unreachable(TerminalText.escapeLine("" + e.getMessage()), e);
         }

@@ -1,20 +1,26 @@
 package io.pbft.cli.ledger;
 
+import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.pbft.checkpoint.io.Directories;
 import io.pbft.cli.support.CliException;
 import io.pbft.cli.support.Exit;
+import io.pbft.cli.support.Json;
 import io.pbft.cli.support.ProgressReporter;
 import io.pbft.crypto.Ed25519;
 import io.pbft.crypto.NativeProvider;
 import io.pbft.crypto.SignatureScheme;
 import io.pbft.protocol.ClusterConfig;
 import io.pbft.protocol.message.CheckpointCertificate;
+import io.pbft.replica.ledger.GenesisCheck;
 import io.pbft.replica.ledger.HeadFrames;
+import io.pbft.replica.ledger.LedgerException;
 import io.pbft.replica.ledger.LedgerReader;
 import io.pbft.replica.ledger.LedgerSource;
 import io.pbft.replica.ledger.replay.LedgerReplay;
 import java.io.PrintWriter;
 import java.nio.file.Path;
+import java.util.List;
+import java.util.Optional;
 import java.util.concurrent.Callable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
@@ -51,7 +57,13 @@ final class ReplayCommand implements Callable<Integer> {
             description = "Build the temporary state in this directory (default: the current one).")
     private Path workDirectory = Path.of(".");
 
+    @Option(names = "--json", description = "Print one JSON document.")
+    private boolean json;
+
     private long bodyBytes;
+
+    /** The verdict if the command fails. */
+    private Verdict verdict = Verdict.UNVERIFIABLE;
 
     @Override
     public Integer call() throws Exception {
@@ -61,12 +73,37 @@ final class ReplayCommand implements Callable<Integer> {
         LedgerSource source = ledger.source();
         Path temporary = ReplayOptions.createTemporaryDirectory(workDirectory);
         try {
-            return LedgerOptions.reportFailures(() -> replay(source, genesis, scheme, temporary.resolve("replay")));
-        } catch (LedgerReplay.ReplayException e) {
-            throw ReplayOptions.failure(e);
+            return LedgerOptions.reportFailures(() -> judge(source, genesis, scheme, temporary.resolve("replay")));
+        } catch (CliException e) {
+            if (json) {
+                Json.print(spec.commandLine().getOut(), verdict.document().put("reason", e.getMessage()));
+            }
+            throw e;
         } finally {
             Directories.delete(temporary);
         }
+    }
+
+    private int judge(LedgerSource source, ClusterConfig genesis, SignatureScheme scheme, Path directory) {
+        try {
+            return replay(source, genesis, scheme, directory);
+        } catch (LedgerException e) {
+            verdict = Verdict.of(List.of(e.problem()));
+            throw e;
+        } catch (LedgerReplay.ReplayException e) {
+            Optional<String> otherGenesis = e.difference()
+                    .flatMap(any -> GenesisCheck.differenceForReplay(new LedgerReader(source), genesis, scheme));
+            if (otherGenesis.isPresent()) {
+                throw wrongGenesis(e.difference().orElseThrow() + ", but " + otherGenesis.get());
+            }
+            verdict = e.isMismatch() ? Verdict.MISMATCH : Verdict.UNVERIFIABLE;
+            throw ReplayOptions.failure(e);
+        }
+    }
+
+    private static CliException wrongGenesis(String reason) {
+        String advice = Verdict.advice(LedgerException.Cause.WRONG_GENESIS);
+        return CliException.failed("cannot check the history: " + reason + ". " + advice);
     }
 
     private int replay(LedgerSource source, ClusterConfig genesis, SignatureScheme scheme, Path directory) {
@@ -77,6 +114,9 @@ final class ReplayCommand implements Callable<Integer> {
         try (LedgerReplay replay = replayOptions.openBefore(head, source, genesis, directory)) {
             long first = replay.nextEntry();
             long firstSeq = replay.executedSeq();
+            if (firstSeq < genesis.era().base().seq()) {
+                throw wrongGenesis("--genesis describes era " + genesis.era().number());
+            }
             long pruned = LedgerReader.await(reader.pruned());
             if (first < Math.min(pruned, size)) {
                 throw CliException.failed("cannot replay this copy, because the bodies before entry " + pruned
@@ -88,6 +128,15 @@ final class ReplayCommand implements Callable<Integer> {
                 progress.report(record.index() + 1 - first, size - first, bodyBytes);
             });
             PrintWriter out = spec.commandLine().getOut();
+            if (json) {
+                ObjectNode document = Verdict.VALID.document().put("replayedAfterSeq", firstSeq);
+                document.put("replayedEntries", size - first).put("entries", size);
+                Json.print(
+                        out,
+                        document.put("seq", head.seq())
+                                .put("stateRoot", head.state().toHex()));
+                return Exit.OK;
+            }
             out.println("Replayed " + (size - first) + (size - first == 1 ? " entry" : " entries")
                     + " after sequence number " + firstSeq + ". All outcomes match.");
             out.println("Reproduced the certified state root " + head.state().toHex() + " at sequence number "

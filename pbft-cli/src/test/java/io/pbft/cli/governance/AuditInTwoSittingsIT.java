@@ -85,7 +85,8 @@ class AuditInTwoSittingsIT {
             assertThat(first.path("operations").asInt()).isGreaterThan(LedgerLayout.SEGMENT_ENTRIES);
             for (int id = 0; id < FOUNDERS.size(); id++) {
                 awaitReplica(id, seq);
-                ClusterFixture.run("ledger", "prune", ledger(id), "--before", seq, "--copy", temp.resolve("first/ledger"));
+                ClusterFixture.run(
+                        "ledger", "prune", ledger(id), "--before", seq, "--copy", temp.resolve("first/ledger"));
             }
         }
         recover();
@@ -98,9 +99,13 @@ class AuditInTwoSittingsIT {
 
             assertThat(second.path("seq").asLong()).isGreaterThanOrEqualTo(seq);
             assertThat(second.path("era").asLong()).isEqualTo(first.path("era").asLong() + 1);
-            assertThat(second.path("checked")).hasToString("[{\"first\":" + first.path("entries") + ",\"last\":" + (second.path("entries").asLong() - 1) + "}]");
+            assertThat(second.path("checked"))
+                    .hasToString("[{\"first\":" + first.path("entries") + ",\"last\":"
+                            + (second.path("entries").asLong() - 1) + "}]");
             assertThat(proxy.reads).noneMatch(read -> read.startsWith("/bodies/0/0 ") || read.startsWith("/eras/0/1 "));
-            JsonNode newcomer = Json.parse(CommandRun.of("ledger", "verify", temp.resolve("second/ledger"), "--genesis", genesis, "--json").out());
+            JsonNode newcomer = Json.parse(
+                    CommandRun.of("ledger", "verify", temp.resolve("second/ledger"), "--genesis", genesis, "--json")
+                            .out());
             assertThat(newcomer.path("problems").findValuesAsText("cause")).containsExactly("pruned");
             assertThat(newcomer.path("unchecked")).hasToString("[{\"first\":0,\"last\":4095}]");
 
@@ -115,7 +120,10 @@ class AuditInTwoSittingsIT {
         for (String org : FOUNDERS) {
             descriptors.add(orgs.create(org, ports.get(descriptors.size()), Consortium.Custody.FILE));
         }
-        Path draft = orgs.mail(orgs.run("acme", "genesis build --threshold 3 --parameter ledger=1 --parameter batchOperationsMax=1", descriptors));
+        Path draft = orgs.mail(orgs.run(
+                "acme",
+                "genesis build --threshold 3 --parameter ledger=1 --parameter batchOperationsMax=1",
+                descriptors));
         List<Path> approvals = orgs.approve("genesis", draft, FOUNDERS.toArray(String[]::new));
         for (String org : List.of("acme", "birch", "cedar", "delta", "writer", "auditor")) {
             orgs.run(org, "genesis install", draft, approvals);
@@ -123,7 +131,8 @@ class AuditInTwoSittingsIT {
         genesis = Files.copy(orgs.dir("auditor").resolve("cluster.json"), temp.resolve("genesis.json"));
         StringBuilder enableRecovery = new StringBuilder("recover enable --period 1s");
         for (int id = 0; id < FOUNDERS.size(); id++) {
-            enableRecovery.append(" --agent=" + id + "=" + orgs.run(FOUNDERS.get(id), "recover init", agentOptions(id)));
+            enableRecovery.append(
+                    " --agent=" + id + "=" + orgs.run(FOUNDERS.get(id), "recover init", agentOptions(id)));
         }
         orgs.shell("delta", "sha256sum '" + genesis + "' > agent/program.sha256");
         replicas.addAll(inParallel(FOUNDERS.size(), this::startReplica));
@@ -163,7 +172,18 @@ class AuditInTwoSittingsIT {
     }
 
     private PbftProcess startObserver(String name, int port) throws Exception {
-        PbftProcess observer = PbftProcess.start("observer", "--data", temp.resolve(name), "--genesis", genesis, "--client", 1, "--key", observerKey, "--http", "127.0.0.1:" + port);
+        PbftProcess observer = PbftProcess.start(
+                "observer",
+                "--data",
+                temp.resolve(name),
+                "--genesis",
+                genesis,
+                "--client",
+                1,
+                "--key",
+                observerKey,
+                "--http",
+                "127.0.0.1:" + port);
         observer.awaitErr(line -> line.contains("serves on"));
         return observer;
     }
@@ -184,9 +204,11 @@ class AuditInTwoSittingsIT {
 
     private long put(int count) {
         long seq = 0;
-        try (PbftClient client = PbftClient.connect(ClientConfig.fromDirectory(orgs.dir("writer"), 0).withDeadline(Duration.ofSeconds(PbftProcess.TIMEOUT_SECONDS)))) {
+        try (PbftClient client = PbftClient.connect(ClientConfig.fromDirectory(orgs.dir("writer"), 0)
+                .withDeadline(Duration.ofSeconds(PbftProcess.TIMEOUT_SECONDS)))) {
             for (int i = 0; i < count; i++) {
-                seq = client.call(new KvOperation.Put(Bytes.utf8("k"), Bytes.utf8("v" + i)).encode()).seq();
+                seq = client.call(new KvOperation.Put(Bytes.utf8("k"), Bytes.utf8("v" + i)).encode())
+                        .seq();
             }
         }
         return seq;
@@ -194,28 +216,46 @@ class AuditInTwoSittingsIT {
 
     private static void awaitHead(Path copy, long seq) {
         Path head = copy.resolve(LedgerLayout.HEAD);
-        Eventually.holds(copy + " reaches " + seq, () -> Files.exists(head) && HeadFile.read(head).seq() >= seq);
+        Eventually.holds(
+                copy + " reaches " + seq,
+                () -> Files.exists(head) && HeadFile.read(head).seq() >= seq);
     }
 
     private void awaitReplica(int id, long seq) {
         awaitHead(ledger(id), seq);
-        Eventually.holds("replica " + id + " has no gaps", () -> Optional.ofNullable(StatusResult.query(new ClusterDirectory(orgs.dir(FOUNDERS.get(id))), id).status())
-                .map(ReplicaStatus::ledger)
-                .filter(ledger -> !ledger.hasGaps())
-                .isPresent());
+        Eventually.holds(
+                "replica " + id + " has no gaps",
+                () -> Optional.ofNullable(StatusResult.query(new ClusterDirectory(orgs.dir(FOUNDERS.get(id))), id)
+                                .status())
+                        .map(ReplicaStatus::ledger)
+                        .filter(ledger -> !ledger.hasGaps())
+                        .isPresent());
     }
 
     private void awaitObserver(String name, int port, long seq) {
         awaitHead(temp.resolve(name).resolve("ledger"), seq);
         LedgerSource observer = LedgerSource.open("http://127.0.0.1:" + port);
-        Eventually.holds("the " + name + " observer has no gaps", () -> Json.parse(observer.read("status", 0, 10_000).join().toUtf8()).required("missingEntries").asLong() == 0);
+        Eventually.holds(
+                "the " + name + " observer has no gaps",
+                () -> Json.parse(observer.read("status", 0, 10_000).join().toUtf8())
+                                .required("missingEntries")
+                                .asLong()
+                        == 0);
     }
 
     private JsonNode audit(UnreliableProxy proxy) throws Exception {
-        Path credentials = Files.writeString(temp.resolve("credentials"), proxy.url() + " basic " + UnreliableProxy.LOGIN + "\n");
+        Path credentials =
+                Files.writeString(temp.resolve("credentials"), proxy.url() + " basic " + UnreliableProxy.LOGIN + "\n");
         try (PbftProcess process = PbftProcess.startAfter(
                 "export PBFT_LEDGER_CREDENTIALS_FILE='" + credentials + "'",
-                "ledger", "verify", proxy.url(), "--genesis", genesis, "--resume", temp.resolve("mine.head"), "--json")) {
+                "ledger",
+                "verify",
+                proxy.url(),
+                "--genesis",
+                genesis,
+                "--resume",
+                temp.resolve("mine.head"),
+                "--json")) {
             PbftProcess.Result result = process.result();
             assertThat(result.exit()).as(result.out() + result.err()).isZero();
             assertThat(proxy.failures).hasValueGreaterThan(1);
