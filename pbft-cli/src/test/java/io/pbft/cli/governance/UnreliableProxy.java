@@ -16,8 +16,8 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicInteger;
 
 /**
- * A proxy that demands a password, and answers 403 for a missing file like a bucket. The first attempt of every second read fails,
- * in turn with a status and with a truncated body.
+ * A proxy that demands a password, and answers 403 for a missing file like a bucket. The first attempt of every second
+ * read fails, in turn with a status and with a truncated body.
  */
 final class UnreliableProxy implements AutoCloseable {
     static final String LOGIN = "auditor:correct horse";
