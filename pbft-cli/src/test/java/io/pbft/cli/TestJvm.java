@@ -16,13 +16,13 @@ import java.util.List;
  * their CPU time loading classes and optimizing code. They use a class-data sharing archive, as the launcher does, and only
  * the quick compiler. Replicas that {@code pbft up} starts inherit both settings.
  */
-final class TestJvm {
+public final class TestJvm {
     private static final Path JAR = Path.of(System.getProperty("pbft.jar"));
     private static final Path ARCHIVE = JAR.resolveSibling("tests-" + Runtime.version() + ".jsa");
 
     private TestJvm() {}
 
-    static List<String> command() throws IOException {
+    public static List<String> command() throws IOException {
         createArchiveIfStale();
         return command("-XX:SharedArchiveFile=" + ARCHIVE);
     }

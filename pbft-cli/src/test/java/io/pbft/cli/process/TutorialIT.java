@@ -1,18 +1,22 @@
 package io.pbft.cli.process;
 
+import static java.util.stream.Collectors.joining;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import io.pbft.cli.ClusterFixture;
 import io.pbft.cli.PbftProcess;
+import io.pbft.cli.TestJvm;
 import io.pbft.replica.server.net.FreePorts;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
+import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
+import java.util.Map;
 import java.util.Set;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
@@ -31,7 +35,16 @@ class TutorialIT {
     /** Matches a shell block and, if one follows directly, the text block with its expected output. */
     private static final Pattern STEP = Pattern.compile("```sh\\n([^`]*)```(?:\\s*```text\\n([^`]*)```)?");
 
+    /** Matches the definition of a shell function, on one line or on several. */
+    private static final Pattern FUNCTION = Pattern.compile("(?ms)^\\w+\\(\\) \\{( [^\\n]*|\\n.*?^)}\\n");
+
+    private static final Pattern DIRECTORY = Pattern.compile("--dir (\\S+)");
+
     private final List<PbftProcess> servers = new ArrayList<>();
+    private final Map<String, PbftProcess> serverByDirectory = new HashMap<>();
+
+    /** The functions that earlier blocks defined. Each block runs in a new shell. */
+    private final StringBuilder functions = new StringBuilder();
 
     @AfterEach
     void stopServers() throws Exception {
@@ -67,28 +80,62 @@ class TutorialIT {
     void firstServiceTutorialWorksAsWritten(@TempDir Path temp) throws Exception {
         Path dir = temp.resolve("cluster");
         ClusterFixture.create(dir, 1);
-        for (String module : List.of("examples", "pbft-cli")) {
-            Files.createSymbolicLink(temp.resolve(module), Path.of("..", module).toRealPath());
-        }
-        try {
-            assertThat(follow(page("first-service.md"), dir)).isEqualTo(1);
-            assertThat(servers).hasSize(1);
-        } finally {
-            Files.delete(temp.resolve("examples"));
-            Files.delete(temp.resolve("pbft-cli"));
-        }
+        assertThat(followInCheckout(page("first-service.md"), dir)).isEqualTo(1);
+        assertThat(servers).hasSize(1);
     }
 
     @Test
     @Timeout(600)
     void severalOrganizationsTutorialWorksAsWritten(@TempDir Path temp) throws Exception {
         String page = page("several-organizations.md");
-        List<Integer> ports = FreePorts.reserveOn("127.0.0.1", 6);
+        List<Integer> ports = FreePorts.reserveOn("127.0.0.1", 7);
         page = page.replace("127.0.0.1:8080", "127.0.0.1:" + ports.get(5));
+        page = page.replace("127.0.0.1:8700", "127.0.0.1:" + ports.get(6));
         for (int i = 0; i < 5; i++) {
             page = page.replace("127.0.0.1:" + (7000 + i), "127.0.0.1:" + ports.get(i));
         }
-        assertThat(follow(page, temp.resolve("cluster"))).isGreaterThanOrEqualTo(5);
+        // No test may depend on the machine's speed.
+        page = page.replace("service try ", "service try --max-pause 600000 ");
+        Path dir = temp.resolve("cluster");
+        // The last block of the upgrade installs the missing jar. The expulsion then needs Erie's replica.
+        int late = page.indexOf("Erie is late.");
+        assertThat(followInCheckout(page.substring(0, late), dir)).isEqualTo(6);
+        String digest = run("sha256sum < mail/registry-2.jar | cut -c1-64\n", dir).strip();
+        PbftProcess erie = serverByDirectory.get("erie");
+        erie.awaitErr(line -> line.contains(digest));
+        assertThat(run("./pbft status --dir erie || true\n", dir)).contains("halted", digest);
+        assertThat(followInCheckout(page.substring(late), dir)).isEqualTo(3);
+
+        assertThat(erie.handle().isAlive()).isTrue();
+        assertThat(serverByDirectory.get("birch").err()).contains("VIEW_ENTERED");
+        assertThat(Files.readString(temp.resolve("pledges.log")))
+                .contains("unknown type", "may change gold")
+                .doesNotContain("executed");
+    }
+
+    @Test
+    void registryBuildIsReproducible(@TempDir Path temp) throws Exception {
+        String build = Path.of("..", "examples", "registry", "build").toRealPath() + " 2 ";
+        run(
+                build + "first.jar\nmkdir other\numask 077\nTZ=Asia/Tokyo TMPDIR=$PWD/other " + build + "second.jar\n",
+                temp.resolve("cluster"));
+        assertThat(temp.resolve("first.jar")).hasSameBinaryContentAs(temp.resolve("second.jar"));
+    }
+
+    /** Follows a page that uses the examples and the jar of the checkout. */
+    private int followInCheckout(String page, Path dir) throws Exception {
+        List<String> modules = List.of("examples", "pbft-cli");
+        for (String module : modules) {
+            Files.createSymbolicLink(
+                    dir.resolveSibling(module), Path.of("..", module).toRealPath());
+        }
+        try {
+            return follow(page, dir);
+        } finally {
+            for (String module : modules) {
+                Files.delete(dir.resolveSibling(module));
+            }
+        }
     }
 
     private static String page(String name) throws IOException {
@@ -109,8 +156,13 @@ class TutorialIT {
                 }
             } else if (commands.startsWith("./pbft observer ")) {
                 startServer(commands.replace(" &", ""), dir, "Replayed from entry 0");
+            } else if (commands.startsWith("./pbft gateway ")) {
+                startServer(commands.replaceFirst(" 2> .*&", ""), dir, "The gateway listens");
+            } else if (commands.endsWith(" &\n")) {
+                servers.add(shell(functions + commands.replace(" &\n", "\n"), dir));
             } else {
-                String output = run(commands, dir);
+                String output = run(functions + commands, dir);
+                FUNCTION.matcher(commands).results().forEach(function -> functions.append(function.group()));
                 if (step.group(2) != null) {
                     assertThat(output).as(commands).isEqualTo(step.group(2));
                     outputsCompared++;
@@ -123,6 +175,7 @@ class TutorialIT {
     private void startServer(String command, Path dir, String readyMessage) throws Exception {
         PbftProcess server = shell("exec " + command, dir);
         servers.add(server);
+        DIRECTORY.matcher(command).results().forEach(found -> serverByDirectory.put(found.group(1), server));
         server.awaitErr(line -> line.contains(readyMessage));
     }
 
@@ -134,14 +187,12 @@ class TutorialIT {
         }
     }
 
-    /**
-     * Starts a shell in the parent of {@code dir}. Its arguments are the command line of the jar, so that they can
-     * replace the launcher.
-     */
+    /** Starts a shell in the parent of {@code dir}, in which the command line of the jar replaces the launcher. */
     private static PbftProcess shell(String commands, Path dir) throws IOException {
-        String script = commands.replace("./pbft", "\"$@\"").replaceAll("my-(cluster|bank)", "cluster");
-        String setUp =
-                "set -e\ncd '" + dir.getParent() + "'\nPATH='" + System.getProperty("java.home") + "/bin':$PATH\n";
+        String jar = TestJvm.command().stream().map(word -> "'" + word + "'").collect(joining(" "));
+        String script = commands.replaceAll("my-(cluster|bank)", "cluster").replace("./pbft", jar);
+        String setUp = "set -e\ncd '" + dir.getParent() + "'\nexport JAVA_HOME='" + System.getProperty("java.home")
+                + "'\nPATH=$JAVA_HOME/bin:$PATH\n";
         return PbftProcess.startAfter(setUp + script + "exit");
     }
 
