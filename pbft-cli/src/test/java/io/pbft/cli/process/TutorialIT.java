@@ -97,7 +97,6 @@ class TutorialIT {
         // No test may depend on the machine's speed.
         page = page.replace("service try ", "service try --max-pause 600000 ");
         Path dir = temp.resolve("cluster");
-        // The last block of the upgrade installs the missing jar. The expulsion then needs Erie's replica.
         int late = page.indexOf("Erie is late.");
         assertThat(followInCheckout(page.substring(0, late), dir)).isEqualTo(6);
         String digest = run("sha256sum < mail/registry-2.jar | cut -c1-64\n", dir).strip();
@@ -106,7 +105,8 @@ class TutorialIT {
         assertThat(run("./pbft status --dir erie || true\n", dir)).contains("halted", digest);
         assertThat(followInCheckout(page.substring(late), dir)).isEqualTo(3);
 
-        assertThat(erie.handle().isAlive()).isTrue();
+        // The same process has executed the activation, and then the expulsion.
+        erie.awaitErr(line -> line.contains("era 2"));
         assertThat(serverByDirectory.get("birch").err()).contains("VIEW_ENTERED");
         assertThat(Files.readString(temp.resolve("pledges.log")))
                 .contains("unknown type", "may change gold")
