@@ -5,6 +5,7 @@ import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.pbft.checkpoint.SizeLimit;
 import io.pbft.checkpoint.durable.LmdbStateStore;
 import io.pbft.cli.support.Json;
+import io.pbft.cli.text.Literal;
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Digest;
 import io.pbft.protocol.service.Service;
@@ -86,7 +87,7 @@ final class MigrationChanges {
                     json.putObject(tally.kind).put("count", tally.count).putArray("firstKeys");
             for (Bytes key : tally.firstKeys) {
                 Json.putTextOrHex(keys.addObject(), "key", key);
-                report.line("", tally.kind + " " + Json.quoteForTerminal(key));
+                report.line("", tally.kind + " " + Literal.of(key));
             }
         }
         report.line("", "digest " + digest.toHex());

@@ -3,7 +3,7 @@ package io.pbft.cli.ledger;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.pbft.checkpoint.StorageFailure;
 import io.pbft.checkpoint.durable.LmdbStateStore;
-import io.pbft.cli.support.Json;
+import io.pbft.cli.text.Literal;
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Digest;
 import io.pbft.protocol.ClusterConfig;
@@ -242,7 +242,7 @@ final class ServiceTrial {
                     .ifPresent(answer -> fault(
                             "QUERY",
                             "after the activation, the query "
-                                    + Json.quoteForTerminal(Service.withoutPrefix(answer.query())) + " fails with "
+                                    + Literal.of(Service.withoutPrefix(answer.query())) + " fails with "
                                     + describe(answer.failure().orElseThrow())));
         }
     }
