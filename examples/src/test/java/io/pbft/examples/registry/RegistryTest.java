@@ -10,6 +10,8 @@ import io.pbft.examples.registry.RegistryOperation.Transfer;
 import io.pbft.protocol.Rights;
 import io.pbft.replica.Operation;
 import io.pbft.replica.StateMachine;
+import io.pbft.replica.service.PinnedJar;
+import io.pbft.simulator.junit.SimulatedCluster;
 import io.pbft.testing.InMemoryState;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
@@ -29,7 +31,8 @@ class RegistryTest {
     }
 
     private Asset apply(int client, RegistryOperation request) {
-        Operation operation = Operation.of(REGISTRY.operations().encode(request)).withClient(client);
+        Operation operation =
+                Operation.of(REGISTRY.operations().encode(request)).withClient(client);
         return REGISTRY.results().decode(state.apply(registry, operation));
     }
 
@@ -58,5 +61,12 @@ class RegistryTest {
         state.admit("erie");
 
         assertThat(apply(acme, new Transfer("gold", "erie")).owner()).isEqualTo("erie");
+    }
+
+    @Test
+    void registryIsDeterministicUnderFaults() {
+        SimulatedCluster.ofJars(PinnedJar.of("registry", 1, RegistryProvider::new))
+                .organizations("acme", "birch", "cedar", "delta")
+                .check(1, 2);
     }
 }

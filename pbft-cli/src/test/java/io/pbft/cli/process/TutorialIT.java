@@ -99,15 +99,16 @@ class TutorialIT {
         Path dir = temp.resolve("cluster");
         int late = page.indexOf("Erie is late.");
         assertThat(followInCheckout(page.substring(0, late), dir)).isEqualTo(6);
-        String digest = run("sha256sum < mail/registry-2.jar | cut -c1-64\n", dir).strip();
+        String digest =
+                run("sha256sum < mail/registry-2.jar | cut -c1-64\n", dir).strip();
         PbftProcess erie = serverByDirectory.get("erie");
         erie.awaitErr(line -> line.contains(digest));
         assertThat(run("./pbft status --dir erie || true\n", dir)).contains("halted", digest);
         assertThat(followInCheckout(page.substring(late), dir)).isEqualTo(3);
 
         // The same process has executed the activation, and then the expulsion.
-        erie.awaitErr(line -> line.contains("era 2"));
-        assertThat(serverByDirectory.get("birch").err()).contains("VIEW_ENTERED");
+        erie.awaitErr(line -> line.contains("entered era 2"));
+        assertThat(servers.get(0).result().exit()).as("killed by SIGKILL").isEqualTo(137);
         assertThat(Files.readString(temp.resolve("pledges.log")))
                 .contains("unknown type", "may change gold")
                 .doesNotContain("executed");
