@@ -9,6 +9,7 @@ import io.pbft.replica.VersionedService;
 import io.pbft.replica.server.config.JarServices;
 import io.pbft.replica.server.config.ServiceBuild;
 import io.pbft.replica.service.PinnedServices;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -33,14 +34,17 @@ public final class ServiceReporter {
 
     /** Reads the active versions of all {@link io.pbft.replica.Releases}, so it runs on the core's thread or before it. */
     public void readVersions(State state) {
-        try {
-            releases = machine.versionedServices().stream()
-                    .map(service -> describe(service, state))
-                    .toList();
-        } catch (RuntimeException e) {
-            // The status must not halt the replica, which can repair a corrupt record as long as no operation needs it.
-            LOG.debug("Cannot read the active versions", e);
+        List<Entry> found = new ArrayList<>();
+        for (VersionedService service : machine.versionedServices()) {
+            try {
+                found.add(describe(service, state));
+            } catch (RuntimeException e) {
+                // The status must not halt the replica. The record may be corrupt but repairable, or belong to a
+                // pinned jar by now.
+                LOG.debug("Cannot read the active version of {}", service.name(), e);
+            }
         }
+        releases = List.copyOf(found);
     }
 
     private Entry describe(VersionedService service, State state) {

@@ -1,0 +1,36 @@
+package io.pbft.replica.server.status;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.pbft.checkpoint.State;
+import io.pbft.checkpoint.store.MemoryStateStore;
+import io.pbft.crypto.Bytes;
+import io.pbft.crypto.Digest;
+import io.pbft.protocol.membership.ServiceReport.Entry;
+import io.pbft.protocol.service.JarVersion;
+import io.pbft.protocol.service.Service;
+import io.pbft.replica.Releases;
+import io.pbft.replica.VersionedService;
+import io.pbft.replica.kv.KvStateMachine;
+import io.pbft.replica.server.config.JarServices;
+import io.pbft.replica.service.Services;
+import java.util.List;
+import org.junit.jupiter.api.Test;
+
+class ServiceReporterTest {
+    /** A pinned jar may let clients write any key, including the one in which its predecessor stored the version. */
+    @Test
+    void dataOfAPinnedServiceNeitherHaltsTheReplicaNorHidesOtherServices() {
+        State state = new MemoryStateStore(new MemoryStateStore.Disk()).state();
+        state.put(Service.prefix("bank").concat(VersionedService.ACTIVE_VERSION_KEY), Bytes.utf8("x"));
+        JarVersion pinned = new JarVersion("bank", 2, Digest.of(Bytes.utf8("jar")));
+        ServiceReporter reporter = new ServiceReporter(JarServices.of(Services.of(new KvStateMachine())
+                .with("bank", Releases.of("bank", 1, new KvStateMachine()))
+                .with("shop", Releases.of("shop", 3, new KvStateMachine()))));
+
+        reporter.readVersions(state);
+
+        assertThat(reporter.report(List.of(pinned)).active())
+                .containsExactly(Entry.of(pinned), new Entry("shop", 3, "releases", ""));
+    }
+}
