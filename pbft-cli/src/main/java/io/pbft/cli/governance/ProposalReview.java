@@ -161,6 +161,10 @@ final class ProposalReview {
             describeClient("Change client " + update.id() + " from", update.before());
             describeClient("Change client " + update.id() + " to", update.after());
             warnAbout(update.after());
+            if (!update.before().owner().equals(update.after().owner())) {
+                text.warn("The timers that client " + update.id() + " has set will act for "
+                        + update.after().owner() + ". Review them with pbft timer list, or add a new client instead.");
+            }
         } else if (action instanceof Action.RevokeClient revoke) {
             text.line("Revoke " + clientName(revoke.id()) + " permanently");
             text.value("owner", revoke.owner().isEmpty() ? NONE : revoke.owner() + ", whose approval is sufficient");

@@ -274,6 +274,14 @@ class OfflineCommandsTest {
     }
 
     @Test
+    void reviewWarnsThatTheTimersOfATransferredClientActForItsNewOwner() {
+        ClientRecord before = new ClientRecord(KEY, "shop", "acme", Rights.OBSERVER);
+        ClientRecord after = new ClientRecord(KEY, "shop", "other", Rights.OBSERVER);
+        assertThat(review(new Action.UpdateClient(7, before, after))).contains("timers", "act for other");
+        assertThat(review(new Action.UpdateClient(7, before, before))).doesNotContain("timers");
+    }
+
+    @Test
     void reviewWarnsAboutConcentratedPower() {
         assertThat(review(new Action.SetThreshold(3))).doesNotContain("Warning");
         assertThat(review(new Action.SetThreshold(1))).contains("can approve a change alone");
