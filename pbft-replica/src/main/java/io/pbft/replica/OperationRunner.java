@@ -85,7 +85,8 @@ final class OperationRunner {
     }
 
     /**
-     * Loads the pinned jars that the state names.
+     * Loads the pinned jars that the state names. Only calls that can reach a service need them, so administrators can replace
+     * a jar that is lost or no longer starts.
      *
      * @throws MissingJarError if this machine lacks one
      */
@@ -130,9 +131,6 @@ final class OperationRunner {
     /** Runs the operations of a batch in order. */
     List<Input.Result> run(Effect.Execute batch) {
         seq = batch.seq();
-        if (!batch.calls().isEmpty()) {
-            useActiveJars();
-        }
         settings.measureNextChunk();
         List<Input.Result> results = new ArrayList<>(batch.calls().size());
         ResultBudget.Meter budgetMeter = batch.budget().newMeter();
@@ -143,6 +141,7 @@ final class OperationRunner {
                 results.add(runAdminOperation(call, batch.budget(), budgetMeter, events));
                 continue;
             }
+            useActiveJars();
             Operation operation = new Operation(
                     call.operation(),
                     call.client(),
@@ -184,6 +183,9 @@ final class OperationRunner {
             return new Input.Result(
                     Outcome.EXECUTED, settings.applyChange(change.change()).encode());
         }
+        if (!(adminOperation instanceof AdminOperation.ListQuotas)) {
+            useActiveJars();
+        }
         OperationView view = openView(call.client(), events);
         TimerAdministration timers = new TimerAdministration(stateMachine, view);
         Input.Result result = runCatching(OperationFailure.Kind.OPERATION, call.client(), () -> {
@@ -206,12 +208,10 @@ final class OperationRunner {
     private Input.Result changeJar(
             int client, Action.ChangeJar change, ResultBudget.Meter budgetMeter, OperationView.EventBudget events) {
         PinnedServices services = requirePinnedServices();
-        Input.Result result = runActivation(client, budgetMeter, events, view -> {
+        return runActivation(client, budgetMeter, events, view -> {
             settings.setJars(retryWithJar(() -> services.change(settings.jars(), change, view)));
             return change.next().version();
         });
-        useActiveJars();
-        return result;
     }
 
     /** Activates a version of a service for an administrator, or reads the active version. */
