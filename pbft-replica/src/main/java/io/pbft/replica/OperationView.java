@@ -33,6 +33,7 @@ public final class OperationView implements State {
     private @Nullable TreeMap<Bytes, StateWrite> writes;
     private int emittedBytes;
     private @Nullable RuntimeException storeFailure;
+    private @Nullable Error storeError;
     private boolean ended;
 
     /** The remaining event budget of a batch. It bounds the memory that events use, regardless of the application. */
@@ -171,6 +172,9 @@ public final class OperationView implements State {
         if (storeFailure != null) {
             throw storeFailure;
         }
+        if (storeError != null) {
+            throw storeError;
+        }
         if (keep) {
             return;
         }
@@ -194,6 +198,12 @@ public final class OperationView implements State {
             return store.get();
         } catch (RuntimeException e) {
             storeFailure = e;
+            throw e;
+        } catch (VirtualMachineError e) {
+            throw e;
+        } catch (Error e) {
+            // A pinned jar turns errors into results, but an error of the store is local.
+            storeError = e;
             throw e;
         }
     }

@@ -6,6 +6,8 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import io.pbft.checkpoint.State;
 import io.pbft.checkpoint.StateView;
 import io.pbft.checkpoint.store.MemoryStateStore;
+import io.pbft.checkpoint.store.StateStore;
+import io.pbft.checkpoint.testing.ForwardingState;
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Digest;
 import io.pbft.protocol.Administrators;
@@ -31,6 +33,7 @@ import io.pbft.replica.service.PinnedJar;
 import io.pbft.replica.service.ServiceProvider;
 import io.pbft.replica.service.Services;
 import io.pbft.replica.service.Timers;
+import java.lang.reflect.Proxy;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
@@ -223,6 +226,59 @@ class PinnedServicesTest {
             throw new OutOfMemoryError();
         }));
         assertThatThrownBy(() -> run(upgrade())).isInstanceOf(OutOfMemoryError.class);
+    }
+
+    @Test
+    void timerWhoseOperationThrowsAnErrorFailsAloneAndBlocksNoLaterOperation() {
+        Bytes timer = Timer.SERVICE.encode(new Timer.Set("t", Duration.ofMillis(1), Bytes.utf8("crash")));
+        run(add(), new Effect.OperationCall(0, named(timer), Rights.ALL));
+        assertThat(run(write("a"), write("b"))).containsExactly("1: a", "1: a b");
+        assertThat(run(new Effect.OperationCall(0, named(Timer.SERVICE.encode(new Timer.Ask("t"))), Rights.ALL))
+                        .get(0))
+                .contains(ERROR);
+
+        // Outside a pinned jar, the class may be missing on this replica only.
+        settings = new ActiveSettings(store, Digest.ZERO);
+        machine = Services.of(new KvStateMachine()).with("log", new Log(1, state -> {}).create());
+        run(new Effect.OperationCall(0, named(timer), Rights.ALL));
+        assertThatThrownBy(() -> run(write("a"))).isInstanceOf(NoClassDefFoundError.class);
+    }
+
+    @Test
+    void errorOfTheStoreHaltsInsteadOfBecomingTheResultOfTheJar() {
+        Error local = new UnsatisfiedLinkError("the native library is gone");
+        State broken = new ForwardingState(store.state()) {
+            @Override
+            public void put(Bytes key, Bytes value) {
+                throw local;
+            }
+        };
+        StateStore brokenStore = (StateStore) Proxy.newProxyInstance(
+                getClass().getClassLoader(),
+                new Class<?>[] {StateStore.class},
+                (proxy, method, arguments) ->
+                        method.getName().equals("state") ? broken : method.invoke(store, arguments));
+        run(add());
+        for (Effect.OperationCall call : List.of(write("a"), upgrade())) {
+            assertThatThrownBy(() -> new OperationRunner(machine, brokenStore, settings, failure -> {})
+                            .run(new Effect.Execute(2, 2, Digest.ZERO, List.of(call), ResultBudget.UNBOUNDED)))
+                    .isSameAs(local);
+        }
+    }
+
+    /** Otherwise a backup would be useless once one of its jars is lost or no longer starts. */
+    @Test
+    void servicesCanBeUpgradedOrRetiredWithoutTheirActiveJars() {
+        JarVersion shop = new JarVersion("shop", 1, Digest.of(Bytes.utf8("lost")));
+        settings = new ActiveSettings(store, Digest.ZERO, List.of(first.version(), shop));
+        machine = hosting(JarStore.of().add(second));
+        assertThatThrownBy(() -> run(administer(new AdminOperation.ListTimers(Bytes.EMPTY))))
+                .isInstanceOf(MissingJarError.class);
+
+        assertThat(run(administer(new AdminOperation.ReadSettings()), upgrade()))
+                .containsExactly(DONE, DONE);
+        assertThat(run(change(JarVersion.retired("shop", 1), shop.digest()), write("a")))
+                .containsExactly(DONE, "2: a migrated");
     }
 
     @Test

@@ -14,8 +14,9 @@ public final class ServiceListing {
 
     /** Returns the services that f + 1 replicas report alike, or all replicas if fewer have sent a report. */
     public static List<Entry> of(List<ServiceReport> reports, Quorum quorum) {
-        long reporting =
-                reports.stream().filter(report -> !report.equals(ServiceReport.NONE)).count();
+        long reporting = reports.stream()
+                .filter(report -> !report.equals(ServiceReport.NONE))
+                .count();
         return ServiceReport.confirmed(reports, (int) Math.min(quorum.weak(), reporting));
     }
 

@@ -3,17 +3,22 @@ package io.pbft.cli.service;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.pbft.checkpoint.State;
 import io.pbft.checkpoint.store.MemoryStateStore;
 import io.pbft.cli.Eventually;
 import io.pbft.crypto.Bytes;
+import io.pbft.crypto.Digest;
+import io.pbft.protocol.governance.Action;
 import io.pbft.protocol.service.JarVersion;
 import io.pbft.replica.Operation;
 import io.pbft.replica.kv.KvStateMachine;
 import io.pbft.replica.service.JarStore;
 import io.pbft.replica.service.PinnedJar;
+import io.pbft.replica.service.PinnedServices;
 import io.pbft.replica.service.ServiceProvider;
 import io.pbft.replica.service.Services;
 import java.io.IOException;
+import java.io.InputStream;
 import java.lang.ref.WeakReference;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
@@ -116,6 +121,31 @@ class PinnedJarTest {
         assertThat(loader).isNotSameAs(PinnedEcho.class.getClassLoader());
         assertThat(loader.loadClass(Bytes.class.getName())).isSameAs(Bytes.class);
         assertThatThrownBy(() -> loader.loadClass(Test.class.getName())).isInstanceOf(ClassNotFoundException.class);
+    }
+
+    /** Libraries find classes through this loader, for example with ServiceLoader, and hosts differ in their class paths. */
+    @Test
+    void jarRunsWithItsOwnContextClassLoader() throws IOException {
+        Map<String, String> entries = TestJars.pinnedEntries(2, "two");
+        entries.put(TestJars.PROVIDERS, ContextProbe.class.getName());
+        try (InputStream code = ContextProbe.class.getResourceAsStream("ContextProbe.class")) {
+            entries.put(
+                    "io/pbft/cli/service/ContextProbe.class",
+                    new String(code.readAllBytes(), StandardCharsets.ISO_8859_1));
+        }
+        PinnedJar jar = PinnedJar.read(TestJars.write(temp.resolve("probe.jar"), entries));
+        Services services =
+                Services.of(new KvStateMachine()).withJars(JarStore.of().add(jar));
+        PinnedServices pinned = services.pinnedServices().orElseThrow();
+        State state = new MemoryStateStore(new MemoryStateStore.Disk()).state();
+        ClassLoader host = Thread.currentThread().getContextClassLoader();
+
+        pinned.use(pinned.change(
+                List.of(JarVersion.retired("echo", 1)), new Action.ChangeJar(jar.version(), Digest.ZERO), state));
+
+        assertThat(services.apply(Operation.of(TestJars.CALL), state).toUtf8()).isEqualTo("own");
+        assertThat(answer(services)).isEqualTo("own");
+        assertThat(Thread.currentThread().getContextClassLoader()).isSameAs(host);
     }
 
     @Test

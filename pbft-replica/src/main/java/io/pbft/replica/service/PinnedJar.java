@@ -188,9 +188,12 @@ public final class PinnedJar {
     }
 
     private static ServiceProvider instantiate(String name, Map<String, byte[]> entries) {
+        ClassLoader loader = new JarClassLoader(entries);
+        Thread thread = Thread.currentThread();
+        ClassLoader host = thread.getContextClassLoader();
+        thread.setContextClassLoader(loader);
         try {
-            return new JarClassLoader(entries)
-                    .loadClass(name)
+            return loader.loadClass(name)
                     .asSubclass(ServiceProvider.class)
                     .getConstructor()
                     .newInstance();
@@ -202,6 +205,8 @@ public final class PinnedJar {
             throw new IllegalStateException(
                     "the jar's provider must be a public ServiceProvider with a working constructor without parameters",
                     e);
+        } finally {
+            thread.setContextClassLoader(host);
         }
     }
 

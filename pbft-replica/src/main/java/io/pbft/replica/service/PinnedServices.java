@@ -17,7 +17,6 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.TreeMap;
 import java.util.concurrent.atomic.AtomicBoolean;
-import java.util.function.Supplier;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
@@ -88,11 +87,13 @@ public final class PinnedServices {
 
     private LoadedService load(JarVersion version) {
         if (version.isRetired()) {
-            return new LoadedService(version, null);
+            return new LoadedService(version, null, PinnedServices.class.getClassLoader());
         }
         PinnedJar jar = store.require(version);
         try {
-            return new LoadedService(version, containErrors(() -> create(version, jar, jar.newProvider())));
+            ServiceProvider provider = newProvider(jar);
+            ClassLoader loader = provider.getClass().getClassLoader();
+            return new LoadedService(version, JarCode.run(loader, () -> create(version, jar, provider)), loader);
         } catch (RuntimeException e) {
             // The jar has worked at its activation, so the cause may be local and must not become a result.
             throw new ConfigException(
@@ -100,6 +101,11 @@ public final class PinnedServices {
                     "",
                     "cannot start " + version.describe() + ": " + (e.getCause() == null ? e : e.getCause()));
         }
+    }
+
+    /** A jar from a file sets its own class loader, which does not exist before this call. */
+    private static ServiceProvider newProvider(PinnedJar jar) {
+        return JarCode.run(PinnedServices.class.getClassLoader(), jar::newProvider);
     }
 
     private static StateMachine create(JarVersion version, PinnedJar jar, ServiceProvider provider) {
@@ -151,8 +157,8 @@ public final class PinnedServices {
         }
         if (jar != null) {
             // These classes are discarded, so a replica that has restarted since has the same static fields.
-            containErrors(() -> {
-                ServiceProvider provider = jar.newProvider();
+            ServiceProvider provider = newProvider(jar);
+            JarCode.run(provider.getClass().getClassLoader(), () -> {
                 StateMachine machine = create(next, jar, provider);
                 if (previous > 0) {
                     provider.migrate(own);
@@ -173,30 +179,17 @@ public final class PinnedServices {
                 .orElseGet(() -> state.scan(Bytes.EMPTY, Bytes.EMPTY, 1).size());
     }
 
-    /**
-     * Turns an error of the agreed code into a failure. Halting would stop all replicas for good, because the jar cannot be
-     * patched. The text omits the error's class, which differs between the first and later uses of a broken class.
-     */
-    private static <T> T containErrors(Supplier<T> code) {
-        try {
-            return code.get();
-        } catch (VirtualMachineError local) {
-            throw local;
-        } catch (Error e) {
-            throw new IllegalStateException("the service's code threw an Error, which the replicas have logged", e);
-        }
-    }
-
     /** A service with its state machine, which is null if the service was retired. */
-    private record LoadedService(JarVersion jar, @Nullable StateMachine machine) implements StateMachine {
+    private record LoadedService(JarVersion jar, @Nullable StateMachine machine, ClassLoader loader)
+            implements StateMachine {
         @Override
         public Bytes apply(Operation operation, State state) {
-            return containErrors(() -> requireActive().apply(operation, state));
+            return JarCode.run(loader, () -> requireActive().apply(operation, state));
         }
 
         @Override
         public Bytes query(Operation operation, StateView state) {
-            return containErrors(() -> requireActive().query(operation, state));
+            return JarCode.run(loader, () -> requireActive().query(operation, state));
         }
 
         private StateMachine requireActive() {

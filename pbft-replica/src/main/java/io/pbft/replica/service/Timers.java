@@ -97,7 +97,8 @@ public final class Timers implements StateMachine {
                 .withRights(timer.rights())
                 .withResultBytesMax(Limits.RESULT_BYTES_MAX);
         try {
-            state.sizeLimit().enforce(() -> dispatchOperation(scheduled, attempt));
+            // An error that escaped would restore the timer, which would then fail every later operation.
+            JarCode.runNested(() -> state.sizeLimit().enforce(() -> dispatchOperation(scheduled, attempt)));
         } catch (Exception e) {
             attempt.rollBack();
             new TimerTable(state).recordFailure(due, FailureText.describe(e));
