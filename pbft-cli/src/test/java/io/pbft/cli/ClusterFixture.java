@@ -5,12 +5,24 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.pbft.cli.cluster.ClusterDirectory;
 import io.pbft.protocol.ClusterConfig;
 import io.pbft.replica.server.net.FreePorts;
+import java.net.InetSocketAddress;
 import java.nio.file.Path;
 import java.util.List;
+import java.util.stream.IntStream;
+import java.util.stream.Stream;
 
 /** Creates, starts and administers the clusters of tests. */
 public final class ClusterFixture {
     private ClusterFixture() {}
+
+    /** Returns the first of four consecutive free ports. */
+    public static int reserveFourPorts() {
+        return Stream.generate(() -> FreePorts.reserveOn("127.0.0.1", 1).get(0))
+                .filter(base -> IntStream.rangeClosed(base + 1, base + 3)
+                        .allMatch(port -> FreePorts.reserve(new InetSocketAddress("127.0.0.1", port))))
+                .findFirst()
+                .orElseThrow();
+    }
 
     /** Creates a cluster of four replicas on free ports, which need not be consecutive. */
     public static ClusterConfig create(Path dir, int clients) {

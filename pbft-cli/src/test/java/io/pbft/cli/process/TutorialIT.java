@@ -78,9 +78,9 @@ class TutorialIT {
     @Test
     @Timeout(600)
     void firstServiceTutorialWorksAsWritten(@TempDir Path temp) throws Exception {
-        Path dir = temp.resolve("cluster");
-        ClusterFixture.create(dir, 1);
-        assertThat(followInCheckout(page("first-service.md"), dir)).isEqualTo(1);
+        String page = page("first-service.md")
+                .replace("./pbft up ", "./pbft up --base-port " + ClusterFixture.reserveFourPorts() + " ");
+        assertThat(followInCheckout(page, temp.resolve("cluster"))).isEqualTo(1);
         assertThat(servers).hasSize(1);
     }
 

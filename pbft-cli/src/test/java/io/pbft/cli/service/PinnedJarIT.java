@@ -2,16 +2,14 @@ package io.pbft.cli.service;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.pbft.cli.ClusterFixture;
 import io.pbft.cli.CommandRun;
 import io.pbft.cli.PbftProcess;
 import io.pbft.client.ClientConfig;
 import io.pbft.client.PbftClient;
 import io.pbft.replica.server.net.FreePorts;
-import java.net.InetSocketAddress;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.util.stream.IntStream;
-import java.util.stream.Stream;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -19,22 +17,20 @@ import org.junit.jupiter.api.io.TempDir;
 /** Runs pinned jars in real processes, whose class path lacks the jars' classes. */
 @Tag("slow")
 class PinnedJarIT {
-    /** Returns the first of four consecutive free ports. */
-    private static int reserveFourPorts() {
-        return Stream.generate(() -> FreePorts.reserveOn("127.0.0.1", 1).get(0))
-                .filter(base -> IntStream.rangeClosed(base + 1, base + 3)
-                        .allMatch(port -> FreePorts.reserve(new InetSocketAddress("127.0.0.1", port))))
-                .findFirst()
-                .orElseThrow();
-    }
-
     @Test
     void newLocalClusterActivatesItsJarAndUpgradesWithoutARestart(@TempDir Path temp) throws Exception {
         Path dir = temp.resolve("cluster");
         Path jars = Files.createDirectory(temp.resolve("jars"));
         Path first = TestJars.pinned(temp, 1, "one");
         try (PbftProcess up = PbftProcess.start(
-                "up", "--ledger", "--dir", dir, "--base-port", reserveFourPorts(), "--service", first + ":" + jars)) {
+                "up",
+                "--ledger",
+                "--dir",
+                dir,
+                "--base-port",
+                ClusterFixture.reserveFourPorts(),
+                "--service",
+                first + ":" + jars)) {
             up.awaitErr(line -> line.contains("4 replicas are up"));
             try (PbftClient client = PbftClient.connect(ClientConfig.fromDirectory(dir, 0))) {
                 assertThat(client.call(TestJars.CALL).result().toUtf8()).isEqualTo("one");
