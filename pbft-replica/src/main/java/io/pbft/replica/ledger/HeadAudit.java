@@ -89,7 +89,7 @@ public final class HeadAudit {
         }
         long size = HeadFrames.tree(newest).size();
         long knownSize = HeadFrames.tree(known).size();
-        if (size < knownSize) {
+        if (size < knownSize && newest.seq() < known.seq()) {
             throw LedgerException.inIndex(
                             size,
                             -1,
@@ -97,6 +97,11 @@ public final class HeadAudit {
                                     + ", and it lacks " + new EntryRanges.Range(size, knownSize) + " of the head at "
                                     + known.seq())
                     .because(Cause.OUTDATED);
+        }
+        if (signers == null && !startsWith(reader, HeadFrames.tree(newest), HeadFrames.tree(known))) {
+            // Nothing shows that the head belongs to this cluster.
+            throw new LedgerException(name, "the copy has a different history, without the head's era " + knownEra)
+                    .because(Cause.WRONG_HEAD);
         }
         // Retired keys can sign a continuation of an earlier era. Even without entries, it would replace a saved head.
         if ((size > knownSize && newest.seq() <= known.seq())
@@ -132,6 +137,14 @@ public final class HeadAudit {
         }
     }
 
+    private static boolean startsWith(LedgerReader reader, LedgerHead tree, LedgerHead prefix) {
+        return prefix.size() >= tree.size()
+                ? prefix.equals(tree)
+                : LedgerReader.await(reader.verifiedFrontier(prefix.size(), tree))
+                        .head()
+                        .equals(prefix);
+    }
+
     /** Returns the sequence number after which the ledger starts, which is 0 unless it was enabled in a later era. */
     public static long ledgerStart(
             LedgerReader reader, ClusterConfig genesis, SignatureScheme scheme, CheckpointCertificate head) {
@@ -140,7 +153,16 @@ public final class HeadAudit {
             first = LedgerReader.await(
                     reader.newestEra(first, scheme, first.era().number() + 1));
         }
-        return first.era().base().seq();
+        long start = first.era().base().seq();
+        LedgerHead tree = HeadFrames.tree(head);
+        if (start == 0 || !genesis.parameters().hasLedger() || tree.size() == 0) {
+            return start;
+        }
+        // The auditor has passed the configuration of a later era, and the ledger may be older than that era.
+        return reader.verifiedRecords(0, 1, tree)
+                .thenApply(records -> records.get(0).entry().seq() > start ? start : 0L)
+                .exceptionally(failure -> 0L)
+                .join();
     }
 
     /** Skips the stored heads before {@code frontier}, if the audit starts within their segment. */

@@ -5,6 +5,7 @@ import io.pbft.crypto.PublicKey;
 import io.pbft.crypto.SignatureScheme;
 import io.pbft.protocol.ClusterConfig;
 import io.pbft.protocol.NodeId;
+import io.pbft.protocol.Verifier;
 import io.pbft.protocol.codec.SigningPayload;
 import io.pbft.protocol.ledger.LedgerEntry;
 import io.pbft.protocol.ledger.LedgerFrontier;
@@ -153,8 +154,8 @@ public final class LedgerVerifier {
                 head = Optional.of(GenesisCheck.verifiedHead(reader, base, scheme));
             }
             CheckpointCertificate newest = head.get().certificate();
-            checkExtends(base, newest, start.audited(), "--resume");
-            checkExtends(base, newest, knownHead, HeadAudit.KNOWN_HEAD);
+            checkExtends(start, base, newest, start.audited(), "--resume");
+            checkExtends(start, base, newest, knownHead, HeadAudit.KNOWN_HEAD);
             report(() -> startsAfterSeq = HeadAudit.ledgerStart(reader, genesis, scheme, newest));
             verifyEntries(start, base, newest, progress, onAudited);
         } catch (LedgerException e) {
@@ -183,11 +184,30 @@ public final class LedgerVerifier {
     }
 
     private void checkExtends(
-            ClusterConfig base, CheckpointCertificate newest, Optional<CheckpointCertificate> known, String name) {
-        known.ifPresent(older -> {
+            Start start,
+            ClusterConfig base,
+            CheckpointCertificate newest,
+            Optional<CheckpointCertificate> known,
+            String name) {
+        known.ifPresent(older -> report(() -> {
             ClusterConfig trusted = HeadFrames.era(older) < base.era().number() ? genesis : base;
-            report(() -> HeadAudit.checkExtends(reader, trusted, scheme, newest, older, name));
-        });
+            try {
+                HeadAudit.checkExtends(reader, trusted, scheme, newest, older, name);
+            } catch (LedgerException e) {
+                if (e.problem().cause() == LedgerException.Cause.WRONG_HEAD && isSignedInSavedEra(older, start)) {
+                    throw e.because(
+                            LedgerException.Cause.ALTERED,
+                            "The era that your last audit saved confirms the head, so the copy has different eras");
+                }
+                throw e;
+            }
+        }));
+    }
+
+    private boolean isSignedInSavedEra(CheckpointCertificate head, Start start) {
+        return start.era()
+                .filter(saved -> new Verifier(saved, scheme, 0).verify(head).isEmpty())
+                .isPresent();
     }
 
     private void verifyEntries(

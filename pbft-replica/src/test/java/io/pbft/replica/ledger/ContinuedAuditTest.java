@@ -3,6 +3,7 @@ package io.pbft.replica.ledger;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.pbft.crypto.Bytes;
+import io.pbft.protocol.ClusterConfig;
 import io.pbft.protocol.message.CheckpointCertificate;
 import io.pbft.replica.ledger.LedgerException.Cause;
 import io.pbft.replica.ledger.LedgerException.Problem;
@@ -84,6 +85,68 @@ class ContinuedAuditTest {
                 .extracting(Problem::cause)
                 .containsExactly(Cause.ALTERED);
         assertThat(saved).isEmpty();
+    }
+
+    @Test
+    void laterHeadWithFewerEntriesIsAForgeryAndNotOutdated() {
+        CheckpointCertificate audited =
+                new SignedHistory().execute(3, "a").checkpoint().head();
+        history.execute(2, "a").skip(10).checkpoint().write(files);
+
+        assertThat(causes(after(audited))).containsExactly(Cause.ALTERED);
+    }
+
+    @Test
+    void unverifiableHeadAccusesOnlyACopyThatContinuesIt() {
+        history.execute(2, "a").execute(9, "b").checkpoint().write(files);
+        SignedHistory unrelated = new SignedHistory().execute(2, "other").reconfigure();
+        SignedHistory continued = new SignedHistory().execute(2, "a").reconfigure();
+
+        assertThat(causes(after(unrelated.checkpoint().head()))).containsExactly(Cause.WRONG_HEAD);
+        assertThat(causes(after(continued.checkpoint().head()))).containsExactly(Cause.ALTERED);
+    }
+
+    @Test
+    void differentChainOfErasIsAForgeryIfTheSavedEraConfirmsTheHead() {
+        SignedHistory real = new SignedHistory().execute(2, "a").reconfigure().checkpoint();
+        Start start = after(new VerifiedHead(secondEra(real), real.head()));
+        history.execute(9, "other").checkpoint().write(files);
+        assertThat(causes(start)).containsExactly(Cause.ALTERED);
+
+        MemoryLedgerFiles withEra = new MemoryLedgerFiles();
+        history.reconfigure().checkpoint().write(withEra);
+        assertThat(audit(LedgerSource.of(withEra), start).problems())
+                .extracting(Problem::cause)
+                .containsExactly(Cause.ALTERED);
+    }
+
+    @Test
+    void laterConfigurationDoesNotMakeALedgerStartLate() {
+        history.execute(2, "a").reconfigure().execute(2, "b").checkpoint();
+        assertThat(startsAfterSeqInSecondEra(history, 0)).isZero();
+        assertThat(startsAfterSeqInSecondEra(history, 2)).isZero();
+
+        SignedHistory late =
+                new SignedHistory().skip(8).reconfigure().execute(2, "b").checkpoint();
+        assertThat(startsAfterSeqInSecondEra(late, 1)).isEqualTo(10);
+    }
+
+    private List<Cause> causes(Start start) {
+        return audit(LedgerSource.of(files), start).problems().stream()
+                .map(Problem::cause)
+                .toList();
+    }
+
+    private static ClusterConfig secondEra(SignedHistory written) {
+        return written.genesis.next(written.eras.get(0).proofs().get(0));
+    }
+
+    private static long startsAfterSeqInSecondEra(SignedHistory written, long firstEntry) {
+        Start start = new Start(Optional.empty(), Optional.empty(), firstEntry);
+        return new LedgerVerifier(
+                        written.write(new MemoryLedgerFiles()).source(), secondEra(written), SignedHistory.SCHEME)
+                .verify(start, Optional.empty(), (entries, total, bytes) -> {}, head -> {})
+                .startsAfterSeq();
     }
 
     @Test
