@@ -168,7 +168,12 @@ public final class LedgerFollower {
                 }
             }
             if (!directory.gaps().isEmpty() || (!revokedPruning && directory.givenUpBelow() > 0)) {
-                poll.pruned = host.await(source.pruned());
+                long pruned = host.await(source.pruned());
+                if (pruned > HeadFrames.tree(head).size()) {
+                    // Accepting this claim would give up every new entry, and the copy would still look current.
+                    throw new LedgerException(LedgerLayout.PRUNED, "it claims to have pruned more entries than it has");
+                }
+                poll.pruned = pruned;
             }
             poll.failure = Optional.empty();
             return Optional.of(head);

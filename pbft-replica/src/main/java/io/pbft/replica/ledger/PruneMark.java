@@ -18,16 +18,28 @@ public record PruneMark(long entries, long byOperator) {
 
     /** Returns empty if the file is corrupt or unreadable. */
     static Optional<PruneMark> read(LedgerFiles files) {
-        Bytes file;
         try {
-            file = files.read(LedgerLayout.PRUNED, 0, BYTES);
+            Bytes file = files.read(LedgerLayout.PRUNED, 0, BYTES);
+            long entries = file.size() < Long.BYTES ? 0 : file.getLong(0);
+            if (entries < 0 || entries % LedgerLayout.SEGMENT_ENTRIES != 0) {
+                return Optional.empty();
+            }
+            PruneMark mark = new PruneMark(entries, file.size() == BYTES ? file.getLong(Long.BYTES) : entries);
+            boolean intact = file.size() == Long.BYTES
+                    ? fitsSegments(files, entries)
+                    : file.isEmpty() || file.equals(mark.encode());
+            return intact ? Optional.of(mark) : Optional.empty();
         } catch (StorageFailure e) {
             return Optional.empty();
         }
-        long entries = file.size() < Long.BYTES ? 0 : file.getLong(0);
-        PruneMark mark = new PruneMark(entries, file.size() == BYTES ? file.getLong(Long.BYTES) : entries);
-        boolean intact = file.isEmpty() || file.size() == Long.BYTES || file.equals(mark.encode());
-        return Optional.of(mark).filter(found -> intact && entries >= 0 && entries % LedgerLayout.SEGMENT_ENTRIES == 0);
+    }
+
+    /** Checks a mark without a checksum. In a copy with a head, the last pruned segment has an index but no bodies. */
+    private static boolean fitsSegments(LedgerFiles files, long entries) {
+        return entries == 0
+                || files.size(LedgerLayout.HEAD) == 0
+                || (files.size(LedgerLayout.indexFile(entries - 1)) > 0
+                        && files.size(LedgerLayout.bodiesFile(entries - 1)) == 0);
     }
 
     /** Derives the mark from the segments if the file is corrupt, so that the pruned bodies are not fetched again. */

@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.pbft.crypto.Bytes;
 import io.pbft.protocol.ledger.LedgerHead;
+import java.nio.ByteBuffer;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.Test;
@@ -81,6 +82,33 @@ class PrunedSourcesTest {
         observer.follow(List.of(), List.of(PRUNED, LedgerSource.of(prunedCopy()), down.get(1), down.get(2)));
 
         assertThat(directory.missingEntries()).isZero();
+    }
+
+    @Test
+    void sourceThatClaimsToHavePrunedMoreThanItHasFails() {
+        MemoryLedgerFiles corrupt = prunedCopy();
+        corrupt.write(LedgerLayout.PRUNED, 2, Bytes.wrap(new byte[] {1}));
+
+        observer.follow(LedgerSource.of(corrupt));
+
+        assertThat(directory.missingEntries()).isEqualTo(TREE.size());
+        assertThat(directory.pruned()).isZero();
+        assertThat(observer.follower.pollFailures()).singleElement().asString().contains("more entries than it has");
+    }
+
+    @Test
+    void markWithoutAChecksumIsRepairedIfItCoversEntriesThatAreNotPruned() {
+        MemoryLedgerFiles pruned = prunedCopy();
+        LedgerDirectory owner = HISTORY.open(pruned);
+        for (long entries : List.of((long) SEGMENT, 2L * SEGMENT, SEGMENT + (1L << 62))) {
+            pruned.replace(
+                    LedgerLayout.PRUNED,
+                    Bytes.wrap(ByteBuffer.allocate(Long.BYTES).putLong(entries).array()));
+
+            assertThat(owner.pruned()).isEqualTo(SEGMENT);
+            assertThat(owner.repairPruneMark()).isEqualTo(entries != SEGMENT);
+            assertThat(new LedgerReader(owner.source()).pruned()).isCompletedWithValue((long) SEGMENT);
+        }
     }
 
     private static LedgerSource empty() {

@@ -13,7 +13,6 @@ import io.pbft.protocol.NodeId;
 import io.pbft.protocol.Quorum;
 import io.pbft.replica.core.Config;
 import io.pbft.replica.core.Effect;
-import java.nio.ByteBuffer;
 import java.util.ArrayDeque;
 import java.util.Deque;
 import java.util.HashSet;
@@ -329,8 +328,6 @@ class VoterLedgerTest {
     }
 
     private static void prune(LedgerFiles disk, long entries) {
-        disk.replace(
-                LedgerLayout.PRUNED,
-                Bytes.wrap(ByteBuffer.allocate(Long.BYTES).putLong(entries).array()));
+        disk.replace(LedgerLayout.PRUNED, new PruneMark(entries, entries).encode());
     }
 }
