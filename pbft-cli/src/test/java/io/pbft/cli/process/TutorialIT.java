@@ -104,7 +104,7 @@ class TutorialIT {
         PbftProcess erie = serverByDirectory.get("erie");
         erie.awaitErr(line -> line.contains(digest));
         assertThat(run("./pbft status --dir erie || true\n", dir)).contains("halted", digest);
-        assertThat(followInCheckout(page.substring(late), dir)).isEqualTo(3);
+        assertThat(followInCheckout(page.substring(late), dir)).isEqualTo(2);
 
         // The same process has executed the activation, and then the expulsion.
         erie.awaitErr(line -> line.contains("entered era 2"));
