@@ -30,6 +30,9 @@ final class Payloads {
                     .build())
             .build();
 
+    /** Jackson accepts some characters beyond ASCII as hexadecimal digits. */
+    private static final Pattern INVALID_ESCAPE = Pattern.compile("\\\\u(?!\\p{XDigit}{4})");
+
     private Payloads() {}
 
     /** Returns the prefix of a service's operations and keys. The unnamed service has the empty name. */
@@ -58,6 +61,9 @@ final class Payloads {
     }
 
     private static Optional<String> syntaxError(String text) {
+        if (INVALID_ESCAPE.matcher(text.replace("\\\\", "_")).find()) {
+            return Optional.of("a Unicode escape needs four hexadecimal digits");
+        }
         try (JsonParser parser = PARSERS.createParser(text)) {
             if (parser.nextToken() == null) {
                 return Optional.of("it is empty");

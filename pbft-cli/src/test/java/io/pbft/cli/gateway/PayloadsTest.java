@@ -2,10 +2,13 @@ package io.pbft.cli.gateway;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatIllegalArgumentException;
+import static org.junit.jupiter.api.Assertions.assertAll;
+import static org.junit.jupiter.api.Assertions.assertThrows;
 
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.pbft.cli.support.Json;
 import io.pbft.crypto.Bytes;
+import io.pbft.protocol.service.Format;
 import java.nio.charset.StandardCharsets;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -66,5 +69,17 @@ class PayloadsTest {
         assertThatIllegalArgumentException()
                 .isThrownBy(() -> Payloads.requireJson(Bytes.utf8("[".repeat(100_000))))
                 .withMessageContaining("nested too deeply");
+    }
+
+    /** Jackson's parser can read U+0130 as the digit 0, because it examines only the low byte. */
+    @Test
+    void escapeWithoutHexDigitsIsNotJson() {
+        Bytes invalid = Bytes.utf8("\"\\" + "u004\u0130\"");
+        Bytes escapedBackslash = Bytes.utf8("\"\\\\" + "u004\u0130\"");
+        Format<String> format = Format.strictJson(String.class);
+        assertThat(format.decode(Payloads.requireJson(escapedBackslash))).hasSize(6);
+        assertAll(
+                () -> assertThrows(IllegalArgumentException.class, () -> Payloads.requireJson(invalid)),
+                () -> assertThrows(IllegalArgumentException.class, () -> format.decode(invalid)));
     }
 }

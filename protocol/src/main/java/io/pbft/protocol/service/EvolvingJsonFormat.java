@@ -28,6 +28,9 @@ final class EvolvingJsonFormat<T> implements Format<T> {
     /** JDK versions disagree on the largest exponent of a BigDecimal. */
     private static final Pattern LONG_EXPONENT = Pattern.compile("[eE][+-]?[0-9]{4}");
 
+    /** Jackson accepts some characters beyond ASCII as hexadecimal digits, and a later version may not. */
+    private static final Pattern INVALID_ESCAPE = Pattern.compile("\\\\u(?!\\p{XDigit}{4})");
+
     private static final String SYNTAX =
             "one JSON value in UTF-8, with no repeated field, at most " + DEPTH_MAX + " levels, and numbers of at most "
                     + NUMBER_CHARS_MAX + " characters whose exponent has at most 3 digits.";
@@ -97,6 +100,9 @@ final class EvolvingJsonFormat<T> implements Format<T> {
                 .decode(ByteBuffer.wrap(bytes.toByteArray()))
                 .toString();
         String text = decoded.startsWith("\uFEFF") ? decoded.substring(1) : decoded;
+        if (INVALID_ESCAPE.matcher(text.replace("\\\\", "_")).find()) {
+            throw new IOException("A Unicode escape is invalid.");
+        }
         try (JsonParser parser = mapper.createParser(text)) {
             while (parser.nextToken() != null) {
                 if (parser.currentToken().isNumeric()
