@@ -387,14 +387,20 @@ def verify_answer(config, content):
         answer = dict(pairs)
         require(len(answer) == len(pairs), "the answer repeats a field")
         require("receipt" in answer, "the answer has no receipt; request one with ?receipt=true")
+        require("outcome" in answer, "the answer has no outcome")
         eras = io.BytesIO(base64.b64decode(answer["eras"])) if "eras" in answer else None
         contents = verify(config, base64.b64decode(answer["receipt"]), eras)
         result = bytes.fromhex(contents["result"])
-        proven = {"outcome": contents["outcome"].lower(), "resultHex": result.hex()}
-        proven.update({name: b"%d" % contents[name] for name in ("seq", "timeMillis")})
-        proven["resultText" if contents["outcome"] == "EXECUTED" else "error"] = result.decode(errors="replace")
-        if "result" in answer:
-            proven["result"] = parse_exactly(result)
+        proven = {name: b"%d" % contents[name] for name in ("seq", "timeMillis")}
+        proven["outcome"] = contents["outcome"].lower()
+        if contents["outcome"] != "EXECUTED":
+            proven["error"] = result.decode(errors="replace")
+        elif "result" in answer:
+            proven["result"] = parse_exactly(result.decode())  # json.loads would also read bytes as UTF-16 or UTF-32
+        elif "resultText" in answer:
+            proven["resultText"] = result.decode()
+        else:
+            proven["resultHex"] = result.hex()
     except (ValueError, TypeError, RecursionError) as error:
         raise NotValid("the answer is malformed: %s" % error) from error
     for name in answer.keys() - {"receipt", "eras", "erasError"}:
