@@ -328,6 +328,9 @@ final class ClientLoop implements Network.Listener, Following.SubscriptionContro
             }
         } catch (RuntimeException | Error e) {
             LOG.error("{}: stopping the client after an internal error", config, e);
+            if (log != null) {
+                log.stopped(e);
+            }
             stop(e);
         }
     }

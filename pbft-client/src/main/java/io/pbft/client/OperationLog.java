@@ -15,8 +15,14 @@ import org.jspecify.annotations.Nullable;
  * <p>The methods are normally called on the client's thread, so they must not wait for the client.
  */
 public interface OperationLog {
-    /** Internal. Returns a future that completes once all earlier calls to entries are durable. */
+    /**
+     * Internal. Returns a future that completes once all earlier calls to entries are durable. It is called once for
+     * each request, after its entries were numbered. A crash must leave either all or none of those numbers in the log.
+     */
     CompletableFuture<?> sync();
+
+    /** Internal. Reports that an internal error stops the client, before its outstanding operations fail. */
+    default void stopped(Throwable cause) {}
 
     /** Internal. Logs the progress of one operation. */
     interface Entry {

@@ -3,6 +3,7 @@ package io.pbft.cli.gateway;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.pbft.cli.kv.ClientOptions;
 import io.pbft.cli.support.CliException;
+import io.pbft.cli.support.Exit;
 import io.pbft.cli.support.InputFile;
 import io.pbft.cli.text.Encoding;
 import io.pbft.cli.text.TerminalText;
@@ -79,9 +80,16 @@ public final class CallCommand implements Callable<Integer> {
         PrintWriter err = spec.commandLine().getErr();
         Encoding output = encoding.orElse(Encoding.TEXT);
         ObjectNode document = answer.toJson(output != Encoding.TEXT);
+        int exitCode = answer.kind().exitCode;
         if (answer.receipt().isPresent()) {
-            options.saveReceipt(answer.receipt(), config, err);
-            options.receiptFile().ifPresent(saved -> document.put("receiptFile", saved.toString()));
+            try {
+                options.saveReceipt(answer.receipt(), config, err);
+                options.receiptFile().ifPresent(saved -> document.put("receiptFile", saved.toString()));
+            } catch (CliException e) {
+                // The exit code of a usage error means that nothing was sent, so a script could repeat the operation.
+                err.println("pbft: " + e.getMessage());
+                exitCode = Exit.UNREACHABLE;
+            }
         }
         if (options.json()) {
             out.println(Payloads.toLine(document));
@@ -91,7 +99,7 @@ public final class CallCommand implements Callable<Integer> {
         }
         out.flush();
         explain(answer).ifPresent(problem -> err.println("pbft: " + problem));
-        return answer.kind().exitCode;
+        return exitCode;
     }
 
     private Optional<String> explain(Answer answer) {

@@ -96,7 +96,7 @@ final class Gateway implements AutoCloseable {
         return routes.isIdle();
     }
 
-    /** Returns a future that fails if the gateway can no longer store keys. */
+    /** Returns a future that fails if the gateway can no longer store keys, or its client has stopped. */
     CompletableFuture<Void> failure() {
         return operations.failure();
     }

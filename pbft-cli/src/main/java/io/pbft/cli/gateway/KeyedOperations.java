@@ -14,7 +14,9 @@ import io.pbft.protocol.wire.WireReader;
 import io.pbft.protocol.wire.WireWriter;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.HashMap;
+import java.util.IdentityHashMap;
 import java.util.Iterator;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -41,14 +43,16 @@ import org.slf4j.LoggerFactory;
 final class KeyedOperations implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(KeyedOperations.class);
 
-    /** A request, which the {@link #SENT} records of its keys follow. */
+    /**
+     * A request and all of its keys. They share one record, because a resubmitted request executes every operation, and a
+     * retry of a key that a crash had separated from it would execute again.
+     */
     private static final int REQUEST = 1;
 
     // Each of these records continues with the digests of a key and of its operation.
-    private static final int SENT = 2;
-    private static final int RECEIPT = 3;
-    private static final int LOST = 4;
-    private static final int RELEASED = 5;
+    private static final int RECEIPT = 2;
+    private static final int LOST = 3;
+    private static final int RELEASED = 4;
 
     private record LoggedRequest(long position, Request request) {}
 
@@ -67,17 +71,44 @@ final class KeyedOperations implements AutoCloseable {
 
         @Override
         public void numbered(Request request, long assigned) {
-            onNumbered(this, request, assigned);
+            number = assigned;
+            unlogged.computeIfAbsent(request, first -> new ArrayList<>()).add(this);
         }
 
         @Override
         public void completed(@Nullable Reply reply, @Nullable Throwable failure) {
-            Answer outcome = failure instanceof ClosedException && sentIn != null
-                    ? new Answer(Answer.Kind.TIMED_OUT, "the gateway stopped before it learned the outcome")
-                    : failure != null
-                            ? Answer.of(failure)
-                            : Answer.of(Objects.requireNonNull(reply).receipt().orElseThrow());
-            answer.complete(onCompleted(this, outcome));
+            try {
+                Answer outcome = failure instanceof ClosedException && sentIn != null
+                        ? new Answer(Answer.Kind.TIMED_OUT, "the gateway stopped before it learned the outcome")
+                        : failure != null
+                                ? Answer.of(failure)
+                                : Answer.of(
+                                        Objects.requireNonNull(reply).receipt().orElseThrow());
+                answer.complete(onCompleted(this, outcome));
+            } catch (RuntimeException | Error e) {
+                // The next request would let the replicas discard an outcome that is not in the log.
+                abort(e);
+            }
+        }
+    }
+
+    /** Connects one client to the log. */
+    private final class ClientLog implements OperationLog {
+        private final Runnable beforeSync;
+
+        ClientLog(Runnable beforeSync) {
+            this.beforeSync = beforeSync;
+        }
+
+        @Override
+        public CompletableFuture<?> sync() {
+            beforeSync.run();
+            return log.sync();
+        }
+
+        @Override
+        public void stopped(Throwable cause) {
+            abort(cause);
         }
     }
 
@@ -87,10 +118,12 @@ final class KeyedOperations implements AutoCloseable {
     /** The position of each key's outcome, in ascending order of positions. */
     private final Map<Digest, Long> outcomes = new LinkedHashMap<>();
 
+    /** The request that {@link #client} is about to send, with its keys. Confined to that client's thread. */
+    private final IdentityHashMap<Request, List<Pending>> unlogged = new IdentityHashMap<>();
+
     private final SegmentLog log;
     private final PbftClient client;
     private final Thread recovery;
-    private @Nullable LoggedRequest lastRequest;
     private boolean closing;
 
     /** Loads the keys from a directory that the caller has locked, and connects to the cluster. */
@@ -104,7 +137,7 @@ final class KeyedOperations implements AutoCloseable {
                     .computeIfAbsent(Objects.requireNonNull(sent.sentIn).position(), position -> new TreeMap<>())
                     .put(sent.number, sent);
         }
-        this.client = PbftClient.connectLogged(config, log::sync);
+        this.client = PbftClient.connectLogged(config, new ClientLog(this::logRequests));
         this.recovery = Gateway.threads("gateway-recovery").newThread(() -> recover(config, unfinished));
         if (!unfinished.isEmpty()) {
             LOG.info("Resuming {} operations that had no outcome when the gateway stopped", pending.size());
@@ -116,19 +149,21 @@ final class KeyedOperations implements AutoCloseable {
         WireReader in = new WireReader(record);
         int kind = in.u8("kind", RELEASED);
         if (kind == REQUEST) {
-            lastRequest = new LoggedRequest(position, readRequest(config.clientId(), in));
+            LoggedRequest request = new LoggedRequest(position, readRequest(config.clientId(), in));
+            for (long remaining = in.i64("keys"); remaining > 0; remaining--) {
+                Pending entry = new Pending(in.digest("key"), in.digest("operation"));
+                entry.sentIn = request;
+                entry.number = in.i64("number");
+                outcomes.remove(entry.key);
+                pending.put(entry.key, entry);
+            }
             return;
         }
-        Pending entry = new Pending(in.digest("key"), in.digest("operation"));
-        pending.remove(entry.key);
-        outcomes.remove(entry.key);
-        // A request expires only after all of its keys have an outcome.
-        if (kind == SENT && lastRequest != null) {
-            entry.sentIn = lastRequest;
-            entry.number = in.i64("number");
-            pending.put(entry.key, entry);
-        } else if (kind == RECEIPT || kind == LOST) {
-            outcomes.put(entry.key, position);
+        Digest key = in.digest("key");
+        pending.remove(key);
+        outcomes.remove(key);
+        if (kind != RELEASED) {
+            outcomes.put(key, position);
         }
     }
 
@@ -143,7 +178,7 @@ final class KeyedOperations implements AutoCloseable {
         return new Request(client, epoch, lowestUnacked, firstNumber, replier, operations);
     }
 
-    private static Bytes requestRecord(Request request) {
+    private static Bytes requestRecord(Request request, List<Pending> entries) {
         WireWriter out = new WireWriter();
         out.u8(REQUEST);
         out.i64(request.epoch());
@@ -152,6 +187,12 @@ final class KeyedOperations implements AutoCloseable {
         out.i64(request.replier());
         out.i64(request.operations().size());
         request.operations().forEach(out::bytes);
+        out.i64(entries.size());
+        for (Pending entry : entries) {
+            out.digest(entry.key);
+            out.digest(entry.operation);
+            out.i64(entry.number);
+        }
         return out.toBytes();
     }
 
@@ -165,7 +206,7 @@ final class KeyedOperations implements AutoCloseable {
 
     /** Resubmits the requests in their original order, so that none acknowledges a result that is still needed. */
     private void recover(ClientConfig config, Map<Long, Map<Long, Pending>> requests) {
-        try (PbftClient resumed = PbftClient.connectLogged(config, log::sync)) {
+        try (PbftClient resumed = PbftClient.connectLogged(config, new ClientLog(() -> {}))) {
             for (Map<Long, Pending> entries : requests.values()) {
                 LoggedRequest logged = entries.values().iterator().next().sentIn;
                 resumed.resubmit(Objects.requireNonNull(logged).request(), entries);
@@ -175,7 +216,14 @@ final class KeyedOperations implements AutoCloseable {
             }
         } catch (InterruptedException | ExecutionException e) {
             LOG.debug("The next start resumes the remaining operations", e);
+        } catch (RuntimeException | Error e) {
+            abort(e);
         }
+    }
+
+    /** Ends the gateway after an internal error. Its next start learns the outstanding outcomes, as after a crash. */
+    private void abort(Throwable cause) {
+        log.abort(new IllegalStateException("the gateway stopped after an internal error: " + cause, cause));
     }
 
     /** Returns the client, which also serves the calls that have no key. */
@@ -183,7 +231,7 @@ final class KeyedOperations implements AutoCloseable {
         return client;
     }
 
-    /** Returns a future that fails if the log cannot be written. */
+    /** Returns a future that fails if the log cannot be written or a client has stopped. */
     CompletableFuture<Void> failure() {
         return log.failure();
     }
@@ -247,20 +295,17 @@ final class KeyedOperations implements AutoCloseable {
         return kind == RECEIPT ? Answer.of(Receipt.decode(content)) : new Answer(Answer.Kind.LOST, content.toUtf8());
     }
 
-    private synchronized void onNumbered(Pending entry, Request request, long number) {
-        if (lastRequest == null || !lastRequest.request().digest().equals(request.digest())) {
-            lastRequest = new LoggedRequest(log.append(requestRecord(request)), request);
-        }
-        entry.sentIn = lastRequest;
-        entry.number = number;
-        WireWriter record = keyRecord(SENT, entry);
-        record.i64(number);
-        log.append(record.toBytes());
+    private synchronized void logRequests() {
+        unlogged.forEach((request, entries) -> {
+            LoggedRequest logged = new LoggedRequest(log.append(requestRecord(request, entries)), request);
+            entries.forEach(entry -> entry.sentIn = logged);
+        });
+        unlogged.clear();
     }
 
     /** Logs an outcome, and returns the answer that this request and all retries receive. */
     private synchronized Answer onCompleted(Pending entry, Answer outcome) {
-        if (outcome.kind() == Answer.Kind.TIMED_OUT && closing) {
+        if (log.failure().isDone() || (outcome.kind() == Answer.Kind.TIMED_OUT && closing)) {
             // The next start can still learn the outcome.
             return outcome;
         }

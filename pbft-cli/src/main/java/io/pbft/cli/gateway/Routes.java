@@ -120,13 +120,14 @@ final class Routes implements HttpHandler {
         Map<String, String> parameters =
                 parameters(exchange, Map.of("receipt", "true|false", "fromEra", "[0-9]{1,9}", "encoding", "hex"));
         boolean withReceipt = "true".equals(parameters.get("receipt"));
-        List<String> keys = query ? null : exchange.getRequestHeaders().get("Idempotency-Key");
+        boolean ordered = !query || withReceipt;
+        List<String> keys = ordered ? exchange.getRequestHeaders().get("Idempotency-Key") : null;
         if (keys != null && (keys.size() != 1 || !KEY.matcher(keys.get(0)).matches())) {
             throw new RequestException(400, "expected one Idempotency-Key of 1 to 255 printable ASCII characters");
         }
         Bytes operation = prefix.concat(readBody(exchange, Payloads.bytesMax(prefix)));
         Answer answer = keys == null
-                ? Answer.await(operations.client(), operation, !query || withReceipt)
+                ? Answer.await(operations.client(), operation, ordered)
                 : awaitKeyed(keys.get(0), operation);
         ObjectNode document = answer.toJson(parameters.containsKey("encoding"));
         Optional<Receipt> receipt = answer.receipt();

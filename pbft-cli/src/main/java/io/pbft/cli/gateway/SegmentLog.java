@@ -288,6 +288,11 @@ final class SegmentLog implements AutoCloseable {
         return failure;
     }
 
+    /** Fails the log as a failed write does. */
+    void abort(RuntimeException cause) {
+        failure.completeExceptionally(cause);
+    }
+
     private StorageFailure fail(IOException cause) {
         StorageFailure error = new StorageFailure(
                 "cannot store idempotency keys in " + directory + ": " + Failures.describeFileError(cause)

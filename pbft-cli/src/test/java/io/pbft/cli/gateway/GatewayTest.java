@@ -32,7 +32,9 @@ import java.util.Iterator;
 import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicLong;
+import java.util.function.LongSupplier;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterAll;
@@ -51,6 +53,7 @@ class GatewayTest {
     private static final Duration IMPATIENT = Duration.ofMillis(300);
     private static final InetSocketAddress LOOPBACK = new InetSocketAddress(InetAddress.getLoopbackAddress(), 0);
     private static final String KEY = "Idempotency-Key";
+    private static final String BINARY = "application/octet-stream";
     private static ShopCluster cluster;
 
     @TempDir
@@ -116,8 +119,7 @@ class GatewayTest {
                 .startsWith("200 {\"outcome\":\"executed\",\"result\":" + exact + ",\"seq\":");
         assertThat(post("echo/queries", "7")).startsWith("200 {\"outcome\":\"executed\",\"result\":7,");
         assertThat(post("echo/queries?encoding=hex", "7")).contains("\"resultHex\":\"37\"");
-        assertThat(post("echo/operations", "1}", "Content-Type", "application/octet-stream"))
-                .contains("\"resultText\":\"1}\"");
+        assertThat(post("echo/operations", "1}", "Content-Type", BINARY)).contains("\"resultText\":\"1}\"");
         assertThat(post("echo/operations", "false"))
                 .startsWith("422 {\"outcome\":\"failed\",\"error\":\"that is not true\"");
         assertThat(post("echo/queries", "false")).startsWith("422 ");
@@ -263,6 +265,87 @@ class GatewayTest {
         }
     }
 
+    private static Bytes counted(String name) {
+        return Payloads.prefix("count").concat(Bytes.utf8(name));
+    }
+
+    private static void assertRetriesExecuteOnce(Path directory, List<String> names) {
+        try (KeyedOperations keys = new KeyedOperations(cluster.client(), directory, PATIENT, 10, () -> 0)) {
+            for (String name : names) {
+                Answer answer = keys.submit(name, counted(name)).join();
+                assertThat(answer.kind()).as(name).isEqualTo(Answer.Kind.EXECUTED);
+                assertThat(keys.client()
+                                .call(counted("[" + name + "]"))
+                                .result()
+                                .toUtf8())
+                        .as("executions of " + name)
+                        .isEqualTo("1");
+            }
+        }
+    }
+
+    /** The log reads the clock before each record and after each sync, so a failing clock ends all writes like a crash. */
+    @Test
+    void operationsOfOneRequestExecuteOnceAfterACrashAtAnyWrite() throws IOException {
+        ClientConfig config = cluster.client().withCloseTimeout(Duration.ofMillis(1));
+        for (int writes = 0; writes <= 4; writes++) {
+            Path directory = Files.createDirectory(data.resolve("crash-" + writes));
+            List<String> names = List.of("first-" + writes, "second-" + writes, "third-" + writes);
+            AtomicLong remaining = new AtomicLong(Long.MAX_VALUE);
+            CompletableFuture<Void> crashed = new CompletableFuture<>();
+            LongSupplier clock = () -> {
+                if (remaining.getAndDecrement() <= 0) {
+                    crashed.complete(null);
+                    throw new IllegalStateException("simulated crash");
+                }
+                return 0;
+            };
+            try (KeyedOperations keys = new KeyedOperations(config, directory, PATIENT, 10, clock)) {
+                remaining.set(writes);
+                // The operations share a request, because they wait for the connection.
+                List<CompletableFuture<Answer>> answers = names.stream()
+                        .map(name -> keys.submit(name, counted(name)))
+                        .toList();
+                CompletableFuture.anyOf(crashed, answers.get(2)).join();
+            }
+            assertRetriesExecuteOnce(directory, names);
+        }
+    }
+
+    @Test
+    void internalErrorOfTheClientStopsTheGatewayAndLosesNoOutcome() {
+        AtomicBoolean defective = new AtomicBoolean(true);
+        ClientConfig config = cluster.client().withCallbacks(task -> {
+            if (defective.getAndSet(false)) {
+                throw new IllegalStateException("simulated defect");
+            }
+            task.run();
+        });
+        CompletableFuture<Void> failure;
+        try (KeyedOperations keys = new KeyedOperations(config, data, PATIENT, 10, () -> 0)) {
+            failure = keys.failure();
+            keys.client().call(counted("[stopped]"));
+            cluster.gate = new CompletableFuture<>();
+            CompletableFuture<Answer> answer = keys.submit("stopped", counted("stopped"));
+            CompletableFuture<?> unused = keys.client().submit(counted("expires"), Duration.ofMillis(1));
+            assertThat(answer.join().kind()).isEqualTo(Answer.Kind.TIMED_OUT);
+        } finally {
+            cluster.gate.complete(null);
+        }
+        assertThat(failure).isCompletedExceptionally();
+        assertThatThrownBy(failure::join).hasRootCauseMessage("simulated defect");
+        assertRetriesExecuteOnce(data, List.of("stopped"));
+    }
+
+    @Test
+    void queryWithAReceiptHonorsItsKeyBecauseItIsOrdered() throws IOException {
+        start(PATIENT);
+        String first = post("count/queries?receipt=true", "\"misrouted\"", KEY, "a");
+        assertThat(post("count/queries?receipt=true", "\"misrouted\"", KEY, "a"))
+                .isEqualTo(first);
+        assertThat(count("\"misrouted\"")).isEqualTo("1");
+    }
+
     private Stream<String> events(String query, String... headers) {
         HttpRequest.Builder request = ShopCluster.request(gateway.port(), "echo/events" + query);
         HttpResponse<Stream<String>> response = ShopCluster.send(
@@ -287,7 +370,7 @@ class GatewayTest {
         Stream<String> live = events("?prefix=%5B1");
         long seq = json(post("echo/operations", "[1,\n\n1]")).get("seq").asLong();
         post("echo/operations", "[2]");
-        post("echo/operations", "[1\n\ndata: 3", "Content-Type", "application/octet-stream");
+        post("echo/operations", "[1\n\ndata: 3", "Content-Type", BINARY);
         List<JsonNode> events = firstEvents(live, 2);
         assertThat(events.get(0).get("place").asText()).isEqualTo(seq + ".0");
         assertThat(events.get(0).get("key").asText()).isEqualTo("[1,\n");
@@ -360,6 +443,15 @@ class GatewayTest {
     }
 
     @Test
+    void callThatCannotSaveItsReceiptDoesNotExitAsIfNothingWasSent() throws IOException {
+        Path broken = Files.createSymbolicLink(data.resolve("receipt"), data.resolve("absent/receipt"));
+        CommandRun executed = call("--service", "count", "--receipt", broken, "\"unsaved\"");
+        assertThat(executed.err()).contains("its receipt cannot be written");
+        assertThat(executed.exit()).isEqualTo(3);
+        assertThat(executed.out()).isEqualTo("1\n");
+    }
+
+    @Test
     void severalKeysWithoutClientZeroRequireAChoice() throws IOException {
         Files.copy(cluster.shop.resolve("cluster.json"), data.resolve("cluster.json"));
         for (String client : List.of("client-1", "client-10")) {
@@ -382,6 +474,21 @@ class GatewayTest {
 
     private String verifyAnswer(String response) throws IOException {
         return verifyWithPython(Files.writeString(data.resolve("answer.json"), response.substring(4)));
+    }
+
+    @Test
+    void verifierRejectsAnswersThatReinterpretTheSignedResult() throws IOException {
+        start(PATIENT);
+        // These bytes are the 32-bit integer 49, and also the JSON value 1 in UTF-32.
+        String binary = post("echo/operations?receipt=true&encoding=hex", "\0\0\0" + "1", "Content-Type", BINARY);
+        String failed = post("echo/operations?receipt=true", "false");
+        String failureHex = "\"resultHex\":\"" + Bytes.utf8("that is not true").toHex() + "\"";
+        assertThat(List.of(verifyAnswer(binary), verifyAnswer(failed))).allMatch(line -> line.startsWith("{"));
+        assertThat(List.of(
+                        verifyAnswer(binary.replace("\"resultHex\":\"00000031\"", "\"result\":1")),
+                        verifyAnswer(failed.replace("\"error\":\"that is not true\"", failureHex)),
+                        verifyAnswer(failed.replace("\"outcome\":\"failed\",", ""))))
+                .allMatch(line -> line.startsWith("not valid"));
     }
 
     @Test
