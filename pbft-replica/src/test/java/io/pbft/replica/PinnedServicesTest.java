@@ -33,14 +33,22 @@ import io.pbft.replica.service.PinnedJar;
 import io.pbft.replica.service.ServiceProvider;
 import io.pbft.replica.service.Services;
 import io.pbft.replica.service.Timers;
+import java.io.IOException;
 import java.lang.reflect.Proxy;
+import java.nio.file.Files;
+import java.nio.file.Path;
 import java.time.Duration;
+import java.util.HexFormat;
 import java.util.List;
 import java.util.Map;
+import java.util.ServiceConfigurationError;
 import java.util.function.Consumer;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
+import java.util.zip.ZipEntry;
+import java.util.zip.ZipOutputStream;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
 
 /** Executes changes of pinned jars as a replica does, but without a cluster. */
 class PinnedServicesTest {
@@ -79,6 +87,9 @@ class PinnedServicesTest {
             if (operation.payload().toUtf8().equals("crash")) {
                 throw new NoClassDefFoundError("Library");
             }
+            if (operation.payload().toUtf8().equals("unprintable")) {
+                throw new UnprintableException();
+            }
             return query(operation, state);
         }
 
@@ -88,6 +99,21 @@ class PinnedServicesTest {
                     .map(entry -> entry.key().toUtf8())
                     .collect(Collectors.joining(" ", version + ": ", "")));
         }
+    }
+
+    private static final class UnprintableException extends RuntimeException {
+        private static final long serialVersionUID = 1;
+
+        @Override
+        public String getMessage() {
+            throw new NoClassDefFoundError("Messages");
+        }
+    }
+
+    /** Throws without a declaration, as Kotlin and Scala can. */
+    @SuppressWarnings("unchecked")
+    private static <T extends Throwable> void throwUndeclared(Throwable thrown) throws T {
+        throw (T) thrown;
     }
 
     private static PinnedJar jar(int version, Consumer<State> migration) {
@@ -242,6 +268,51 @@ class PinnedServicesTest {
         machine = Services.of(new KvStateMachine()).with("log", new Log(1, state -> {}).create());
         run(new Effect.OperationCall(0, named(timer), Rights.ALL));
         assertThatThrownBy(() -> run(write("a"))).isInstanceOf(NoClassDefFoundError.class);
+    }
+
+    @Test
+    void exceptionWithABrokenMessageNeitherHaltsTheReplicaNorBlocksTimers() {
+        Bytes timer = Timer.SERVICE.encode(new Timer.Set("t", Duration.ofMillis(1), Bytes.utf8("unprintable")));
+        assertThat(run(add(), write("unprintable"))).containsExactly(DONE, ERROR);
+        run(new Effect.OperationCall(0, named(timer), Rights.ALL));
+        assertThat(run(write("a"))).containsExactly("1: a");
+    }
+
+    @Test
+    void throwableThatIsNeitherExceptionNorErrorFailsInsteadOfHalting() {
+        jars.add(jar(2, state -> throwUndeclared(new Throwable("no rate"))));
+        assertThat(run(add(), upgrade(), write("a"))).containsExactly(DONE, ERROR, "1: a");
+    }
+
+    /** ServiceLoader wraps everything that a constructor throws. */
+    @Test
+    void errorOfTheMachineHaltsEvenInsideAnotherError() {
+        Error local = new OutOfMemoryError();
+        jars.add(jar(2, state -> {
+            throw new ServiceConfigurationError("cannot instantiate", new IllegalStateException(local));
+        }));
+        run(add());
+        assertThatThrownBy(() -> run(upgrade())).isSameAs(local);
+    }
+
+    /** Such a class loads only on replicas that have one particular Java release and flag. */
+    @Test
+    void jarWithPreviewFeaturesIsRejected(@TempDir Path temp) throws IOException {
+        Path file = temp.resolve("preview.jar");
+        Map<String, Bytes> entries = Map.of(
+                "META-INF/MANIFEST.MF",
+                Bytes.utf8("Pbft-Service: log\nPbft-Service-Version: 1\n"),
+                "META-INF/services/" + ServiceProvider.class.getName(),
+                Bytes.utf8("Preview"),
+                "Preview.class",
+                Bytes.wrap(HexFormat.of().parseHex("cafebabeffff003d")));
+        try (ZipOutputStream out = new ZipOutputStream(Files.newOutputStream(file))) {
+            for (Map.Entry<String, Bytes> entry : entries.entrySet()) {
+                out.putNextEntry(new ZipEntry(entry.getKey()));
+                out.write(entry.getValue().toByteArray());
+            }
+        }
+        assertThatThrownBy(() -> PinnedJar.read(file)).hasMessageContaining("--enable-preview");
     }
 
     @Test

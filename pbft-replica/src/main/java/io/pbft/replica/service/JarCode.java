@@ -1,11 +1,15 @@
 package io.pbft.replica.service;
 
+import io.pbft.replica.FailureText;
 import java.util.function.Supplier;
 
 /** Runs the code of pinned jars, so that neither the host's class path nor an error in that code affects a replica. */
 final class JarCode {
     /** Whether this thread is inside a call to a pinned jar. */
     private static final ThreadLocal<Boolean> RUNNING = ThreadLocal.withInitial(() -> false);
+
+    /** Bounds the search through an error's causes, which can form a cycle. */
+    private static final int CAUSES_MAX = 32;
 
     private JarCode() {}
 
@@ -38,12 +42,34 @@ final class JarCode {
      */
     private static <T> T containErrors(Supplier<T> code) {
         try {
-            return code.get();
-        } catch (VirtualMachineError local) {
-            throw local;
-        } catch (Error e) {
+            return checkFailureText(code);
+        } catch (Exception e) {
+            throw e;
+        } catch (Throwable e) {
+            rethrowMachineError(e);
             // This message becomes a replicated result, so it must not change.
             throw new IllegalStateException("the service's code threw an Error, which the replicas have logged", e);
+        }
+    }
+
+    /** An exception's {@code getMessage} is code of the jar too. If it throws, that must happen here and not in the caller. */
+    private static <T> T checkFailureText(Supplier<T> code) {
+        try {
+            return code.get();
+        } catch (Exception e) {
+            FailureText.describe(e);
+            throw e;
+        }
+    }
+
+    /** Halts on an exhausted heap or stack, even if a library such as {@link java.util.ServiceLoader} has wrapped the error. */
+    private static void rethrowMachineError(Throwable error) {
+        Throwable cause = error;
+        for (int depth = 0; cause != null && depth < CAUSES_MAX; depth++) {
+            if (cause instanceof VirtualMachineError local) {
+                throw local;
+            }
+            cause = cause.getCause();
         }
     }
 }

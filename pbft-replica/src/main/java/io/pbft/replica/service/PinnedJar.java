@@ -46,6 +46,9 @@ public final class PinnedJar {
     /** The major version of a class file minus the Java release that introduced it. */
     private static final int CLASS_VERSION_OFFSET = 44;
 
+    /** The minor version of a class file that uses preview features. */
+    private static final int PREVIEW_MINOR_VERSION = 0xFFFF;
+
     private final JarVersion version;
     private final Supplier<? extends ServiceProvider> providers;
 
@@ -169,6 +172,10 @@ public final class PinnedJar {
             if (isClass && ByteBuffer.wrap(entry.getValue()).getChar(6) > release + CLASS_VERSION_OFFSET) {
                 throw new IOException("it was compiled for a newer Java than " + release
                         + ". Upgrade Java, or compile it with --release " + release);
+            }
+            if (isClass && ByteBuffer.wrap(entry.getValue()).getChar(4) == PREVIEW_MINOR_VERSION) {
+                throw new IOException("it uses preview features, which only one Java release can run."
+                        + " Compile it without --enable-preview");
             }
         }
     }
