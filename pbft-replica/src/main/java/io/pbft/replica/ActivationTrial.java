@@ -1,6 +1,6 @@
 package io.pbft.replica;
 
-import io.pbft.checkpoint.durable.LmdbStateStore;
+import io.pbft.checkpoint.store.StateStore;
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Digest;
 import io.pbft.protocol.Administrators;
@@ -32,7 +32,7 @@ import org.jspecify.annotations.Nullable;
  * approved. It takes no checkpoint, so its writes end with the open store. Not thread-safe.
  */
 public final class ActivationTrial {
-    private final LmdbStateStore store;
+    private final StateStore store;
     private final ActiveSettings settings;
     private final OperationRunner runner;
     private final Ownership ownership;
@@ -43,7 +43,7 @@ public final class ActivationTrial {
     public record Call(Input.Result result, Optional<Exception> failure, Duration duration) {}
 
     /** @param era the configuration under which the store's checkpoint was certified */
-    public ActivationTrial(ClusterConfig era, LmdbStateStore store, StateMachine machine) {
+    public ActivationTrial(ClusterConfig era, StateStore store, StateMachine machine) {
         this.store = store;
         this.settings = new ActiveSettings(store, era.clusterId(), era.era().genesisJars());
         this.runner = new OperationRunner(machine, store, settings, failed -> failure = failed.cause());
@@ -57,7 +57,7 @@ public final class ActivationTrial {
         runner.useActiveJars();
     }
 
-    private static Ownership storedOwnership(ClusterConfig era, LmdbStateStore store) {
+    private static Ownership storedOwnership(ClusterConfig era, StateStore store) {
         if (!era.administrators().exist()) {
             return Ownership.NONE;
         }

@@ -58,7 +58,7 @@ public final class ServiceOptions {
     public List<JarVersion> firstVersions() {
         Map<String, JarVersion> first = new TreeMap<>();
         for (JarVersion jar : ServiceFiles.of(jarFiles).pinnedFiles()) {
-            first.merge(jar.service(), jar, BinaryOperator.minBy(Comparator.comparing(JarVersion::version)));
+            first.merge(jar.service(), jar, BinaryOperator.minBy(Comparator.comparingInt(JarVersion::version)));
         }
         return List.copyOf(first.values());
     }

@@ -60,7 +60,7 @@ public final class JarStore {
                         files.values().stream().flatMap(file -> file.version().stream()))
                 .distinct()
                 .sorted(Comparator.comparing(JarVersion::service)
-                        .thenComparing(JarVersion::version)
+                        .thenComparingInt(JarVersion::version)
                         .thenComparing(JarVersion::digest))
                 .toList();
     }

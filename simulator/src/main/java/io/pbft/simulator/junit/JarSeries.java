@@ -35,7 +35,7 @@ final class JarSeries {
             throw new IllegalArgumentException("a simulation needs consecutive versions of one service, but has "
                     + given.stream()
                             .map(PinnedJar::version)
-                            .sorted(Comparator.comparing(JarVersion::version))
+                            .sorted(Comparator.comparingInt(JarVersion::version))
                             .map(JarVersion::describe)
                             .toList());
         }
