@@ -240,9 +240,12 @@ class GatewayTest {
     @Test
     void operationThatWasNeverSentIsRejectedAndReleasesItsKey(@TempDir Path stopped) throws IOException {
         ClusterFixture.create(stopped, 1);
-        start(ClientConfig.fromDirectory(stopped, 0).withDeadline(Duration.ofMillis(20)), PATIENT, Optional.empty());
-        assertThat(post("count/operations", "1", KEY, "a")).startsWith("503 {\"outcome\":\"rejected\"");
-        assertThat(post("count/operations", "2", KEY, "a")).startsWith("503 ");
+        ClientConfig config = ClientConfig.fromDirectory(stopped, 0).withDeadline(Duration.ofMillis(20));
+        // Over HTTP, a pause of the JVM could end the request before the deadline is noticed.
+        try (KeyedOperations keys = new KeyedOperations(config, data, PATIENT, 10, () -> 0)) {
+            assertThat(keys.submit("a", counted("1")).join().kind()).isEqualTo(Answer.Kind.REJECTED);
+            assertThat(keys.submit("a", counted("2")).join().kind()).isEqualTo(Answer.Kind.REJECTED);
+        }
         assertThat(CommandRun.of("call", "--dir", stopped, "--timeout", "0.02", "1")
                         .exit())
                 .isEqualTo(4);
