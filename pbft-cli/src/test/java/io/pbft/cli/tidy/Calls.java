@@ -11,7 +11,7 @@ final class Calls {
     private static final Pattern BODY = Pattern.compile("\\)\\s*(?:throws\\s+[\\w.,\\s]+)?\\{");
     private static final Pattern COMPACT = Pattern.compile("(?:public|protected|private)\\s+(?<name>[A-Z]\\w*)\\s*\\{");
     private static final Pattern NAME_BEFORE =
-            Pattern.compile("(?:\\b(?<before>\\w+)\\s+)?(?<name>\\w[\\w.]*(?:<[^()]*>)?)\\s*$");
+            Pattern.compile("\\b(?:(?<before>\\w++)\\s++)?(?<name>\\w[\\w.]*+(?:<[^()]*>)?)\\s*$");
     private static final List<String> NOT_METHODS =
             List.of("if", "for", "while", "switch", "catch", "synchronized", "try");
 
@@ -79,7 +79,7 @@ final class Calls {
         Matcher body = BODY.matcher(code);
         while (body.find()) {
             int open = opening(code, body.start());
-            Matcher name = NAME_BEFORE.matcher(code.substring(0, open)).region(Math.max(0, open - 200), open);
+            Matcher name = NAME_BEFORE.matcher(code).region(Math.max(0, open - 200), open);
             if (name.find() && isMethod(name.group("before"), name.group("name"))) {
                 methods.add(new Method(name.group("name"), name.start("name"), closing(code, body.end() - 1)));
             }

@@ -48,8 +48,11 @@ record Source(String path, String text, String code, String prose) {
     }
 
     int lineAt(int offset) {
-        return 1
-                + (int) text.substring(0, offset).chars().filter(c -> c == '\n').count();
+        int line = 1;
+        for (int at = text.indexOf('\n'); at >= 0 && at < offset; at = text.indexOf('\n', at + 1)) {
+            line++;
+        }
+        return line;
     }
 
     /** Produces both blanked forms in a single pass. */

@@ -12,10 +12,10 @@ final class TextRules {
             "(?<![\\w.}-])/(?:(?:home|Users|root|work|workspace)/[\\w.-]+|tmp/[\\w.-]+/[\\w.-]+|usr/lib/jvm/[\\w.-]+)"
                     + "|\\b[A-Z]:\\\\+Users\\\\");
 
-    /** Matches package registries, which belong in the builder's settings and not in the sources. */
-    private static final Pattern REGISTRY = Pattern.compile("(?i)\\brepo1?\\.maven\\b|\\bmaven\\.(?:google|aliyun)\\b"
-            + "|\\b(?:oss|central|s01)\\.sonatype\\b|\\bjcenter\\b"
-            + "|\\bjitpack\\b|\\bartifactory\\b|\\bnexus\\b|\\bregistry\\.npmjs\\b|\\bpypi\\.org\\b"
+    /** Matches package registries, which belong in the builder's settings and not in the sources. It must not match itself. */
+    private static final Pattern REGISTRY = Pattern.compile("(?i)\\b(?:repo1?\\.maven|maven\\.(?:google|aliyun)"
+            + "|(?:oss|central|s01)\\.sonatype|j(?:center|itpack)|a[r]tifactory|n[e]xus"
+            + "|registry\\.npmjs|pypi\\.org)\\b"
             + "|<(?:pluginR|r)epository>|<mirrors?>|https?://(?:localhost|[\\d.]+)(?::\\d+)?/(?:maven|repo)");
 
     private static final Pattern TICKET = Pattern.compile("(?i)\\bissue #?\\d+\\b");
