@@ -159,6 +159,8 @@
     <test.jvm.optimizing>-XX:MaxInlineLevel=6 -XX:MaxRecursiveInlineLevel=0 -XX:InlineSmallCode=700 -XX:FreqInlineSize=75</test.jvm.optimizing>
     <!-- Surefire and Failsafe read these: two JVMs share the test classes of a module. -->
     <forkCount>2</forkCount>
+    <surefire.includesFile>${maven.multiModuleProjectDirectory}/tools/test-tiers/first.txt</surefire.includesFile>
+    <failsafe.includes>DemoIT</failsafe.includes>
     <excludedGroups>slow</excludedGroups>
     <tests.slow>false</tests.slow>
     <fuzz.phase>none</fuzz.phase>
@@ -506,13 +508,15 @@
         </plugins>
       </build>
     </profile>
-    <!-- "mvn verify -Pslow" adds the tests tagged "slow", a fuzzing search, and more seeds for the randomized tests. -->
+    <!-- "mvn verify -Pslow" runs all tests, a fuzzing search, and more seeds for the randomized tests. -->
     <profile>
       <id>slow</id>
       <modules>
         <module>tools/compatibility/consumers</module>
       </modules>
       <properties>
+        <surefire.includesFile>${maven.multiModuleProjectDirectory}/tools/test-tiers/slow.txt</surefire.includesFile>
+        <failsafe.includes>*IT</failsafe.includes>
         <excludedGroups/>
         <tests.slow>true</tests.slow>
         <fuzz.phase>integration-test</fuzz.phase>
