@@ -67,6 +67,19 @@ class ReleaseScriptTest {
     }
 
     @Test
+    void essentialGroupPassesOnlyIfAllItsStagesPass() throws Exception {
+        createRepository("""
+                essential='one two'
+                stage one 1 '' 'echo fine' fine
+                stage one-more 1 '' 'echo fine' fine
+                stage two 1 '' 'cat target/repaired; echo fine' fine
+                """);
+        assertThat(run(1, ".ci/release essential")).contains("Of these 2, 1 passed.", "**one-more**: not run");
+        assertThat(run(0, "touch target/repaired; .ci/release essential")).contains("Of these 2, 2 passed.");
+        run(1, ".ci/release --report");
+    }
+
+    @Test
     void stageCannotPassBySkippingItsWork() throws Exception {
         createRepository("""
                 stage silent 1 '' 'echo one' one two
