@@ -73,7 +73,10 @@ final class EvolvingJsonFormat<T> implements Format<T> {
     public Bytes encode(T value) {
         Bytes bytes = binding.encode(value);
         try {
-            checkedText(bytes); // A value beyond the limits could be stored but never read.
+            // A value beyond the limits could be stored but never read. Only a map can repeat a field.
+            if (schema.hasMaps() || !isPlain(bytes)) {
+                checkedText(bytes);
+            }
             return bytes;
         } catch (IOException e) {
             throw new IllegalArgumentException("Cannot encode " + typeName + ". The output must be " + SYNTAX, e);
@@ -84,13 +87,36 @@ final class EvolvingJsonFormat<T> implements Format<T> {
     public T decode(Bytes bytes) {
         JsonNode tree;
         try {
-            tree = mapper.readTree(checkedText(bytes));
+            // Reading the tree checks the syntax too.
+            tree = mapper.readTree(isPlain(bytes) ? bytes.toUtf8() : checkedText(bytes));
         } catch (IOException e) {
             throw new IllegalArgumentException("Cannot decode " + typeName + ". The input must be " + SYNTAX, e);
         }
         schema.check(tree);
         // The tree has rounded its numbers to doubles, so bind the original input.
         return binding.decode(bytes);
+    }
+
+    /** Returns true only for ASCII without escapes that cannot exceed a limit, even if its strings were tokens. */
+    private static boolean isPlain(Bytes bytes) {
+        int containers = 0;
+        int digits = 0;
+        boolean exponent = false;
+        for (int i = 0; i < bytes.size(); i++) {
+            byte next = bytes.get(i);
+            if (next >= '0' && next <= '9') {
+                // A number has an integer part, a fraction and a few other characters.
+                if (++digits > (exponent ? 3 : NUMBER_CHARS_MAX / 3)) {
+                    return false;
+                }
+            } else if (next < 0 || next == '\\' || ((next == '{' || next == '[') && ++containers >= DEPTH_MAX)) {
+                return false;
+            } else {
+                digits = 0;
+                exponent = next == 'e' || next == 'E' || (exponent && (next == '+' || next == '-'));
+            }
+        }
+        return true;
     }
 
     /** Returns the text without a byte order mark, after checking its syntax and limits. */

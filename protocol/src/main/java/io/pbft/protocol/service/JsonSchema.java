@@ -40,6 +40,7 @@ final class JsonSchema {
     private final boolean tolerant;
     private final Map<JavaType, Consumer<JsonNode>> records = new HashMap<>();
     private final Consumer<JsonNode> rootRule;
+    private boolean hasMaps;
 
     /** A component of a record. Its location, such as {@code Transfer.to}, appears in messages. */
     private record Field(String location, boolean optional, Consumer<JsonNode> rule) {}
@@ -49,6 +50,10 @@ final class JsonSchema {
         this.sealedTypes = sealedTypes;
         this.tolerant = tolerant;
         this.rootRule = rule(types.constructType(root), root.getSimpleName());
+    }
+
+    boolean hasMaps() {
+        return hasMaps;
     }
 
     void check(JsonNode value) {
@@ -81,6 +86,7 @@ final class JsonSchema {
     }
 
     private Consumer<JsonNode> containerRule(JavaType type, String location) {
+        hasMaps |= type.isMapLikeType();
         Consumer<JsonNode> element = rule(type.getContentType(), "An element of " + location);
         Consumer<String> key = type.isMapLikeType() ? keyRule(type.getKeyType(), "A key of " + location) : name -> {};
         return node -> {

@@ -19,6 +19,7 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.UUID;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.Test;
 
@@ -139,6 +140,31 @@ class EvolvingJsonTest {
         String text =
                 "\uFEFF {\r\n\t'speed' : 'FAST', 'to': {'n\\u0061me': 'b'},\r\n 'amount': 5, 'type': 'Transfer' }\r\n";
         assertThat(OLD.decode(json(text))).isEqualTo(TRANSFER);
+    }
+
+    /** A byte order mark changes no result, but disables the shortcut for plain input. */
+    @Test
+    void plainInputHasTheSameResultAsFullyCheckedInput() {
+        List<String> pieces = Stream.concat(
+                        Stream.of("1 - + . e E 1e 1E- 999 1000 , ' [ ] } \\u \0 ,'x':1".split(" ")),
+                        Stream.of("1".repeat(166), "1".repeat(335), "[".repeat(128) + "]".repeat(128)))
+                .toList();
+        for (String first : pieces) {
+            for (String second : pieces) {
+                for (String third : pieces) {
+                    String text = "{'type':'Count','x':" + first + second + third + "}";
+                    assertThat(decodeOrExplain(text)).as(text).isEqualTo(decodeOrExplain("\uFEFF" + text));
+                }
+            }
+        }
+    }
+
+    private static Object decodeOrExplain(String text) {
+        try {
+            return OLD_CLIENT.decode(json(text));
+        } catch (IllegalArgumentException e) {
+            return e.getMessage();
+        }
     }
 
     @Test
