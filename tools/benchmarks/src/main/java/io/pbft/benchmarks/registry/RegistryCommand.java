@@ -33,7 +33,7 @@ public final class RegistryCommand implements Callable<Integer> {
     private Path directory;
 
     @Option(names = "--warm-up-rounds", paramLabel = "N", description = "Rounds before Java, and before the gateway.")
-    private int warmUpRounds = 14;
+    private int warmUpRounds = 20;
 
     @Option(names = "--rounds", paramLabel = "N", description = "Measured rounds of each workload.")
     private int rounds = 5;
@@ -82,9 +82,9 @@ public final class RegistryCommand implements Callable<Integer> {
             return Verdict.all(
                     "the registry's rate relative to puts",
                     List.of(
-                            measure(java, 100, warmUpRounds),
-                            measure(java, Writes.ASSETS, 0),
-                            measure(java, 1, 0),
+                            measure(java, Writes.ASSETS, warmUpRounds),
+                            measure(java, 100, warmUpRounds / 2),
+                            measure(java, 1, warmUpRounds / 4),
                             measure(gateway, 100, warmUpRounds),
                             measure(gateway, 1, 0)));
         }
