@@ -12,6 +12,7 @@ import picocli.CommandLine;
 class CommandReferenceTest {
     private static final Path PAGE = Path.of("..", "docs", "reference", "commands.md");
     private static final String MARKER = "<!-- CommandReferenceTest generates the rest of this page. -->\n";
+    private static final String COMMON_OPTIONS = "(?m)^ +(--verbose|-h, --help|-V, --version) .*\\R( {12,}.*\\R)*";
 
     @Test
     void pageMatchesTheHelpTexts() throws IOException {
@@ -32,8 +33,9 @@ class CommandReferenceTest {
             return;
         }
         page.append("\n## ").append(command.getCommandSpec().qualifiedName()).append("\n\n```text\n");
-        command.setUsageHelpAutoWidth(false)
-                .getUsageMessage(CommandLine.Help.Ansi.OFF)
+        String help = command.setUsageHelpAutoWidth(false).getUsageMessage(CommandLine.Help.Ansi.OFF);
+        (command.getParent() == null ? help : help.replaceAll(COMMON_OPTIONS, ""))
+                .stripTrailing()
                 .lines()
                 .forEach(line -> page.append(line.stripTrailing()).append('\n'));
         page.append("```\n");
