@@ -65,6 +65,9 @@ public final class ChaosCommand implements Callable<Integer> {
             description = "Build the episodes from these kinds only: ${COMPLETION-CANDIDATES}.")
     private @Nullable List<Fault.Kind> faults;
 
+    @Option(names = "--jar-upgrade", description = "Also run the registry example, and upgrade its jar halfway.")
+    private boolean jarUpgrade;
+
     @Option(
             names = "--plant",
             paramLabel = "BUG",
@@ -144,7 +147,8 @@ public final class ChaosCommand implements Callable<Integer> {
                 keys,
                 out,
                 launcher,
-                Optional.ofNullable(bug));
+                Optional.ofNullable(bug),
+                jarUpgrade);
         System.out.println("Seed " + seed + ": " + schedule.describe() + (bug == null ? "" : ", planted " + bug));
         // The links get their delay after the preload, which it would only prolong.
         try (Sites sites = new Sites(Cluster.CLIENT_SITE + 1, new Link(0, 0, 0))) {

@@ -26,6 +26,7 @@ final class ChaosTrial {
     private final PauseCheck pauses = new PauseCheck(System::nanoTime);
     private final Workload workload;
     private final FaultInjector injector;
+    private final JarUpgrade upgrade;
     private final Server frontEnd;
     private final long startNanos = System.nanoTime();
 
@@ -40,6 +41,7 @@ final class ChaosTrial {
         this.cluster = sites.call(Cluster.CLIENT_SITE, () -> new Cluster(settings, sites, problems));
         this.workload = new Workload(settings, pauses, problems);
         this.injector = new FaultInjector(settings, cluster, pauses);
+        this.upgrade = new JarUpgrade(settings, cluster);
         List<String> launcher = Stream.concat(Stream.of("env"), settings.launcherCommand().stream())
                 .toList();
         this.frontEnd = new Server("etcd", sites, Cluster.CLIENT_SITE, launcher, settings.out());
@@ -107,6 +109,9 @@ final class ChaosTrial {
 
     private void play() throws IOException, InterruptedException {
         print("founding the cluster");
+        if (settings.jarUpgrade()) {
+            upgrade.buildJars();
+        }
         cluster.found();
         print("preloading " + settings.keys() + " keys");
         try (PbftClient client = connect(0, settings.catchUpLimit())) {
@@ -129,19 +134,27 @@ final class ChaosTrial {
             workload.start("client 0", new KvStore(new KvClient(first)));
             workload.start("client 1", new KvStore(new KvClient(second)));
             workload.start("the etcd front end", new EtcdStore(cluster.http));
+            if (settings.jarUpgrade()) {
+                String owner = cluster.longLived().name;
+                workload.start(
+                        "the registry's client", new RegistryLoad(second, owner, upgrade.versions, settings.seed()));
+            }
             pauses.resume();
             cluster.awaitHealthy();
             playEpisodes();
             print("killing all replicas");
             injector.restartAll();
             awaitProgress();
+            if (settings.jarUpgrade()) {
+                problems.attempt(upgrade::checkComplete);
+            }
             pauses.suspend();
             workload.stop();
             problems.attempt(workload::readRemainingKeys);
         }
         frontEnd.kill();
         print("auditing the ledgers");
-        ledgerSummary = LedgerAudit.run(cluster, workload.kvWrites(), settings.work(), problems);
+        ledgerSummary = LedgerAudit.run(cluster, workload.kvWrites(), settings, problems);
     }
 
     private void playEpisodes() throws IOException, InterruptedException {
@@ -150,17 +163,31 @@ final class ChaosTrial {
         measuringGrowth = true;
         problems.attempt(resources::sampleSizes);
         long end = System.nanoTime() + settings.duration().toNanos();
+        if (settings.jarUpgrade()) {
+            while (end - System.nanoTime() > settings.duration().toNanos() / 2) {
+                playEpisode(resources);
+            }
+            print("upgrading the registry's jar");
+            injector.playUpgrade(upgrade);
+            awaitProgress();
+            // Even if the upgrade has used up the time, the new version must face a fault.
+            playEpisode(resources);
+        }
         // Episodes on a large state are long, so the time may be over before there are enough samples and faults.
         boolean fullRun = settings.duration().compareTo(GrowthCheck.SIZE_SPAN) >= 0;
         while (System.nanoTime() - end < 0 || (fullRun && needsMoreEpisodes(resources))) {
-            Schedule.Episode episode = settings.schedule().next();
-            print(episode.describe());
-            injector.play(episode);
-            awaitProgress();
-            problems.attempt(resources::sampleSizes);
+            playEpisode(resources);
         }
         measuringGrowth = false;
         resources.check(problems);
+    }
+
+    private void playEpisode(GrowthCheck resources) throws IOException, InterruptedException {
+        Schedule.Episode episode = settings.schedule().next();
+        print(episode.describe());
+        injector.play(episode);
+        awaitProgress();
+        problems.attempt(resources::sampleSizes);
     }
 
     private boolean needsMoreEpisodes(GrowthCheck resources) {
@@ -224,6 +251,9 @@ final class ChaosTrial {
                 "Longest pause: %.1f s (limit %d s)%n",
                 pauses.longest().toMillis() / 1_000.0,
                 PauseCheck.LIMIT.toSeconds());
+        if (settings.jarUpgrade()) {
+            System.out.println("Upgrade: " + upgrade.describe());
+        }
         System.out.println("Ledger: " + ledgerSummary);
         GrowthCheck resources = growth;
         if (resources != null) {

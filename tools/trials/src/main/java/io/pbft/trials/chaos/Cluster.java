@@ -6,6 +6,7 @@ import io.pbft.replica.LedgerStatus;
 import io.pbft.replica.server.ReplicaStatus;
 import java.io.IOException;
 import java.net.http.HttpClient;
+import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.Comparator;
@@ -35,12 +36,14 @@ final class Cluster {
     private final Settings settings;
     private final Problems problems;
     private int organizations;
+    private Path activeJar;
 
     Cluster(Settings settings, Sites sites, Problems problems) {
         this.problems = problems;
         this.settings = settings;
         this.sites = sites;
         this.operators = new Operators(settings, members);
+        this.activeJar = settings.jar(1);
     }
 
     void found() throws IOException, InterruptedException {
@@ -65,6 +68,11 @@ final class Cluster {
         return members.get(0);
     }
 
+    /** Sets the only jar that later machines receive. */
+    void setActiveJar(Path jar) {
+        activeJar = jar;
+    }
+
     Machine addMachine() throws IOException {
         int site = IntStream.range(0, CLIENT_SITE)
                 .filter(free -> machines.stream().noneMatch(machine -> machine.site == free))
@@ -72,6 +80,9 @@ final class Cluster {
                 .orElseThrow();
         Machine machine = new Machine("org-" + organizations++, site, sites, http, settings);
         machines.add(machine);
+        if (settings.jarUpgrade()) {
+            machine.install(activeJar);
+        }
         return machine;
     }
 

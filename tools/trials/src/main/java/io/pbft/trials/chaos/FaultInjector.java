@@ -89,6 +89,22 @@ final class FaultInjector {
         pauses.resume();
     }
 
+    /** Activates the new jar while the primary is down, and restarts the next replica immediately afterwards. */
+    void playUpgrade(JarUpgrade upgrade) throws IOException, InterruptedException {
+        upgrade.review();
+        List<Machine> succession = cluster.succession();
+        List<Machine> affected = new ArrayList<>();
+        Fault kill = new Fault(Fault.Kind.KILL, 0, "");
+        Machine late = choose(kill, succession, affected);
+        Repair restart = inject(kill, late);
+        upgrade.activateWithout(late);
+        playOutage(new Schedule.Episode(List.of(kill), List.of(kill), 0, 0), succession, affected);
+        restart.run();
+        upgrade.installLate(late);
+        cluster.awaitHealthy();
+        count("jar_upgrade");
+    }
+
     /** Kills all replicas at once, including the long-lived one, and starts them again. */
     void restartAll() throws IOException, InterruptedException {
         count("kill_all");

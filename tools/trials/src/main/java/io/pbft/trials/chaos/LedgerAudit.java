@@ -24,12 +24,12 @@ final class LedgerAudit {
      * @param writes the number of operations that the ledger must at least contain
      * @return a summary
      */
-    static String run(Cluster cluster, long writes, Path work, Problems problems) throws InterruptedException {
+    static String run(Cluster cluster, long writes, Settings settings, Problems problems) throws InterruptedException {
         problems.attempt(() -> cluster.await(
                 Violation.Check.LEDGER, "all replicas have certified the same ledger", () -> isCertified(cluster)));
         cluster.members.forEach(member -> member.server.kill());
         Path genesis = cluster.operators.genesisForAudit();
-        Path head = work.resolve("head");
+        Path head = settings.work().resolve("head");
         List<String> verified = new ArrayList<>();
         for (Machine member : cluster.members) {
             Operators.Result result =
@@ -37,7 +37,8 @@ final class LedgerAudit {
             problems.attempt(() -> verified.add(judge(member.name, result, writes)));
         }
         Machine newest = cluster.members.get(cluster.members.size() - 1);
-        Operators.Result replay = audit("ledger replay", newest, genesis, head, List.of("--work-dir", work));
+        List<?> options = List.of("--work-dir", settings.work(), settings.serviceOption(settings.jars()));
+        Operators.Result replay = audit("ledger replay", newest, genesis, head, options);
         boolean replayed = problems.attempt(() -> requireSuccess(newest.name, replay));
         return verified.size() + " copies verified and " + (replayed ? "one" : "none") + " replayed"
                 + (verified.isEmpty() ? "" : ", " + verified.get(verified.size() - 1));

@@ -37,6 +37,8 @@ final class Machine {
     /** The directory of the recovery agent, which is not on the replica's disk. */
     final Path agentDirectory;
 
+    private final Path jars;
+    private final List<String> serviceOption;
     private final Path clockFile;
     private final HttpClient http;
     private int id = -1;
@@ -50,6 +52,8 @@ final class Machine {
         this.disk = Disk.mount(settings.work().resolve("disks").resolve(name), settings.diskBytes());
         this.directory = disk.root().resolve("cluster");
         this.agentDirectory = settings.work().resolve(name + "-agent");
+        this.jars = settings.work().resolve(name + "-jars");
+        this.serviceOption = settings.serviceOption(jars);
         this.clockFile = settings.work().resolve(name + ".clock");
         setClock("+0");
         List<String> launcher = new ArrayList<>(List.of(
@@ -85,9 +89,14 @@ final class Machine {
         return corrupted;
     }
 
+    void install(Path jar) throws IOException {
+        Files.copy(jar, Files.createDirectories(jars).resolve(jar.getFileName()));
+    }
+
     void start(String... options) throws IOException {
         List<String> arguments = new ArrayList<>(
                 List.of("replica", "--dir=" + directory, "--id=" + id, "--admin=" + address + ":" + ADMIN_PORT));
+        arguments.addAll(serviceOption);
         arguments.addAll(List.of(options));
         server.start(arguments);
     }

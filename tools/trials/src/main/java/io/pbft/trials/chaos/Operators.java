@@ -77,7 +77,7 @@ final class Operators {
 
     /** Installs the genesis for an auditor, and returns the resulting configuration file. */
     Path genesisForAudit() {
-        Path auditor = settings.work().resolve("auditor");
+        Path auditor = settings.work().resolve("auditor-" + files++);
         installGenesis(auditor);
         return new ClusterDirectory(auditor).configFile();
     }
@@ -96,7 +96,8 @@ final class Operators {
         String build =
                 "genesis build --threshold " + THRESHOLD + " --parameter ledger=1 --parameter eventBytesMax=1048576"
                         + " --parameter checkpointInterval=" + interval + " --parameter window=" + 4 * interval;
-        Files.writeString(genesis(), require(build, attempt(build, descriptors)));
+        Files.writeString(
+                genesis(), require(build, attempt(build, descriptors, settings.serviceOption(settings.jar(1)))));
         for (Machine founder : members) {
             genesisApprovals.add(mail(run(founder.directory, "genesis approve", genesis())));
         }
@@ -150,6 +151,17 @@ final class Operators {
         pastGenesis = true;
     }
 
+    void tryJar(Path jar, Machine reviewer) {
+        List<Object> history = List.of("--ledger", reviewer.folder().ledger(), "--genesis", genesisForAudit());
+        require(
+                "service try",
+                attempt("service try", jar, history, "--service", settings.jar(1), "--work-dir", settings.work()));
+    }
+
+    void activate(Path jar, List<Machine> organizations) throws IOException {
+        pass(organizations, "service activate", jar);
+    }
+
     void registerAgents(List<Machine> machines) throws IOException {
         if (!settings.schedule().needsRecoveryAgents()) {
             return;
@@ -198,7 +210,7 @@ final class Operators {
         return List.of("--id", machine.id(), "--agent-dir", machine.agentDirectory);
     }
 
-    private List<Machine> without(Machine machine) {
+    List<Machine> without(Machine machine) {
         return members.stream().filter(member -> !member.equals(machine)).toList();
     }
 

@@ -11,14 +11,36 @@ import java.util.Optional;
  * @param out the directory for the logs
  * @param launcher the {@code pbft} script that starts the servers
  * @param bug the planted bug, whose detection ends the run
+ * @param jarUpgrade whether the cluster also runs the registry example, and upgrades its jar
  */
 record Settings(
-        long seed, Schedule schedule, Duration duration, int keys, Path out, Path launcher, Optional<PlantedBug> bug) {
+        long seed,
+        Schedule schedule,
+        Duration duration,
+        int keys,
+        Path out,
+        Path launcher,
+        Optional<PlantedBug> bug,
+        boolean jarUpgrade) {
     /** From this size on, the servers need the optimizing compiler and a larger heap. */
     static final int MANY_KEYS = 500_000;
 
     Path work() {
         return out.resolve("work");
+    }
+
+    /** Returns the directory with all versions of the registry. */
+    Path jars() {
+        return work().resolve("jars");
+    }
+
+    Path jar(int version) {
+        return jars().resolve("registry-" + version + ".jar");
+    }
+
+    /** Returns the option that names a jar or a directory of jars, or nothing in a run without jars. */
+    List<String> serviceOption(Path path) {
+        return jarUpgrade ? List.of("--service=" + path) : List.of();
     }
 
     /** Leaves room for the ledger, a quarantined state and a state transfer. Unused space costs nothing. */

@@ -13,6 +13,7 @@ final class Violation extends RuntimeException {
         DIVERGENCE,
         COMMAND,
         LEDGER,
+        UPGRADE,
         GROWTH
     }
 

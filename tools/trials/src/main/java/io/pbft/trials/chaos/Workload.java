@@ -81,11 +81,40 @@ final class Workload {
         pauses.onProgress(client);
         for (int i = 0; i < WORKERS_PER_CLIENT; i++) {
             Worker worker = new Worker(workers.size(), client, store);
-            Thread thread = new Thread(worker, "worker-" + workers.size());
-            thread.setUncaughtExceptionHandler((failed, cause) -> problems.add(cause));
             workers.add(worker);
-            threads.add(thread);
-            thread.start();
+            startThread(worker::step, worker.random);
+        }
+    }
+
+    void start(String client, RegistryLoad registry) {
+        pauses.onProgress(client);
+        Problems.Step step = () -> {
+            if (registry.step()) {
+                pauses.onProgress(client);
+                checked.incrementAndGet();
+            } else {
+                unknown.incrementAndGet();
+            }
+        };
+        startThread(step, new Random(settings.seed()));
+    }
+
+    private void startThread(Problems.Step step, Random random) {
+        Thread thread = new Thread(() -> repeat(step, random), "worker-" + threads.size());
+        thread.setUncaughtExceptionHandler((failed, cause) -> problems.add(cause));
+        threads.add(thread);
+        thread.start();
+    }
+
+    private void repeat(Problems.Step step, Random random) {
+        try {
+            while (!stopping) {
+                problems.attempt(step);
+                // Half of the operations follow each other at once, so that they overlap with those of other workers.
+                Thread.sleep(random.nextBoolean() ? 0 : random.nextInt(2 * THINK_MILLIS_MAX));
+            }
+        } catch (InterruptedException e) {
+            Thread.currentThread().interrupt();
         }
     }
 
@@ -135,7 +164,7 @@ final class Workload {
         return checked + " checked (" + checkedOnEtcd + " through etcd), " + unknown + " of unknown outcome";
     }
 
-    private final class Worker implements Runnable {
+    private final class Worker {
         private final int id;
         private final String client;
         private final Store store;
@@ -151,20 +180,6 @@ final class Workload {
 
         boolean usesEtcd() {
             return store instanceof EtcdStore;
-        }
-
-        @Override
-        public void run() {
-            try {
-                while (!stopping) {
-                    problems.attempt(this::step);
-                    // Half of the operations follow each other at once, so that they overlap with those of other
-                    // workers.
-                    Thread.sleep(random.nextBoolean() ? 0 : random.nextInt(2 * THINK_MILLIS_MAX));
-                }
-            } catch (InterruptedException e) {
-                Thread.currentThread().interrupt();
-            }
         }
 
         private void step() throws InterruptedException {

@@ -37,6 +37,26 @@ class ChecksTest {
     }
 
     @Test
+    void versionMayChangeOnlyOnceAndOnlyDuringTheActivation() {
+        VersionCheck check = new VersionCheck();
+        assertThatThrownBy(() -> check.onResult(1, 2)).hasMessageContaining("before the upgrade");
+        check.onProposing();
+        check.onResult(check.oldestAllowed(), 1);
+        check.onResult(check.oldestAllowed(), 2);
+        assertThatThrownBy(() -> check.onResult(check.oldestAllowed(), 1)).hasMessageContaining("after the upgrade");
+    }
+
+    @Test
+    void oldVersionMayExecuteOnlyRequestsFromBeforeTheActivation() {
+        VersionCheck check = new VersionCheck();
+        check.onProposing();
+        int inFlight = check.oldestAllowed();
+        check.onActivated();
+        check.onResult(inFlight, 1);
+        assertThatThrownBy(() -> check.onResult(check.oldestAllowed(), 1)).hasMessageContaining("after the upgrade");
+    }
+
+    @Test
     void repeatedFailuresOfOneCheckDoNotHideOtherProblems() throws InterruptedException {
         List<Throwable> announced = new ArrayList<>();
         Problems problems = new Problems(announced::add);
