@@ -158,7 +158,7 @@ public final class ClientCore {
             sender.sendToAll(part, out);
         }
         if (replicas.isAnyConnected()) {
-            reads.sendQueued(tick, out);
+            reads.sendQueued(tick, session.isOpen(), out);
             batcher.sendDue(tick, out);
         }
         batcher.clearFlushDue();

@@ -36,6 +36,9 @@ final class UnorderedReads {
 
     private final TreeMap<Long, QueuedRead> queue = new TreeMap<>();
 
+    /** The reads that lack connections and cannot be ordered yet. They return to the queue when either changes. */
+    private final TreeMap<Long, QueuedRead> blocked = new TreeMap<>();
+
     /** The reads by nonce. If a read has an immediate query, that query has the preceding nonce. */
     private final TreeMap<Long, ReadInFlight> inFlight = new TreeMap<>();
 
@@ -58,7 +61,7 @@ final class UnorderedReads {
     }
 
     int queuedCount() {
-        return queue.size();
+        return queue.size() + blocked.size();
     }
 
     int inFlightCount() {
@@ -84,10 +87,19 @@ final class UnorderedReads {
         if (sent != null) {
             removeInFlight(sent);
         }
-        return queue.remove(ticket) != null || sent != null;
+        return queue.remove(ticket) != null || blocked.remove(ticket) != null || sent != null;
     }
 
-    void sendQueued(long tick, Effects out) {
+    private void unblock() {
+        queue.putAll(blocked);
+        blocked.clear();
+    }
+
+    /** Until the session is open, ordering is no faster than waiting for connections, and a ledger budget may prevent it. */
+    void sendQueued(long tick, boolean sessionOpen, Effects out) {
+        if (sessionOpen) {
+            unblock();
+        }
         int reachable = replicas.connectedIds().size();
         while (!queue.isEmpty() && inFlight.size() < config.get().readsInFlightMax()) {
             Map.Entry<Long, QueuedRead> entry = queue.pollFirstEntry();
@@ -95,6 +107,10 @@ final class UnorderedReads {
             int needed = read.linearizable()
                     ? replicas.quorum().quorum()
                     : replicas.quorum().weak();
+            if (reachable < needed && !sessionOpen && !isAdministrator()) {
+                blocked.put(entry.getKey(), read);
+                continue;
+            }
             if (reachable < needed) {
                 fallbackCount++;
                 orderingFallback.order(entry.getKey(), read.operation());
@@ -213,6 +229,7 @@ final class UnorderedReads {
     }
 
     void onReplicaConnected(int replica, Effects out) {
+        unblock();
         for (ReadInFlight read : inFlight.values()) {
             if (!read.hasReplyFrom(replica)) {
                 send(read, replica, out);
@@ -228,9 +245,12 @@ final class UnorderedReads {
         }
     }
 
-    /** Orders all reads in flight, because replies from different memberships must not be combined. */
+    /** Restarts all reads in flight, because replies from different memberships must not be combined. */
     void switchMembership() {
-        List.copyOf(inFlight.values()).forEach(this::fallBackToOrdering);
+        for (ReadInFlight read : List.copyOf(inFlight.values())) {
+            removeInFlight(read.nonce);
+            submit(read.ticket, read.operation, read.kind == ReadInFlight.Kind.FAST, read.needsExactSeq);
+        }
         immediateReads.reset(lastNonce);
     }
 

@@ -1018,6 +1018,48 @@ class ClientCoreTest {
         assertThat(onlyRequest(step(new Input.Read(2, OP, true))).operations()).containsExactly(OP);
     }
 
+    /** Starts like a real client, with a session probe and a first connection. */
+    private Request startConnecting() {
+        IntStream.range(1, 4).forEach(replica -> step(new Input.ConnectionChanged(replica, false)));
+        return onlyRequest(step(new Input.SessionStarted(EPOCH + 1, true)));
+    }
+
+    @Test
+    void earlyReadIsSentAsSoonAsEnoughReplicasAreConnected() {
+        startConnecting();
+        step(new Input.Read(1, OP, true));
+        step(new Input.Read(2, OP, false));
+        step(new Input.Read(3, OP, true));
+        assertThat(step(new Input.AbandonCall(3))).containsExactly(new Effect.FailCall(3, CallFailure.READ_UNANSWERED));
+        assertThat(core.report().queued()).isEqualTo(2);
+
+        assertThat(step(new Input.ConnectionChanged(1, true)))
+                .contains(new Effect.SendUnsigned(0, new ReadRequest(NONCE + 1, false, true, OP)));
+        assertThat(step(new Input.ConnectionChanged(2, true)))
+                .contains(new Effect.SendUnsigned(0, new ReadRequest(NONCE + 2, true, true, OP)));
+    }
+
+    @Test
+    void earlyReadIsOrderedIfTheSessionOpensFirst() {
+        Request probe = startConnecting();
+        step(new Input.Read(1, OP, true));
+        step(new Input.ConnectionChanged(1, true));
+
+        assertThat(operations(answer(probe, 0, 1))).containsExactly("op");
+    }
+
+    @Test
+    void earlyReadRestartsInALaterEraWithoutItsReplies() {
+        step(new Input.SessionStarted(EPOCH + 1, true));
+        step(new Input.Read(1, OP, true));
+        receive(0, read(1, 7, "value"));
+        receive(1, read(1, 7, "value"));
+
+        assertThat(reduceWindow(3)).contains(new Effect.SendUnsigned(0, new ReadRequest(NONCE + 2, true, true, OP, 1)));
+        assertThat(receive(2, read(1, 7, "value"))).isEmpty();
+        assertThat(receive(2, read(2, 7, "value"))).isEmpty();
+    }
+
     @Test
     void staleReadNeedsFPlusOneRepliesAndBoundsItsSequenceNumber() {
         List<Effect> asked = step(new Input.Read(1, OP, false));

@@ -167,7 +167,7 @@ class FastReadModelTest {
         private void startRead() {
             executedAtStart.put(++lastTicket, highestExecuted);
             reads.submit(lastTicket, Bytes.EMPTY, true, lastTicket % 3 != 0);
-            reads.sendQueued(0, effects);
+            reads.sendQueued(0, true, effects);
             for (Effect effect : effects.drain()) {
                 Effect.SendUnsigned send = (Effect.SendUnsigned) effect;
                 ReadRequest request = (ReadRequest) send.message();
