@@ -29,9 +29,6 @@ import org.jspecify.annotations.Nullable;
  * calls.
  */
 final class CallTracker {
-    private static final String DEFERRED_MESSAGE =
-            "the replicas are overloaded, or this client's organization has used up its ledger budget";
-
     static final String KEY_REJECTED_MESSAGE =
             "the replicas reject this client's key, because the client was revoked, its key"
                     + " was rotated, or it was never registered. Ask an administrator for a current key";
@@ -257,7 +254,9 @@ final class CallTracker {
                         closing
                                 ? new ClosedException("the client was closed before the read was answered")
                                 : new ReadTimeoutException("the read was not answered before its deadline"
-                                        + (keyRejected.getAsBoolean() ? ": " + KEY_REJECTED_MESSAGE : "")));
+                                        + (keyRejected.getAsBoolean()
+                                                ? ": " + KEY_REJECTED_MESSAGE
+                                                : deferralSuffix())));
             case UNKNOWN -> {
                 AbandonedOperation operation = new AbandonedOperation(call.operation, new CompletableFuture<>());
                 abandonedOperations.put(ticket, operation);
@@ -266,10 +265,7 @@ final class CallTracker {
                 fail(
                         call,
                         outcomeUnknownException(
-                                closing
-                                        ? "the client was closed"
-                                        : "the deadline passed"
-                                                + (deferred.getAsBoolean() ? ", because " + DEFERRED_MESSAGE : ""),
+                                closing ? "the client was closed" : "the deadline passed" + deferralSuffix(),
                                 operation.future()));
             }
             case SESSION_LOST -> fail(call, outcomeUnknownException("the replicas evicted the session", call));
@@ -279,11 +275,15 @@ final class CallTracker {
         }
     }
 
+    private String deferralSuffix() {
+        return deferred.getAsBoolean() ? ", because " + PbftException.DEFERRED_MESSAGE : "";
+    }
+
     private NotSentException notSentException() {
         String cause = keyRejected.getAsBoolean()
                 ? KEY_REJECTED_MESSAGE
                 : deferred.getAsBoolean()
-                        ? DEFERRED_MESSAGE
+                        ? PbftException.DEFERRED_MESSAGE
                         : "no replica can be reached, or earlier operations have not completed";
         return new NotSentException("the deadline passed before the operation could be sent: " + cause);
     }

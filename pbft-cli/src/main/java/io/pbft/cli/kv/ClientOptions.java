@@ -4,6 +4,7 @@ import io.pbft.cli.cluster.ClientIdentityOptions;
 import io.pbft.cli.cluster.ReceiptProofFile;
 import io.pbft.cli.support.CliException;
 import io.pbft.client.ClientConfig;
+import io.pbft.client.PbftException;
 import io.pbft.client.Receipt;
 import io.pbft.protocol.ClusterConfig;
 import java.io.IOException;
@@ -102,12 +103,12 @@ public final class ClientOptions {
     }
 
     /** Describes a timeout. {@code certain} describes the operation's state. */
-    String unreachableMessage(String certain) {
+    String unreachableMessage(PbftException cause, String certain) {
         ClusterConfig cluster = config().cluster();
         boolean mayHaveBudget =
                 cluster.charter().exists() && cluster.parameters().hasLedger();
         return "too few replicas sent matching replies within " + timeout().toMillis() / 1000.0 + " s. " + certain + "."
-                + (mayHaveBudget
+                + (mayHaveBudget && cause.isDeferred()
                         ? " Your operator can check with 'pbft config' whether a ledger budget is used up."
                         : "")
                 + connectionAdvice();

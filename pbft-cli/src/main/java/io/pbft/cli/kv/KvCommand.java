@@ -84,13 +84,14 @@ public abstract class KvCommand implements Callable<Integer> {
             throw e;
         } catch (NotSentException e) {
             throw CliException.unreachable(
-                    options.unreachableMessage("The request was not sent and will not be executed"), e);
+                    options.unreachableMessage(e, "The request was not sent and will not be executed"), e);
         } catch (ReadTimeoutException e) {
             throw CliException.unreachable(
-                    options.unreachableMessage("Reads have no side effects, so it is safe to retry"), e);
+                    options.unreachableMessage(e, "Reads have no side effects, so it is safe to retry"), e);
         } catch (OutcomeUnknownException e) {
             throw CliException.unreachable(
                     options.unreachableMessage(
+                            e,
                             "The outcome is unknown. The operation may have been executed or may still be"
                                     + " executed, at most once"),
                     e);

@@ -85,6 +85,7 @@ class LedgerBudgetCommandTest {
                             .join())
                     .hasMessageContaining("ledger budget");
 
+            assertThat(orgs.fail("acme", "put --timeout 4 key late")).contains("ledger budget");
             orgs.run("birch", "put other value");
             // The end of an era certifies all entries, and the next era must keep the usage.
             pass("org threshold 1");
@@ -95,6 +96,9 @@ class LedgerBudgetCommandTest {
         orgs.pass(orgs.propose("acme", "ledger budget 1GiB --org acme"), "acme");
         orgs.run("acme", "put key small");
         stop();
+        assertThat(orgs.fail("acme", "get --timeout 0.1 key"))
+                .contains("too few replicas")
+                .doesNotContain("budget");
         for (String audit : List.of("verify", "replay")) {
             CommandRun run = CommandRun.of("ledger", audit, ledger, "--genesis", genesis);
             assertThat(run.exit()).as(run.out() + run.err()).isZero();
