@@ -44,16 +44,25 @@ final class ServiceUpgrade {
     int run(ClusterDirectory directory, List<Path> admins, boolean dryRun) {
         ClusterConfig cluster = directory.readNewestConfig();
         Map<Integer, ReplicaSummary> summaries = new TreeMap<>();
+        Map<Integer, String> problems = new TreeMap<>();
         for (ProbeResult seen : StatusCollector.collect(directory, cluster).replicas()) {
             HealthReport health = seen.news();
-            if (health != null) {
+            if (health == null) {
+                problems.put(seen.id(), seen.problem());
+            } else {
                 summaries.put(
                         seen.id(),
-                        new ReplicaSummary(health.ready(), health.versions().services()));
+                        new ReplicaSummary(
+                                health.ready(),
+                                health.versions().services(),
+                                false,
+                                ReplicaSummary.NO_SETTINGS,
+                                List.of(),
+                                health.status().services()));
             }
         }
         try (AdminSession session = AdminOptions.connect(directory, admins)) {
-            return new ServiceActivation(session, service, cluster, summaries).activate(version, dryRun);
+            return new ServiceActivation(session, service, cluster, summaries, problems).activate(version, dryRun);
         }
     }
 

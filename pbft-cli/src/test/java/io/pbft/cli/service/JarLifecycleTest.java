@@ -233,6 +233,28 @@ class JarLifecycleTest {
     }
 
     @Test
+    void upgradeNamesAPinnedJarAndTheProblemOfAnUnreachableReplica() throws IOException {
+        Path dir = createCluster();
+        Path jar = TestJars.pinned(jars(0), 1, "one");
+        for (int id = 0; id < 4; id++) {
+            start(dir, id, jars(0));
+        }
+        run("service", "activate", "--dir", dir, jar);
+        Eventually.holds(
+                "all replicas report the jar",
+                () -> running.values().stream()
+                        .allMatch(replica -> replica.status().services().active().stream()
+                                .anyMatch(service -> service.name().equals("echo"))));
+        String pinned = CommandRun.of("upgrade", "activate", "--dir", dir, "--service", "echo=2")
+                .err();
+        running.remove(3).close();
+        String unreachable = CommandRun.of("upgrade", "activate", "--dir", dir, "--service", "guest=3")
+                .err();
+
+        assertThat(pinned + unreachable).contains("runs from a pinned jar", "replica 3: connection refused");
+    }
+
+    @Test
     void twoReplicasCannotShareTheJarsThatTheyHaveLoaded() {
         Path dir = createCluster();
         StateMachine shared = new ServiceOptions().load(BuiltInServices.of(client.cluster()));

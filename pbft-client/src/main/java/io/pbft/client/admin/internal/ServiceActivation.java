@@ -23,21 +23,28 @@ public final class ServiceActivation {
     private final String service;
     private final ClusterConfig activeConfig;
     private final Map<Integer, ReplicaSummary> replicaSummaries;
+    private final Map<Integer, String> probeProblems;
 
     public ServiceActivation(AdminConnection connection, String service) {
         this.connection = connection;
         this.service = service;
         this.activeConfig = connection.activeConfig(connection.eraStatus());
         this.replicaSummaries = connection.replicaSummaries(activeConfig);
+        this.probeProblems = Map.of();
     }
 
-    /** Uses replica statuses that the caller has already collected. */
+    /** Uses replica statuses that the caller has already collected, and its reasons for the missing ones. */
     public ServiceActivation(
-            AdminConnection connection, String service, ClusterConfig active, Map<Integer, ReplicaSummary> summaries) {
+            AdminConnection connection,
+            String service,
+            ClusterConfig active,
+            Map<Integer, ReplicaSummary> summaries,
+            Map<Integer, String> probeProblems) {
         this.connection = connection;
         this.service = service;
         this.activeConfig = active;
         this.replicaSummaries = summaries;
+        this.probeProblems = probeProblems;
     }
 
     public int activeVersion() {
@@ -74,7 +81,8 @@ public final class ServiceActivation {
             ReplicaSummary summary = replicaSummaries.get(replica.id());
             String name = "replica " + replica.id();
             if (summary == null) {
-                problems.add(name + " did not respond");
+                String problem = probeProblems.get(replica.id());
+                problems.add(name + (problem == null ? " did not respond" : ": " + problem));
                 continue;
             }
             List<Integer> installed = summary.services().get(service);
