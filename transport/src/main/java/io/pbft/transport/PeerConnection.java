@@ -11,7 +11,6 @@ import java.util.List;
 import java.util.concurrent.Future;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
-import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.BooleanSupplier;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -62,7 +61,7 @@ final class PeerConnection extends ByteToMessageDecoder implements InboundConnec
     private final boolean compactReplies;
     private final ReplyGroupMember replyGroup;
     private final GroupFrames groupFrames = new GroupFrames();
-    private final AtomicReference<@Nullable Bytes> forwardedRequest = new AtomicReference<>();
+    final GroupRequestSlot groupRequest;
 
     /** Whether this connection's key is still registered for its peer. */
     private final BooleanSupplier isKeyRegistered;
@@ -123,6 +122,7 @@ final class PeerConnection extends ByteToMessageDecoder implements InboundConnec
         this.compactReplies = compactReplies;
         this.replyGroup = replyGroup;
         this.isKeyRegistered = isKeyRegistered;
+        this.groupRequest = new GroupRequestSlot(this, counters);
     }
 
     @Override
@@ -441,7 +441,7 @@ final class PeerConnection extends ByteToMessageDecoder implements InboundConnec
             in.skipBytes(in.readableBytes());
             return;
         }
-        if (readingPaused || sendBacklogged) {
+        if (isReadingSuspended()) {
             return;
         }
         FrameAssembler frame = partialFrame;
@@ -497,23 +497,13 @@ final class PeerConnection extends ByteToMessageDecoder implements InboundConnec
         }
     }
 
-    /**
-     * Accepts a request of this peer that arrived on a different connection. It waits while this connection is not being read,
-     * so backpressure applies to its sender and not to its carrier. A correct client forwards a request only after the previous
-     * one has completed, so only the latest is retained. Thread-safe.
-     */
-    void offerForwardedRequest(Bytes request) {
-        if (forwardedRequest.getAndSet(request) == null) {
-            onEventLoop(this::deliverForwardedRequest);
-        } else {
-            counters.count(Incident.DROPPED_BULK_FULL);
-        }
+    boolean isReadingSuspended() {
+        return readingPaused || sendBacklogged;
     }
 
-    private void deliverForwardedRequest() {
+    void deliverForwardedRequest(Bytes request) {
         ChannelHandlerContext current = context;
-        Bytes request = readingPaused || sendBacklogged ? null : forwardedRequest.getAndSet(null);
-        if (request != null && current != null && !closed && !keyRetired) {
+        if (current != null && !closed && !keyRetired) {
             lastReadNanos = System.nanoTime();
             try {
                 connections.handler().onFrame(this, request);
@@ -569,22 +559,22 @@ final class PeerConnection extends ByteToMessageDecoder implements InboundConnec
 
     /** Decodes the buffered data and resumes reading, unless reading is still suspended for another reason. */
     private void continueReading(ChannelHandlerContext current) {
-        if (readingPaused || sendBacklogged) {
+        if (isReadingSuspended()) {
             return;
         }
         lastReadNanos = System.nanoTime();
-        deliverForwardedRequest();
+        groupRequest.deliver();
         try {
             super.channelRead(current, Unpooled.EMPTY_BUFFER);
         } catch (Exception e) {
             exceptionCaught(current, e);
         }
-        if (!readingPaused && !sendBacklogged) {
+        if (!isReadingSuspended()) {
             current.channel().config().setAutoRead(true);
         }
     }
 
-    private void onEventLoop(Runnable action) {
+    void onEventLoop(Runnable action) {
         ChannelHandlerContext current = context;
         if (current == null) {
             return;

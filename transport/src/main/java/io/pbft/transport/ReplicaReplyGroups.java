@@ -60,7 +60,7 @@ final class ReplicaReplyGroups {
             }
             PeerConnection sender = joined.members.get(frame.getLong(0));
             if (sender != null) {
-                sender.offerForwardedRequest(frame.view(Long.BYTES, frame.size()));
+                sender.groupRequest.offer(frame.view(Long.BYTES, frame.size()));
             }
             return true;
         }
