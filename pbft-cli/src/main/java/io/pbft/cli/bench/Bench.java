@@ -9,6 +9,7 @@ import io.pbft.client.ClientConfig;
 import io.pbft.client.ClientThreads;
 import io.pbft.client.PbftClient;
 import io.pbft.client.ReadMode;
+import io.pbft.client.Reply;
 import io.pbft.crypto.Bytes;
 import io.pbft.protocol.ClusterConfig;
 import io.pbft.protocol.kv.KvOperation;
@@ -30,11 +31,13 @@ final class Bench implements AutoCloseable {
 
     private static final Bytes READ_KEY = Bytes.utf8("bench/read");
     private static final int REPORT_INTERVAL_SECONDS = 1;
+    private static final int CONNECTING_CLIENTS_MAX = 16;
 
     private final ClientThreads threads =
             ClientThreads.of(Math.max(1, Runtime.getRuntime().availableProcessors() / 2));
     private final ClusterDirectory clusterDirectory;
     private final ClusterConfig cluster;
+    private final List<ClientConfig> identities;
     private final Plan plan;
     private final Consumer<String> progress;
     private final List<PbftClient> clients = new ArrayList<>();
@@ -84,22 +87,38 @@ final class Bench implements AutoCloseable {
         this.cluster = cluster;
         this.plan = plan;
         this.progress = progress;
-        identities.forEach(identity -> clients.add(PbftClient.connect(identity, threads)));
+        this.identities = identities;
         byte[] bytes = new byte[plan.writeValueBytes()];
         new SplittableRandom(plan.writeValueBytes()).nextBytes(bytes);
         Bytes value = Bytes.wrap(bytes);
         for (int i = 0; i < workerCount(); i++) {
-            Bytes key = Bytes.utf8("bench/" + i % clients.size() + "/" + i / clients.size());
+            Bytes key = Bytes.utf8("bench/" + i % identities.size() + "/" + i / identities.size());
             putByWorker.add(new KvOperation.Put(key, value).encode());
             randomByWorker.add(new SplittableRandom(i));
         }
     }
 
     private int workerCount() {
-        return clients.size() * plan.inFlightPerClient();
+        return identities.size() * plan.inFlightPerClient();
+    }
+
+    /** Connects in groups, because a failed handshake is repeated only after those of all waiting clients. */
+    private void connectClients() {
+        Bytes getAbsentKey = new KvOperation.Get(Bytes.utf8("bench/absent")).encode();
+        List<CompletableFuture<Reply>> replies = new ArrayList<>();
+        for (ClientConfig identity : identities) {
+            PbftClient client = PbftClient.connect(identity, threads);
+            clients.add(client);
+            replies.add(client.submit(getAbsentKey));
+            if (replies.size() == CONNECTING_CLIENTS_MAX || clients.size() == identities.size()) {
+                replies.forEach(PbftClient::await);
+                replies.clear();
+            }
+        }
     }
 
     Result run() throws InterruptedException {
+        connectClients();
         clients.get(0).call(new KvOperation.Put(READ_KEY, Bytes.wrap(new byte[plan.readValueBytes()])).encode());
         Optional<LoadGenerator.IntervalResult> loaded =
                 plan.preloadKeys() && plan.keySpace().isPresent()
