@@ -29,6 +29,9 @@ import org.jspecify.annotations.Nullable;
  * calls.
  */
 final class CallTracker {
+    private static final String DEFERRED_MESSAGE =
+            "the replicas are overloaded, or this client's organization has used up its ledger budget";
+
     static final String KEY_REJECTED_MESSAGE =
             "the replicas reject this client's key, because the client was revoked, its key"
                     + " was rotated, or it was never registered. Ask an administrator for a current key";
@@ -276,14 +279,14 @@ final class CallTracker {
     }
 
     private String deferralSuffix() {
-        return deferred.getAsBoolean() ? ", because " + PbftException.DEFERRED_MESSAGE : "";
+        return deferred.getAsBoolean() ? ", because " + DEFERRED_MESSAGE : "";
     }
 
     private NotSentException notSentException() {
         String cause = keyRejected.getAsBoolean()
                 ? KEY_REJECTED_MESSAGE
                 : deferred.getAsBoolean()
-                        ? PbftException.DEFERRED_MESSAGE
+                        ? DEFERRED_MESSAGE
                         : "no replica can be reached, or earlier operations have not completed";
         return new NotSentException("the deadline passed before the operation could be sent: " + cause);
     }

@@ -20,19 +20,11 @@ public abstract sealed class PbftException extends RuntimeException
                 WrongServiceException {
     private static final long serialVersionUID = 1L;
 
-    static final String DEFERRED_MESSAGE =
-            "the replicas are overloaded, or this client's organization has used up its ledger budget";
-
     PbftException(String message) {
         super(message);
     }
 
     PbftException(String message, @Nullable Throwable cause) {
         super(message, cause);
-    }
-
-    /** Internal. Returns whether a timeout names requests that the replicas deferred as its cause. */
-    public boolean isDeferred() {
-        return String.valueOf(getMessage()).contains(DEFERRED_MESSAGE);
     }
 }

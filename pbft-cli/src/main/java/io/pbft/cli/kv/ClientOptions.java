@@ -108,7 +108,7 @@ public final class ClientOptions {
         boolean mayHaveBudget =
                 cluster.charter().exists() && cluster.parameters().hasLedger();
         return "too few replicas sent matching replies within " + timeout().toMillis() / 1000.0 + " s. " + certain + "."
-                + (mayHaveBudget && cause.isDeferred()
+                + (mayHaveBudget && String.valueOf(cause.getMessage()).contains("ledger budget")
                         ? " Your operator can check with 'pbft config' whether a ledger budget is used up."
                         : "")
                 + connectionAdvice();

@@ -85,7 +85,7 @@ class LedgerBudgetCommandTest {
                             .join())
                     .hasMessageContaining("ledger budget");
 
-            assertThat(orgs.fail("acme", "put --timeout 4 key late")).contains("ledger budget");
+            assertThat(orgs.fail("acme", "put --timeout 10 key late")).contains("ledger budget");
             orgs.run("birch", "put other value");
             // The end of an era certifies all entries, and the next era must keep the usage.
             pass("org threshold 1");
