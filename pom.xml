@@ -58,6 +58,9 @@
     <maven.compiler.release>17</maven.compiler.release>
     <!-- The profile "main-only" overrides this. -->
     <test.compile.phase>test-compile</test.compile.phase>
+    <!-- A module sets these to compile shared test code with its tests. A test jar would be missing under -DskipTests. -->
+    <fixtures.state>none</fixtures.state>
+    <fixtures.assembler>none</fixtures.assembler>
     <!-- The profiles "release" and "central" attach sources and Javadoc earlier, so that they can be signed. -->
     <attach.phase>install</attach.phase>
     <!-- Only the libraries are published. Every other module overrides this. -->
@@ -311,6 +314,8 @@
               <compileSourceRoots>
                 <root>${project.build.testSourceDirectory}</root>
                 <root>${maven.multiModuleProjectDirectory}/tools/test-logs/java</root>
+                <root>${maven.multiModuleProjectDirectory}/${fixtures.state}</root>
+                <root>${maven.multiModuleProjectDirectory}/${fixtures.assembler}</root>
               </compileSourceRoots>
               <!-- Tests share packages with the code under test, which the module path forbids. -->
               <useModulePath>false</useModulePath>

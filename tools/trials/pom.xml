@@ -53,6 +53,10 @@
           <execution>
             <id>default-compile</id>
             <configuration>
+              <compileSourceRoots>
+                <root>${project.build.sourceDirectory}</root>
+                <root>${maven.multiModuleProjectDirectory}/services/guest/src/fixtures/java</root>
+              </compileSourceRoots>
               <compilerArgs combine.children="append">
                 <!-- The comparison systems use annotations that are missing from their class path. -->
                 <arg>-Xlint:-classfile</arg>

@@ -18,8 +18,7 @@ module io.pbft.guest {
     exports io.pbft.guest.machine;
     exports io.pbft.guest.wire;
 
-    // Internal, but exported types and the benchmarks use them.
+    // Internal, but exported types use them.
     exports io.pbft.guest.cpu;
-    exports io.pbft.guest.cpu.assembler;
     exports io.pbft.guest.linux;
 }
