@@ -80,6 +80,12 @@ class ReleaseScriptTest {
     }
 
     @Test
+    void terminalCodesOfMavenDoNotHideAResultLine() throws Exception {
+        createRepository("stage trial 1 '' 'printf \"\\033[0m\\033[0m\"; echo Seed 0' ^Seed");
+        assertThat(run(0, ".ci/release")).contains("      Seed 0");
+    }
+
+    @Test
     void stageCannotPassBySkippingItsWork() throws Exception {
         createRepository("""
                 stage silent 1 '' 'echo one' one two
