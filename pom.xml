@@ -65,6 +65,7 @@
     <attach.phase>install</attach.phase>
     <!-- Only the libraries are published. Every other module overrides this. -->
     <maven.deploy.skip>false</maven.deploy.skip>
+    <maven.javadoc.skip>${maven.deploy.skip}</maven.javadoc.skip>
     <!-- A fixed timestamp for archive entries makes builds reproducible. -->
     <project.build.outputTimestamp>2026-12-18T00:00:00Z</project.build.outputTimestamp>
     <project.build.sourceEncoding>UTF-8</project.build.sourceEncoding>
@@ -566,7 +567,7 @@
         </plugins>
       </build>
     </profile>
-    <!-- "mvn package -Prelease" attaches sources and Javadoc to every jar. -->
+    <!-- "mvn package -Prelease" attaches sources to every jar, and Javadoc to the libraries. -->
     <profile>
       <id>release</id>
       <properties>
@@ -579,7 +580,6 @@
       <properties>
         <attach.phase>package</attach.phase>
         <maven.install.skip>true</maven.install.skip>
-        <maven.javadoc.skip>${maven.deploy.skip}</maven.javadoc.skip>
       </properties>
       <build>
         <plugins>
