@@ -1,10 +1,5 @@
 package io.pbft.cli;
 
-import io.pbft.cli.cluster.PackCommand;
-import io.pbft.cli.cluster.ProvisionCommand;
-import io.pbft.cli.diagnose.DoctorCommand;
-import io.pbft.cli.guest.GuestCommand;
-import io.pbft.cli.ledger.TryCommand;
 import io.pbft.cli.support.EnvironmentDefaults;
 import io.pbft.cli.support.Exit;
 import io.pbft.cli.support.Failures;
@@ -16,7 +11,6 @@ import io.pbft.cli.text.TerminalText;
 import java.io.IOException;
 import java.io.PrintWriter;
 import java.nio.file.Path;
-import java.util.Objects;
 import java.util.Optional;
 import picocli.CommandLine;
 import picocli.CommandLine.ParseResult;
@@ -57,7 +51,7 @@ public final class Main {
     }
 
     public static int run(PrintWriter out, PrintWriter err, String... args) {
-        int exit = commandLine().setOut(out).setErr(err).execute(RawArguments.escapeDataDashes(args));
+        int exit = commandLine(args).setOut(out).setErr(err).execute(RawArguments.escapeDataDashes(args));
         Optional<IOException> failure =
                 StandardOutput.firstWriteError(out).filter(e -> !StandardOutput.isClosedPipe(e));
         if (failure.isEmpty() || exit > Exit.NEGATIVE_RESULT) {
@@ -78,19 +72,14 @@ public final class Main {
         }
     }
 
-    public static CommandLine commandLine() {
+    /** Returns a parser for the given arguments. Without arguments, it has every command. */
+    public static CommandLine commandLine(String... args) {
         PbftCommand root = new PbftCommand(Main::run);
         Failures failures = new Failures(root::isVerbose);
         CommandLine command = new CommandLine(root);
-        command.addSubcommand(new DoctorCommand());
-        command.addSubcommand(new PackCommand());
-        command.addSubcommand(new ProvisionCommand());
-        command.addSubcommand(new GuestCommand());
-        Objects.requireNonNull(command.getSubcommands().get("service")).addSubcommand(new TryCommand());
+        Subcommands.addTo(command, args);
         HelpGroups.install(command);
         command.setDefaultValueProvider(new EnvironmentDefaults(System::getenv));
-        // The simulator parses its own options.
-        Objects.requireNonNull(command.getSubcommands().get("sim")).setUnmatchedArgumentsAllowed(true);
         return command.setCaseInsensitiveEnumValuesAllowed(true)
                 .registerConverter(Path.class, word -> Path.of(ArgumentBytes.unescapeDash(word)))
                 // Keys and values may start with @, which picocli would otherwise treat as an argument file.

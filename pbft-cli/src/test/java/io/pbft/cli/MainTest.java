@@ -16,7 +16,7 @@ class MainTest {
     private final StringWriter err = new StringWriter();
 
     private int run(String... args) {
-        return Main.commandLine()
+        return Main.commandLine(args)
                 .setOut(new PrintWriter(out))
                 .setErr(new PrintWriter(err))
                 .execute(args);
@@ -45,6 +45,14 @@ class MainTest {
                         .map(line -> line.substring(2, line.indexOf(' ', 2))))
                 .as("commands in HelpGroups")
                 .containsExactlyInAnyOrderElementsOf(visible);
+    }
+
+    @Test
+    void onlyTheNamedCommandIsBuilt() {
+        assertThat(Main.commandLine("put", "get", "x").getSubcommands()).containsOnlyKeys("put");
+        for (String first : List.of("--verbose", "stauts", "warm-up")) {
+            assertThat(Main.commandLine(first, "put").getSubcommands()).containsKeys("put", "status", "guest");
+        }
     }
 
     @Test

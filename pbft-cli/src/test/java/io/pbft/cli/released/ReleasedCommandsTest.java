@@ -30,7 +30,8 @@ class ReleasedCommandsTest {
     }
 
     private static void parse(String line) {
-        ParseResult parsed = Main.commandLine().parseArgs(line.split(" "));
+        String[] args = line.split(" ");
+        ParseResult parsed = Main.commandLine(args).parseArgs(args);
         while (parsed.hasSubcommand()) {
             parsed = parsed.subcommand();
         }
