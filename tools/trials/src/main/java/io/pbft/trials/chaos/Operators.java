@@ -10,7 +10,6 @@ import java.io.PrintWriter;
 import java.io.StringWriter;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.nio.file.StandardCopyOption;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
@@ -121,17 +120,7 @@ final class Operators {
                 ? pass(without(leaving.get()), "org expel", leaving.get().name, "--admit", descriptor)
                 : pass(members, "org admit", descriptor);
         pastGenesis = true;
-        Result joined = attempt("org join", proposal, "--dir", newcomer.directory);
-        if (joined.err().contains("still lists an earlier replica")) {
-            // The newcomer reuses the ID of an expelled founder, so the command requires a member's current file.
-            update(members.get(0));
-            Files.copy(
-                    new ClusterDirectory(members.get(0).directory).configFile(),
-                    new ClusterDirectory(newcomer.directory).configFile(),
-                    StandardCopyOption.REPLACE_EXISTING);
-            joined = attempt("org join", proposal, "--dir", newcomer.directory);
-        }
-        String instruction = require("org join", joined);
+        String instruction = run(newcomer.directory, "org join", proposal);
         Matcher id = REPLICA_ID.matcher(instruction);
         if (!id.find()) {
             throw new IOException("Cannot find the ID of the new replica in: " + instruction);
