@@ -1,5 +1,6 @@
 package io.pbft.benchmarks.compare;
 
+import io.pbft.benchmarks.programs.JvmCpuTime;
 import io.pbft.benchmarks.programs.Poll;
 import io.pbft.benchmarks.sites.Hosts;
 import io.pbft.cli.Main;
@@ -46,7 +47,9 @@ public final class PbftService implements Service {
             throws IOException, InterruptedException {
         Services.initCluster(directory, REPLICAS, clients, initOptions);
         Path log = directory.resolve("up.log");
-        Subprocess up = Subprocess.startLogged(Subprocess.pbftCommand("up", "--dir", directory), log);
+        String options = launcherOptions(JvmCpuTime.KEEP_COMPILER_THREADS);
+        List<String> command = List.of("env", options, Subprocess.launcherPath(), "up", "--dir=" + directory);
+        Subprocess up = Subprocess.startLogged(command, log);
         try {
             awaitLine(log, "are up");
             return new PbftService(directory, Hosts.LOOPBACK, List.of(up));
@@ -64,10 +67,9 @@ public final class PbftService implements Service {
             throw new IOException("Cannot create a cluster in " + directory);
         }
         // The launcher splits this variable at spaces, which only inherited paths can contain.
-        String options = JavaCommand.replicaJvmOptions().stream()
-                        .filter(option -> !option.contains(" "))
-                        .collect(Collectors.joining(" ", "PBFT_JAVA_OPTS=", " "))
-                + Objects.requireNonNullElse(System.getenv("PBFT_JAVA_OPTS"), "");
+        String options = launcherOptions(JavaCommand.replicaJvmOptions().stream()
+                .filter(option -> !option.contains(" "))
+                .collect(Collectors.joining(" ")));
         List<Subprocess> replicas = new ArrayList<>();
         for (int id = 0; id < REPLICAS; id++) {
             List<String> command =
@@ -78,6 +80,11 @@ public final class PbftService implements Service {
             awaitLine(directory.resolve("replica-" + id + ".log"), "replica " + id + " serves");
         }
         return new PbftService(directory, sites, replicas);
+    }
+
+    /** Returns an argument for {@code env} that puts the JVM options before the user's own. */
+    private static String launcherOptions(String options) {
+        return "PBFT_JAVA_OPTS=" + options + " " + Objects.requireNonNullElse(System.getenv("PBFT_JAVA_OPTS"), "");
     }
 
     static void awaitLine(Path log, String words) throws IOException, InterruptedException {
