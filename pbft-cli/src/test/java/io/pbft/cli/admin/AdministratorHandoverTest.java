@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.pbft.cli.CommandRun;
+import io.pbft.cli.Eventually;
 import io.pbft.cli.cluster.ClusterDirectory;
 import io.pbft.cli.support.CliException;
 import io.pbft.cli.support.Exit;
@@ -46,6 +47,12 @@ class AdministratorHandoverTest {
         folder.create(new ClusterDirectory.Layout("127.0.0.1", ports.subList(0, 4), 1));
         for (int id = 0; id < 4; id++) {
             SERVERS.add(ReplicaServer.fromDirectory(folder.path(), id, new KvStateMachine()));
+        }
+        // Adding a fifth replica requires all four members to be available.
+        for (ReplicaServer replica : SERVERS) {
+            Eventually.holds(
+                    "the replica is connected to all of its peers",
+                    () -> replica.status().connectedReplicas().size() == 3);
         }
     }
 

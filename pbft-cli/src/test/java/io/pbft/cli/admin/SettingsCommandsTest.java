@@ -62,6 +62,11 @@ class SettingsCommandsTest {
         for (int id = 0; id < 4; id++) {
             start(id, ServerOptions.DEFAULT);
         }
+        for (ReplicaServer replica : running.values()) {
+            Eventually.holds(
+                    "the replica is connected to all of its peers",
+                    () -> replica.status().connectedReplicas().size() == 3);
+        }
     }
 
     private void start(int id, ServerOptions options) {

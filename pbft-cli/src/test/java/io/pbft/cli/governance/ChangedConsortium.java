@@ -9,6 +9,7 @@ import io.pbft.cli.guest.TestImage;
 import io.pbft.cli.run.BuiltInServices;
 import io.pbft.cli.service.ServiceOptions;
 import io.pbft.cli.service.TestJars;
+import io.pbft.cli.support.Json;
 import io.pbft.crypto.Digest;
 import io.pbft.protocol.ClusterConfig;
 import io.pbft.protocol.membership.RecoveryPolicy;
@@ -65,7 +66,10 @@ final class ChangedConsortium implements AutoCloseable {
         orgs.run("shop", "call --service echo --encoding text hello");
         replaceAcme();
         renewKey();
-        orgs.run("shop", "put new/key new-value");
+        String reply = orgs.run("shop", "put new/key new-value --json");
+        long seq = Json.parse(reply).required("seq").asLong();
+        ReplicaServer birch = servers.get("birch");
+        Eventually.holds("Birch has the write", () -> birch.status().lastExecuted() >= seq);
         orgs.run("birch", "backup", shared.resolve("backup"));
         orgs.run("birch", "config");
     }
@@ -175,12 +179,14 @@ final class ChangedConsortium implements AutoCloseable {
     void awaitReplicas() throws Exception {
         orgs.run("birch", "config");
         ClusterConfig current = new ClusterDirectory(orgs.dir("birch")).readNewestConfig();
+        int peers = current.replicas().size() - 1;
         for (int id : current.era().members().ids()) {
             Eventually.holds("replica " + id + " votes", () -> {
                 StatusResult result = StatusResult.query(new ClusterDirectory(orgs.dir(ORGS.get(id))), id);
                 return result.isServing()
                         && result.requireStatus().era() == current.era().number()
                         && result.requireStatus().state().equals("NORMAL")
+                        && result.requireStatus().connectedReplicas().size() >= peers
                         && result.requireStatus().transfer() == null;
             });
         }

@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.pbft.cli.CommandRun;
+import io.pbft.cli.Eventually;
 import io.pbft.client.ClientConfig;
 import io.pbft.client.PbftClient;
 import io.pbft.client.Reply;
@@ -89,6 +90,7 @@ class LedgerBudgetCommandTest {
             orgs.run("birch", "put other value");
             // The end of an era certifies all entries, and the next era must keep the usage.
             pass("org threshold 1");
+            Eventually.holds("the ledger has the transition", () -> Files.exists(ledger.resolve("eras/0/1")));
             assertThat(orgs.run("acme", "config"))
                     .containsPattern("ledger budget of acme: 2097152 .* so requests wait");
             assertThat(Files.size(ledger.resolve("bodies/0/0"))).isBetween(2_000_000L, 3_300_000L);

@@ -240,7 +240,7 @@ class OrganizationsIT {
         Path rotation = orgs.propose("delta", "org rotate delta --approval-key " + orgs.run("delta", "key generate"));
         orgs.pass(rotation, "delta", "acme", "cedar", "erie");
 
-        updateDirectories("acme", "cedar", "erie");
+        updateDirectories("acme", "birch", "cedar", "erie");
         awaitReady("acme");
         Path activation = orgs.propose("delta", "upgrade activate --service registry=2");
         assertThat(orgs.fail("delta", "proposal approve", activation)).contains("not a current approval key");

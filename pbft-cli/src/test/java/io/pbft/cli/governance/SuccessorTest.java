@@ -27,6 +27,7 @@ import io.pbft.etcd.store.EtcdMachine;
 import io.pbft.protocol.ClusterConfig;
 import io.pbft.protocol.Predecessor;
 import io.pbft.protocol.governance.Genesis;
+import io.pbft.protocol.membership.RecoveryPolicy;
 import io.pbft.protocol.message.CheckpointCertificate;
 import io.pbft.protocol.service.Service;
 import io.pbft.protocol.service.Timer;
@@ -184,6 +185,7 @@ class SuccessorTest {
         start(4);
         assertThat(orgs.run("acme1", "member wait")).contains("[0, 1, 2, 3, 4]");
         pass(enableRecovery.toString());
+        awaitRecoverable(3);
         replicas.remove(3).close();
         orgs.run("cedar1", "recover run --once --give-up-seconds 300 --stop true --start true", agentOptions(3));
         start(3);
@@ -216,16 +218,16 @@ class SuccessorTest {
     void auditorNoticesLostEntriesAndFoundersWhoseKeysWereReplaced() throws Exception {
         found();
         startAll();
-        orgs.run("shop1", "put birch/greeting kept");
+        putGreeting("kept");
         backup = orgs.newMail();
         orgs.run("acme1", "backup --id 0", backup);
-        orgs.run("shop1", "put birch/greeting lost");
+        putGreeting("lost");
         orgs.run("acme1", "backup --id 0", orgs.newMail());
         stop();
         orgs.shell("acme1", "cp -r cluster/replica-0/ledger ../earlier-ledger");
         startAll();
         pass("org rotate cedar --approval-key " + ClusterDirectory.placeholderKey());
-        orgs.run("shop1", "put birch/greeting later");
+        putGreeting("later");
         orgs.run("acme1", "backup --id 0", orgs.newMail());
         Eventually.holds("the ledger has the transition", () -> Files.exists(ledger().resolve("eras/0/1")));
         stop();
@@ -394,6 +396,29 @@ class SuccessorTest {
         orgs.run("cedar1", "config");
         orgs.pass(proposal, "acme1", "birch1", "cedar1");
         return proposal;
+    }
+
+    /** Waits until all replicas are connected and vote in Acme's era, and a replica's key is old enough to renew. */
+    private void awaitRecoverable(int id) {
+        ClusterConfig current = new ClusterDirectory(orgs.dir("acme1")).readNewestConfig();
+        for (ReplicaServer replica : replicas.values()) {
+            Eventually.holds(
+                    "the replica votes",
+                    () -> replica.status().era() == current.era().number()
+                            && replica.status().state().equals("NORMAL")
+                            && replica.status().connectedReplicas().size() == replicas.size() - 1);
+        }
+        RecoveryPolicy policy = current.era().recovery();
+        long earliest = policy.nextRenewalMillis(policy.agent(id).orElseThrow());
+        Eventually.holds("half a period passes", () -> System.currentTimeMillis() > earliest);
+    }
+
+    /** Writes the greeting, and waits for replica 0, because the other replicas can acknowledge it first. */
+    private void putGreeting(String value) throws Exception {
+        String reply = orgs.run("shop1", "put birch/greeting " + value + " --json");
+        long seq = Json.parse(reply).required("seq").asLong();
+        ReplicaServer source = replicas.get(0);
+        Eventually.holds("replica 0 executes", () -> source.status().lastExecuted() >= seq);
     }
 
     private Bytes call(Bytes operation) {

@@ -151,7 +151,7 @@ final class OutputScenario implements AutoCloseable {
         }
     }
 
-    /** Waits until all replicas are ready and have executed the same requests, so that their reports are predictable. */
+    /** Waits until all replicas are ready, connected and equally far, so that their reports are predictable. */
     private void awaitIdle() throws IOException {
         long deadline = System.nanoTime() + TimeUnit.SECONDS.toNanos(TIMEOUT_SECONDS);
         while (!isIdle()) {
@@ -168,6 +168,8 @@ final class OutputScenario implements AutoCloseable {
             int code = ready.getResponseCode();
             ready.disconnect();
             if (code == HttpURLConnection.HTTP_UNAVAILABLE
+                    || server.status().connectedReplicas().size() < REPLICAS - 1
+                    || server.status().era() != servers.get(0).status().era()
                     || server.status().lastExecuted() != servers.get(0).status().lastExecuted()) {
                 return false;
             }

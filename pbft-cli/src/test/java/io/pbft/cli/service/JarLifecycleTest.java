@@ -12,6 +12,7 @@ import io.pbft.cli.support.Json;
 import io.pbft.client.ClientConfig;
 import io.pbft.client.OperationFailedException;
 import io.pbft.client.PbftClient;
+import io.pbft.client.Reply;
 import io.pbft.client.admin.AdminClient;
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Digest;
@@ -59,6 +60,7 @@ class JarLifecycleTest {
 
     private ClientConfig client;
     private int files;
+    private long lastCallSeq;
 
     @AfterEach
     void stopReplicas() {
@@ -302,6 +304,11 @@ class JarLifecycleTest {
             TestJars.pinned(jars(id), 1, "one");
             start(dir, id, jars(id));
         }
+        for (ReplicaServer replica : running.values()) {
+            Eventually.holds(
+                    "the replica is connected to all of its peers",
+                    () -> replica.status().connectedReplicas().size() == 3);
+        }
         Bytes secret = Digest.of(Bytes.utf8("client")).toBytes();
         assertThat(submit(propose(
                                 "client",
@@ -365,7 +372,9 @@ class JarLifecycleTest {
 
     private String call() {
         try (PbftClient connected = PbftClient.connect(client)) {
-            return connected.call(TestJars.CALL).result().toUtf8();
+            Reply reply = connected.call(TestJars.CALL);
+            lastCallSeq = reply.seq();
+            return reply.result().toUtf8();
         } catch (OperationFailedException e) {
             return e.getMessage();
         }
@@ -390,6 +399,8 @@ class JarLifecycleTest {
 
     /** Takes a backup, and waits until all replicas have its checkpoint and replica 0 has certified its ledger. */
     private Path certify(Path dir) {
+        ReplicaServer source = running.get(0);
+        Eventually.holds("replica 0 executes", () -> source.status().lastExecuted() >= lastCallSeq);
         Path backup = temp.resolve("file-" + files++);
         long seq = Json.parse(run("backup", "--dir", dir, "--id", 0, backup, "--json"))
                 .required("seq")

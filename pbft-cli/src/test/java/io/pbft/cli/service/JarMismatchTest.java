@@ -7,6 +7,7 @@ import io.pbft.cli.CommandRun;
 import io.pbft.cli.Eventually;
 import io.pbft.client.ClientConfig;
 import io.pbft.client.PbftClient;
+import io.pbft.client.Reply;
 import io.pbft.client.admin.AdminClient;
 import io.pbft.protocol.ConfigException;
 import io.pbft.replica.StateMachine;
@@ -47,6 +48,7 @@ class JarMismatchTest {
     private String patched;
     private String both;
     private String second;
+    private long lastCallSeq;
 
     @BeforeEach
     void createClusterAndJars() throws IOException {
@@ -122,6 +124,8 @@ class JarMismatchTest {
             admin.activateService("echo", 2);
         }
         assertThat(call()).isEqualTo("two");
+        ReplicaServer source = running.get(1);
+        Eventually.holds("replica 1 executes", () -> source.status().lastExecuted() >= lastCallSeq);
         // A backup makes the replicas take a checkpoint.
         CommandRun backup = CommandRun.of("backup", "--dir", dir, "--id", 1, dir.resolve("backup"));
         assertThat(backup.exit()).as(backup.err()).isZero();
@@ -247,7 +251,9 @@ class JarMismatchTest {
 
     private String call() {
         try (PbftClient client = PbftClient.connect(ClientConfig.fromDirectory(dir, 0))) {
-            return client.submit(TestJars.CALL).join().result().toUtf8();
+            Reply reply = client.submit(TestJars.CALL).join();
+            lastCallSeq = reply.seq();
+            return reply.result().toUtf8();
         }
     }
 }
