@@ -45,6 +45,7 @@ class AwayClientTest {
             servers.add(ReplicaServer.start(
                     first, id, folder.replicaDirectory(id), new KvStateMachine(), ServerOptions.DEFAULT));
         }
+        ClusterFixture.awaitEra(servers, 0);
         return first;
     }
 
@@ -89,6 +90,7 @@ class AwayClientTest {
             KvClient kv = new KvClient(there);
             for (int id = 1; id < 4; id++) {
                 run("key", "rotate", "--dir", dir, "replica-" + id);
+                ClusterFixture.awaitEra(servers, id);
                 // The outdated clients do not have the key that signs the next change either.
                 run("key", "rotate", "--dir", dir, "admin-0");
                 assertThat(kv.increment(KEY, 1)).isEqualTo(id);

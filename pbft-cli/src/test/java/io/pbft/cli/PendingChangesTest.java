@@ -64,6 +64,7 @@ class PendingChangesTest {
             ReplicaPack.unpackIfAbsent(pack, new ClusterDirectory(machine));
             SERVERS.add(ReplicaServer.fromDirectory(machine, id, new KvStateMachine()));
         }
+        ClusterFixture.awaitEra(SERVERS, 0);
         run(operator, "put", "ready", "yes");
         // No command below may depend on a client's key.
         Files.delete(folder.clientDirectory(0).resolve("key.pem"));

@@ -90,6 +90,7 @@ class RemovedReplicaTest {
         for (int id = 0; id < 6; id++) {
             start(first, id);
         }
+        ClusterFixture.awaitEra(servers, 0);
         assertThat(CommandRun.of("put", "--dir", dir, "k", "v").exit()).isZero();
         remove(5);
         assertReportsRemoval(servers.get(5));

@@ -165,6 +165,8 @@ class RunningClientTest {
         long lost;
         try (PbftClient client = connect(0)) {
             new KvClient(client).put(key, key);
+            ReplicaServer source = SERVERS.get(0);
+            Eventually.holds("replica 0 has a state", () -> source.status().lastExecuted() > 0);
             run("backup", "--dir", dir, backup);
             lost = new KvClient(client)
                     .incrementAsync(Bytes.utf8("lost"), 1)

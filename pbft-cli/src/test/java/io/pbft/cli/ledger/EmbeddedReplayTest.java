@@ -70,7 +70,9 @@ class EmbeddedReplayTest {
         }
         try (PbftClient client = PbftClient.connect(ClientConfig.fromDirectory(dir, 0));
                 AdminClient admin = AdminClient.fromDirectory(dir)) {
-            client.call(Bundle.of(List.of(put("a"), put("b"))));
+            long first = client.call(Bundle.of(List.of(put("a"), put("b")))).seq();
+            ReplicaServer source = replicas.get(0);
+            Eventually.holds("replica 0 has the write", () -> source.status().lastExecuted() >= first);
             run("backup", "--dir", dir, backup);
             admin.activateService("store", 2);
             long last = client.call(put("c")).seq();

@@ -3,6 +3,7 @@ package io.pbft.cli.ledger;
 import static io.pbft.cli.ClusterFixture.run;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.pbft.cli.ClusterFixture;
 import io.pbft.cli.CommandRun;
 import io.pbft.cli.Eventually;
 import io.pbft.cli.PbftProcess;
@@ -48,6 +49,7 @@ class FrontEndLedgerIT {
             }
             run("put", "--dir", dir, "payment", "1000000");
             run("params", "set", "--dir", dir, "ledger=1", "checkpointInterval=4", "window=16");
+            ClusterFixture.awaitEra(servers, 1);
             run("backup", "--dir", dir, root.resolve("backup"));
             run("params", "set", "--dir", dir, "clockSkewMillis=3600000");
             try (PbftClient client = PbftClient.connect(ClientConfig.fromDirectory(dir, 0))) {

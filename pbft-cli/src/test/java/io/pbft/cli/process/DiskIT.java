@@ -144,6 +144,7 @@ class DiskIT {
             for (String key : acknowledged) {
                 assertThat(service.get(Bytes.utf8(key))).as(key).contains(Bytes.utf8("value of " + key));
             }
+            cluster.awaitStatus(0, status -> status.get("view").asLong() >= 2);
             assertThat(cluster.status(0).get("view").asLong()).isEqualTo(2);
             assertThat(cluster.status(0).get("viewChanges").asLong()).isOne();
         }

@@ -4,6 +4,7 @@ import static io.pbft.cli.ClusterFixture.run;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.fasterxml.jackson.databind.JsonNode;
+import io.pbft.cli.CommandRun;
 import io.pbft.cli.PbftProcess;
 import io.pbft.cli.support.Json;
 import io.pbft.replica.server.net.FreePorts;
@@ -22,10 +23,16 @@ class MembersIT extends ClusterUnderLoad {
         JsonNode replicas;
         do {
             assertThat(System.nanoTime()).as("reaching era " + era).isLessThan(deadline);
-            replicas = Json.parse(run("status", "--dir", dir, "--json")).path("replicas");
-        } while (StreamSupport.stream(replicas.spliterator(), false)
-                .anyMatch(one -> one.path("era").asLong() != era));
+            // The command fails while too many replicas are between two eras, but still prints their status.
+            CommandRun status = CommandRun.of("status", "--dir", dir, "--json");
+            replicas = Json.parse(status.out()).path("replicas");
+        } while (StreamSupport.stream(replicas.spliterator(), false).anyMatch(one -> !votesIn(one, era)));
         assertThat(replicas).hasSize(4);
+    }
+
+    private static boolean votesIn(JsonNode replica, long era) {
+        String state = replica.path("state").asText();
+        return replica.path("era").asLong() == era && state.equals("NORMAL");
     }
 
     @Test
@@ -41,6 +48,7 @@ class MembersIT extends ClusterUnderLoad {
             joined.awaitErr(line -> line.contains("NORMAL"));
             run("key", "rotate", "--dir", dir, "replica-1");
             run("params", "set", "--dir", dir, "checkpointInterval=32", "window=128");
+            awaitAllIn(3);
             String fifth = run(
                     "member",
                     "add",

@@ -3,6 +3,7 @@ package io.pbft.cli.process;
 import static io.pbft.cli.ClusterFixture.run;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.pbft.cli.ClusterFixture;
 import io.pbft.cli.CommandRun;
 import io.pbft.cli.Eventually;
 import io.pbft.cli.PbftProcess;
@@ -149,6 +150,7 @@ class ObserverIT {
             assertThat(send(refused.request("/head")).statusCode()).isEqualTo(404);
         }
         for (int id = 0; id < 4; id++) {
+            ClusterFixture.awaitEra(servers, 1 + id);
             run("key", "rotate", "--dir", dir, "replica-" + id);
         }
         writeAndCheckpoint("three");
@@ -234,6 +236,7 @@ class ObserverIT {
         startCluster(false);
         run("put", "--dir", dir, "early", MARKUP);
         run("params", "set", "--dir", dir, "ledger=1", "checkpointInterval=4", "window=16");
+        ClusterFixture.awaitEra(servers, 1);
         writeAndCheckpoint("one");
         Path backup = temp.resolve("backup");
         run("backup", "--dir", dir, backup);

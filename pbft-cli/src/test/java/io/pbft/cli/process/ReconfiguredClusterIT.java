@@ -4,8 +4,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatCode;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.pbft.cli.ClusterFixture;
 import io.pbft.cli.CommandRun;
-import io.pbft.cli.Eventually;
 import io.pbft.cli.Main;
 import io.pbft.cli.PbftProcess;
 import io.pbft.cli.backup.BackupTrust;
@@ -71,7 +71,7 @@ class ReconfiguredClusterIT {
         run("key", "rotate", "--dir", dir, "admin-0");
         for (int era = 1; era <= 3; era++) {
             run("key", "rotate", "--dir", dir, "replica-" + era);
-            awaitEra(era);
+            ClusterFixture.awaitEra(SERVERS, era);
             keepConfig(era);
             if (era == 1) {
                 takeBackup(era);
@@ -93,12 +93,6 @@ class ReconfiguredClusterIT {
         CommandRun run = CommandRun.of(words);
         assertThat(run.exit()).as("%s: %s", List.of(words), run).isZero();
         return run;
-    }
-
-    private static void awaitEra(long era) {
-        Eventually.holds(
-                "reaching era " + era,
-                () -> SERVERS.stream().allMatch(server -> server.status().era() == era));
     }
 
     /** A copy of cluster.json on a machine that has no other file of the cluster. */

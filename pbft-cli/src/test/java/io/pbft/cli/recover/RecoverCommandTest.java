@@ -4,6 +4,7 @@ import static io.pbft.cli.ClusterFixture.run;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.pbft.cli.ClusterFixture;
 import io.pbft.cli.CommandRun;
 import io.pbft.cli.Eventually;
 import io.pbft.cli.cluster.ClusterDirectory;
@@ -72,7 +73,9 @@ class RecoverCommandTest {
                 operator.create(new ClusterDirectory.Layout("127.0.0.1", FreePorts.reserveOn("127.0.0.1", 4), 1));
         List<Object> enable = startReplicas(operator, 4);
         run("incr", "--dir", dir, "counter");
+        ClusterFixture.awaitEra(servers.values(), 0);
         giveReplicaTheFormerAdministratorKey(dir);
+        ClusterFixture.awaitEra(servers.values(), 1);
         assertThat(CommandRun.of(enable.subList(0, enable.size() - 2).toArray()).err())
                 .contains("replica 3 has no recovery key");
         run(enable.toArray());
