@@ -122,7 +122,7 @@ public final class ReplicaDriver {
     private final ReservedVotes reservedVotes;
 
     /** The sequence number of the current state. It is set by the first execution or query. */
-    private long executedSeq;
+    private volatile long executedSeq;
 
     private long agreedTimeMillis;
 
@@ -242,6 +242,11 @@ public final class ReplicaDriver {
 
     public ReplicaReport report() {
         return core.report();
+    }
+
+    /** Returns the sequence number of the latest execution or query, or 0 before the first. Thread-safe. */
+    public long executedSeq() {
+        return executedSeq;
     }
 
     /** See {@link Core#waiting}. Must be called on the driver's thread, or after that thread has ended. */

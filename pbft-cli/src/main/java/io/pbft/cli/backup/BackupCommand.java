@@ -41,7 +41,7 @@ import picocli.CommandLine.Spec;
         name = "backup",
         description = {
             "Write a consistent backup of the whole state while the cluster runs.",
-            "The backup includes all operations executed before the command started, and is verified"
+            "The backup includes all that its replica executed before the command started, and is verified"
                     + " against the signatures of a quorum as it is written. Run this on a replica's machine,"
                     + " as the replica's user.",
             "If the replica is stopped, the backup ends at its last certified checkpoint and may lack recent writes."

@@ -3,6 +3,7 @@ package io.pbft.cli.ledger;
 import static io.pbft.cli.ClusterFixture.run;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.pbft.cli.Eventually;
 import io.pbft.cli.PbftProcess;
 import io.pbft.cli.run.BuiltInServices;
 import io.pbft.cli.support.Exit;
@@ -37,10 +38,15 @@ class TryLargeStateIT {
                 replicas.add(ReplicaServer.fromDirectory(
                         dir, id, BuiltInServices.of(config).with("notes", new TrialJars.Notes())));
             }
-            IntStream.range(0, 4 * (HEAP_MIB + 8))
+            long last = IntStream.range(0, 4 * (HEAP_MIB + 8))
                     .mapToObj(i -> client.submit(TrialJars.request("notes", "large" + i)))
                     .toList()
-                    .forEach(PbftClient::await);
+                    .stream()
+                    .mapToLong(reply -> PbftClient.await(reply).seq())
+                    .max()
+                    .orElseThrow();
+            ReplicaServer source = replicas.get(0);
+            Eventually.holds("replica 0 has the writes", () -> source.status().lastExecuted() >= last);
             run("backup", "--dir", dir, temp.resolve("backup"));
         } finally {
             replicas.forEach(ReplicaServer::close);

@@ -89,7 +89,8 @@ final class EraMonitoring {
 
     /** Requests a checkpoint, because a backup must include everything executed so far, even on an idle cluster. */
     private CertifiedCheckpoint requestBackupCheckpoint() {
-        long executed = loop.report().lastExecuted();
+        // The report may predate acknowledged writes, but only it covers a state that was recovered or transferred.
+        long executed = Math.max(loop.report().lastExecuted(), context.driver().executedSeq());
         context.submit(new Input.CheckpointAwaited(executed));
         return CertifiedCheckpoint.of(executed, eraStorage.stableCheckpoint());
     }
