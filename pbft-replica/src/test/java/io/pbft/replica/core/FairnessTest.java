@@ -11,7 +11,7 @@ import java.util.List;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 
-/** Tests that starving a client causes a view change and serving it does not (Aardvark, NSDI'09, section 4.3). */
+/** Tests that starving a client causes a view change and serving it does not (Aardvark, NSDI'09). */
 class FairnessTest {
     private final CoreHarness world = new CoreHarness(4);
     private long seq;

@@ -9,7 +9,7 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Decides when this replica leaves its view, based on the request timer, fairness and the speed of the primary
- * (TOCS'02, section 4.5; Aardvark, NSDI'09, section 4). Not thread-safe.
+ * (TOCS'02, section 4.5; Aardvark, NSDI'09). Not thread-safe.
  *
  * <p>A backup leaves the view if a request is waiting and nothing is executed for the request timeout, or if the
  * primary keeps skipping a request. Each failed view doubles the timeouts up to the configured limit, and progress

@@ -35,7 +35,7 @@ final class StarvationChecks {
     }
 
     /**
-     * Returns whether the primary is starving a client (Aardvark, NSDI'09, section 4.3, on fairness). A client is
+     * Returns whether the primary is starving a client (Aardvark, NSDI'09, on fairness). A client is
      * starved if it has waited {@code ticksMax} without being served, although a request that arrived after its oldest
      * one was executed.
      */
