@@ -21,8 +21,8 @@ import java.util.Set;
  * of its genesis.
  */
 public final class ClusterIds {
-    /** The generation of release 0.5.0. Generation 1 is release 0.3.0, and generation 2 is release 0.4.0. */
-    static final int GENERATION = 3;
+    /** The generation of release 0.6.0. Generations 1 to 3 are releases 0.3.0 to 0.5.0. */
+    static final int GENERATION = 4;
 
     private static final int FIRST_CHARTER_GENERATION = 2;
 
