@@ -1,7 +1,13 @@
 /** Digests, signatures, Merkle trees and key files. */
+@SuppressWarnings("module") // The targets of qualified exports are built later.
 module io.pbft.crypto {
     requires org.bouncycastle.provider;
     requires static transitive org.jspecify;
 
     exports io.pbft.crypto;
+    exports io.pbft.crypto.io to
+            io.pbft.checkpoint,
+            io.pbft.cli,
+            io.pbft.protocol,
+            io.pbft.replica;
 }

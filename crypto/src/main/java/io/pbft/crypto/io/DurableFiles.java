@@ -1,0 +1,215 @@
+package io.pbft.crypto.io;
+
+import java.io.BufferedOutputStream;
+import java.io.IOException;
+import java.io.OutputStream;
+import java.nio.channels.AsynchronousFileChannel;
+import java.nio.channels.Channels;
+import java.nio.channels.ClosedByInterruptException;
+import java.nio.channels.FileChannel;
+import java.nio.file.AccessDeniedException;
+import java.nio.file.DirectoryIteratorException;
+import java.nio.file.DirectoryStream;
+import java.nio.file.FileAlreadyExistsException;
+import java.nio.file.FileSystemException;
+import java.nio.file.Files;
+import java.nio.file.LinkOption;
+import java.nio.file.Path;
+import java.nio.file.StandardCopyOption;
+import java.nio.file.StandardOpenOption;
+import java.nio.file.attribute.FileAttribute;
+import java.nio.file.attribute.PosixFilePermissions;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.Set;
+import java.util.UUID;
+import java.util.regex.Pattern;
+
+/**
+ * Creates, replaces and renames files so that the change survives a power failure once a method returns.
+ *
+ * <p>{@code replace} and {@code create} write a temporary file with a unique name next to the target, fsync it, give it
+ * the target's name and fsync the directory. Readers, concurrent writers and crashes therefore never expose partial
+ * content. The file has the given attributes from its creation, belongs to the current user, and is never written
+ * through a symbolic link. Only a crash leaves the temporary file behind, and a later write of the target deletes it.
+ *
+ * <p>An interrupt fails only the streaming of a {@link Content}. All other methods complete and leave the flag set.
+ */
+public final class DurableFiles {
+    /** The permissions of a secret. */
+    public static final FileAttribute<?> OWNER_ONLY =
+            PosixFilePermissions.asFileAttribute(PosixFilePermissions.fromString("rw-------"));
+
+    /** A temporary file that has not changed for this long is assumed to have lost its writer. */
+    private static final Duration ABANDONED_AFTER = Duration.ofHours(1);
+
+    private DurableFiles() {}
+
+    /** Produces the content of a file. */
+    public interface Content {
+        /** Writes to a buffered stream, which must stay open. */
+        void writeTo(OutputStream out) throws IOException;
+    }
+
+    /** Creates or replaces {@code file} atomically. A symbolic link is replaced, not followed. */
+    public static void replace(Path file, byte[] content, FileAttribute<?>... attributes) throws IOException {
+        writeUninterruptibly(file, content, true, attributes);
+    }
+
+    /** Creates or replaces {@code file} atomically. If {@code content} fails, the file is unchanged. */
+    public static void replace(Path file, Content content, FileAttribute<?>... attributes) throws IOException {
+        write(file, content, true, attributes);
+    }
+
+    /** Creates {@code file} atomically, or throws {@link FileAlreadyExistsException}. */
+    public static void create(Path file, byte[] content, FileAttribute<?>... attributes) throws IOException {
+        writeUninterruptibly(file, content, false, attributes);
+    }
+
+    /** Creates {@code file} atomically, or throws {@link FileAlreadyExistsException} after writing the content. */
+    public static void create(Path file, Content content, FileAttribute<?>... attributes) throws IOException {
+        write(file, content, false, attributes);
+    }
+
+    /**
+     * Writes durably but not atomically. This suits an output path that a user chose, because it may be a link or a
+     * pipe, and an existing file keeps its owner and permissions.
+     */
+    public static void overwrite(Path file, byte[] content) throws IOException {
+        Files.write(file, content);
+        if (Files.isRegularFile(file)) {
+            force(file, StandardOpenOption.WRITE);
+            syncDirectory(parent(file.toRealPath()));
+        }
+    }
+
+    /**
+     * Fsyncs a finished file or directory tree, and then {@linkplain #rename renames} it. The files must be closed,
+     * because syncing them releases this process's locks on them.
+     */
+    public static void publish(Path finished, Path target) throws IOException {
+        syncTree(finished);
+        rename(finished, target);
+    }
+
+    /** Atomically renames a file or directory whose content is already durable. Replaces a file at {@code target}. */
+    public static void rename(Path source, Path target) throws IOException {
+        Files.move(source, target, StandardCopyOption.ATOMIC_MOVE);
+        syncDirectory(parent(target));
+        if (!parent(source).equals(parent(target))) {
+            syncDirectory(parent(source));
+        }
+    }
+
+    /** Creates a directory and its missing parents, and returns the directory. */
+    public static Path createDirectories(Path directory, FileAttribute<?>... attributes) throws IOException {
+        if (!Files.isDirectory(directory)) {
+            Path parent = createDirectories(parent(directory), attributes);
+            Files.createDirectories(directory, attributes);
+            syncDirectory(parent);
+        }
+        return directory;
+    }
+
+    /** Makes the creations, renames and deletions in a directory durable. */
+    public static void syncDirectory(Path directory) throws IOException {
+        try {
+            force(directory, StandardOpenOption.READ);
+        } catch (AccessDeniedException e) {
+            // There is no way to sync a directory on Windows, or a directory that this user may write but not read.
+        }
+    }
+
+    private static void writeUninterruptibly(Path file, byte[] content, boolean replace, FileAttribute<?>[] attributes)
+            throws IOException {
+        boolean interrupted = false;
+        try {
+            while (true) {
+                interrupted |= Thread.interrupted();
+                try {
+                    write(file, out -> out.write(content), replace, attributes);
+                    return;
+                } catch (ClosedByInterruptException e) {
+                    // The target is still unchanged, so the write starts again.
+                }
+            }
+        } finally {
+            if (interrupted) {
+                Thread.currentThread().interrupt();
+            }
+        }
+    }
+
+    private static void write(Path file, Content content, boolean replace, FileAttribute<?>[] attributes)
+            throws IOException {
+        deleteAbandoned(file);
+        Path temporary = file.resolveSibling(file.getFileName() + "." + UUID.randomUUID() + ".new");
+        FileChannel channel = FileChannel.open(
+                temporary, Set.of(StandardOpenOption.CREATE_NEW, StandardOpenOption.WRITE), attributes);
+        try {
+            try (channel) {
+                OutputStream out = new BufferedOutputStream(Channels.newOutputStream(channel));
+                content.writeTo(out);
+                out.flush();
+                channel.force(true);
+            }
+            if (replace) {
+                Files.move(temporary, file, StandardCopyOption.ATOMIC_MOVE);
+            } else {
+                link(temporary, file);
+            }
+        } finally {
+            Files.deleteIfExists(temporary);
+        }
+        syncDirectory(parent(file));
+    }
+
+    /** Unlike a rename, a hard link fails atomically if the target exists. Some file systems, such as FAT, have none. */
+    private static void link(Path temporary, Path file) throws IOException {
+        try {
+            Files.createLink(file, temporary);
+        } catch (FileSystemException | UnsupportedOperationException e) {
+            // This also fails if the target exists.
+            Files.move(temporary, file);
+        }
+    }
+
+    private static void deleteAbandoned(Path file) {
+        Pattern name = Pattern.compile(Pattern.quote(file.getFileName() + ".") + "[0-9a-f-]{36}\\.new");
+        Instant limit = Instant.now().minus(ABANDONED_AFTER);
+        try (DirectoryStream<Path> siblings = Files.newDirectoryStream(parent(file))) {
+            for (Path sibling : siblings) {
+                if (name.matcher(String.valueOf(sibling.getFileName())).matches()
+                        && Files.getLastModifiedTime(sibling).toInstant().isBefore(limit)) {
+                    Files.delete(sibling);
+                }
+            }
+        } catch (IOException | DirectoryIteratorException e) {
+            // The cleanup is optional, and the write reports an unusable directory.
+        }
+    }
+
+    private static void syncTree(Path path) throws IOException {
+        if (Files.isDirectory(path, LinkOption.NOFOLLOW_LINKS)) {
+            try (DirectoryStream<Path> entries = Files.newDirectoryStream(path)) {
+                for (Path entry : entries) {
+                    syncTree(entry);
+                }
+            }
+            syncDirectory(path);
+        } else if (Files.isRegularFile(path, LinkOption.NOFOLLOW_LINKS)) {
+            force(path, StandardOpenOption.WRITE);
+        }
+    }
+
+    /** Uses an asynchronous channel, because its fsync is synchronous too and an interrupt does not close it. */
+    private static void force(Path path, StandardOpenOption mode) throws IOException {
+        try (AsynchronousFileChannel channel = AsynchronousFileChannel.open(path, mode)) {
+            channel.force(true);
+        }
+    }
+
+    private static Path parent(Path path) {
+        return path.toAbsolutePath().resolveSibling("");
+    }
+}
