@@ -1,21 +1,18 @@
 package io.pbft.crypto;
 
+import io.pbft.crypto.io.DurableFiles;
 import java.io.IOException;
 import java.io.InputStream;
-import java.nio.ByteBuffer;
-import java.nio.channels.FileChannel;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.FileAlreadyExistsException;
 import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
-import java.nio.file.StandardOpenOption;
 import java.nio.file.attribute.PosixFilePermission;
 import java.nio.file.attribute.PosixFilePermissions;
 import java.util.Arrays;
 import java.util.Base64;
 import java.util.EnumSet;
-import java.util.Objects;
 import java.util.Set;
 import org.bouncycastle.asn1.ASN1ObjectIdentifier;
 import org.bouncycastle.asn1.ASN1OctetString;
@@ -42,9 +39,6 @@ public final class KeyFiles {
     /** The maximum size of a key file in bytes. Larger files are rejected. */
     private static final int FILE_BYTES_MAX = 16 << 10;
 
-    private static final Set<PosixFilePermission> OWNER_ONLY =
-            EnumSet.of(PosixFilePermission.OWNER_READ, PosixFilePermission.OWNER_WRITE);
-
     private KeyFiles() {}
 
     /** Reports that a key file cannot be written, read or trusted. The message names the file and the cause. */
@@ -64,18 +58,9 @@ public final class KeyFiles {
      * @throws KeyFileException if the file exists or cannot be written
      */
     public static void writePrivate(Path file, Bytes privateKey) {
-        Path target = file.toAbsolutePath();
-        Path directory = Objects.requireNonNull(target.getParent(), "the root directory is not a key file");
         try {
-            Path temporary =
-                    Files.createTempFile(directory, ".key-", ".tmp", PosixFilePermissions.asFileAttribute(OWNER_ONLY));
-            try {
-                writeDurably(temporary, privatePem(privateKey));
-                Files.createLink(target, temporary);
-            } finally {
-                Files.delete(temporary);
-            }
-            forceDirectory(directory);
+            DurableFiles.create(
+                    file, privatePem(privateKey).getBytes(StandardCharsets.US_ASCII), DurableFiles.OWNER_ONLY);
         } catch (FileAlreadyExistsException e) {
             throw new KeyFileException(
                     "the private key file " + file + " exists and is not overwritten; move it away first", e);
@@ -94,7 +79,7 @@ public final class KeyFiles {
      */
     public static void writePublic(Path file, PublicKey key) {
         try {
-            Files.writeString(file, publicPem(key), StandardCharsets.US_ASCII);
+            DurableFiles.overwrite(file, publicPem(key).getBytes(StandardCharsets.US_ASCII));
         } catch (IOException e) {
             throw new KeyFileException("cannot write the public key file " + file + ": " + describe(e), e);
         }
@@ -282,22 +267,6 @@ public final class KeyFiles {
             return new String(content, StandardCharsets.UTF_16BE);
         }
         return new String(content, StandardCharsets.ISO_8859_1);
-    }
-
-    private static void writeDurably(Path file, String text) throws IOException {
-        try (FileChannel channel = FileChannel.open(file, StandardOpenOption.WRITE)) {
-            ByteBuffer bytes = ByteBuffer.wrap(text.getBytes(StandardCharsets.US_ASCII));
-            while (bytes.hasRemaining()) {
-                channel.write(bytes);
-            }
-            channel.force(true);
-        }
-    }
-
-    private static void forceDirectory(Path directory) throws IOException {
-        try (FileChannel channel = FileChannel.open(directory, StandardOpenOption.READ)) {
-            channel.force(true);
-        }
     }
 
     private static String describe(Exception e) {

@@ -3,6 +3,7 @@ package io.pbft.protocol;
 import io.pbft.crypto.Digest;
 import io.pbft.crypto.PublicKey;
 import io.pbft.crypto.SignatureScheme;
+import io.pbft.crypto.io.DurableFiles;
 import io.pbft.protocol.codec.ClusterConfigJson;
 import io.pbft.protocol.governance.Charter;
 import io.pbft.protocol.membership.ClusterConfigRules;
@@ -216,6 +217,6 @@ public record ClusterConfig(
     }
 
     public void write(Path file) throws IOException {
-        Files.writeString(file, toJson(), StandardCharsets.UTF_8);
+        DurableFiles.overwrite(file, toJson().getBytes(StandardCharsets.UTF_8));
     }
 }

@@ -8,11 +8,11 @@ import io.pbft.checkpoint.lmdb.LmdbEnvironment;
 import io.pbft.checkpoint.lmdb.LmdbEnvironment.TransactionLimit;
 import io.pbft.checkpoint.nodelog.StoredTree;
 import io.pbft.checkpoint.tree.CheckpointId;
+import io.pbft.crypto.io.DurableFiles;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.nio.file.StandardCopyOption;
 import java.util.List;
 import java.util.Objects;
 import java.util.Optional;
@@ -147,9 +147,8 @@ public final class StateCompaction {
         try {
             // A backup may still be reading the old file, and would keep that file's transaction ID in the lock file.
             for (String name : List.of(LmdbEnvironment.LOCK_FILE, LmdbEnvironment.DATA_FILE)) {
-                Files.move(old.file(WORK_DIRECTORY).resolve(name), old.file(name), StandardCopyOption.ATOMIC_MOVE);
+                DurableFiles.rename(old.file(WORK_DIRECTORY).resolve(name), old.file(name));
             }
-            Directories.fsync(old.directory());
         } catch (IOException e) {
             throw new StorageFailure(
                     "cannot replace " + old.dataFile().toAbsolutePath() + " with its compacted copy ("

@@ -1,14 +1,13 @@
 package io.pbft.checkpoint.io;
 
 import io.pbft.checkpoint.StorageFailure;
+import io.pbft.crypto.io.DurableFiles;
 import java.io.IOException;
 import java.nio.file.DirectoryStream;
 import java.nio.file.FileVisitResult;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.SimpleFileVisitor;
-import java.nio.file.StandardCopyOption;
-import java.nio.file.StandardOpenOption;
 import java.nio.file.attribute.BasicFileAttributes;
 import java.util.List;
 import java.util.TreeMap;
@@ -36,7 +35,7 @@ public final class Directories {
         Path absolute = dir.toAbsolutePath();
         try {
             if (containsData(absolute, content)) {
-                Files.move(absolute, nextQuarantinePath(absolute), StandardCopyOption.ATOMIC_MOVE);
+                DurableFiles.rename(absolute, nextQuarantinePath(absolute));
             } else {
                 delete(absolute);
             }
@@ -54,9 +53,7 @@ public final class Directories {
 
     /** Calls fsync on a directory, so that file creations, renames and deletions in it are durable. */
     public static void fsync(Path dir) throws IOException {
-        try (UninterruptibleFile opened = UninterruptibleFile.open(dir, StandardOpenOption.READ)) {
-            opened.force(true);
-        }
+        DurableFiles.syncDirectory(dir);
     }
 
     /** Returns a name whose number is higher than those of all existing copies. */

@@ -1,6 +1,7 @@
 package io.pbft.checkpoint.io;
 
 import io.pbft.checkpoint.StorageFailure;
+import io.pbft.crypto.io.DurableFiles;
 import java.io.IOException;
 import java.nio.channels.FileChannel;
 import java.nio.file.FileAlreadyExistsException;
@@ -94,7 +95,7 @@ public final class DirectoryLock implements AutoCloseable {
 
     private static void createWritableDirectory(Path directory, String place) {
         try {
-            Files.createDirectories(directory);
+            DurableFiles.createDirectories(directory);
         } catch (FileAlreadyExistsException e) {
             throw new StorageFailure(place + " is not a folder: a file is in the way at " + e.getFile(), e);
         } catch (IOException e) {

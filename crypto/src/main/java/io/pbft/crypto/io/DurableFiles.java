@@ -111,6 +111,13 @@ public final class DurableFiles {
         return directory;
     }
 
+    /** Creates a directory that only its owner can access, or throws {@link FileAlreadyExistsException}. */
+    public static void createPrivateDirectory(Path directory) throws IOException {
+        Files.createDirectory(
+                directory, PosixFilePermissions.asFileAttribute(PosixFilePermissions.fromString("rwx------")));
+        syncDirectory(parent(directory));
+    }
+
     /** Makes the creations, renames and deletions in a directory durable. */
     public static void syncDirectory(Path directory) throws IOException {
         try {

@@ -18,6 +18,7 @@ import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Ed25519;
 import io.pbft.crypto.KeyFiles;
 import io.pbft.crypto.PublicKey;
+import io.pbft.crypto.io.DurableFiles;
 import io.pbft.protocol.Administrators;
 import io.pbft.protocol.ClusterConfig;
 import io.pbft.protocol.membership.AdminOperation;
@@ -29,7 +30,6 @@ import java.io.IOException;
 import java.io.PrintWriter;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.nio.file.StandardCopyOption;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
@@ -121,7 +121,7 @@ public final class AdminSession extends AdminConnection implements KeyRotation.S
         }
         try (AdminSession session = connect(directory, changed, List.of(next), NEXT_KEY_TIMEOUT)) {
             session.updateClusterJson(session.readRegistry());
-            Files.move(next, keyFile, StandardCopyOption.ATOMIC_MOVE, StandardCopyOption.REPLACE_EXISTING);
+            DurableFiles.rename(next, keyFile);
         } catch (CliException | AdminException e) {
             // The replicas did not accept the pending key, so keep the current key.
         } catch (IOException e) {

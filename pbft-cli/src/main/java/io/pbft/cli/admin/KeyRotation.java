@@ -5,13 +5,13 @@ import io.pbft.client.admin.internal.RegistrySnapshot;
 import io.pbft.crypto.Ed25519;
 import io.pbft.crypto.KeyFiles;
 import io.pbft.crypto.PublicKey;
+import io.pbft.crypto.io.DurableFiles;
 import io.pbft.protocol.membership.AdminResult;
 import io.pbft.protocol.membership.AdminResult.Verdict;
 import io.pbft.protocol.membership.Registration;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.nio.file.StandardCopyOption;
 import java.security.SecureRandom;
 import java.util.function.Supplier;
 
@@ -104,7 +104,7 @@ public final class KeyRotation {
         try {
             // Reconnecting has already moved the file if the session used the rotated key.
             if (Files.exists(nextKeyFile)) {
-                Files.move(nextKeyFile, keyFile, StandardCopyOption.ATOMIC_MOVE, StandardCopyOption.REPLACE_EXISTING);
+                DurableFiles.rename(nextKeyFile, keyFile);
             }
         } catch (IOException e) {
             throw CliException.usage("cannot write " + keyFile + ": " + e + ". Make it writable and retry", e);

@@ -6,6 +6,7 @@ import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Ed25519;
 import io.pbft.crypto.KeyFiles;
 import io.pbft.crypto.PublicKey;
+import io.pbft.crypto.io.DurableFiles;
 import io.pbft.protocol.Administrators;
 import io.pbft.protocol.BuiltInService;
 import io.pbft.protocol.ClusterConfig;
@@ -19,18 +20,16 @@ import io.pbft.protocol.wire.Addresses;
 import io.pbft.replica.server.ReplicaFolder;
 import java.io.IOException;
 import java.net.InetSocketAddress;
+import java.nio.charset.StandardCharsets;
 import java.nio.file.DirectoryStream;
 import java.nio.file.FileAlreadyExistsException;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.nio.file.StandardCopyOption;
-import java.nio.file.attribute.PosixFilePermissions;
 import java.security.SecureRandom;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Set;
-import java.util.UUID;
 import java.util.function.Consumer;
 import java.util.stream.Stream;
 import org.slf4j.Logger;
@@ -229,7 +228,7 @@ public record ClusterDirectory(Path path) {
     ClusterConfig create(Layout plan, List<PublicKey> replicaKeys, Consumer<ClusterConfig> prepare) {
         requireDirectory();
         try {
-            Files.createDirectories(path);
+            DurableFiles.createDirectories(path);
             requireUnused();
             SecureRandom random = new SecureRandom();
             List<ReplicaInfo> replicas = new ArrayList<>();
@@ -262,9 +261,7 @@ public record ClusterDirectory(Path path) {
                 }
             }
             prepare.accept(config);
-            Path temporary = path.resolve("cluster.json.new");
-            config.write(temporary);
-            Files.move(temporary, configFile());
+            DurableFiles.create(configFile(), config.toJson().getBytes(StandardCharsets.UTF_8));
             return config;
         } catch (FileAlreadyExistsException e) {
             throw CliException.usage(
@@ -281,18 +278,15 @@ public record ClusterDirectory(Path path) {
 
     /** Atomically replaces {@code cluster.json}. If the era advances, a copy of the previous file is retained. */
     public void replaceConfig(ClusterConfig next) {
-        Path temporary = path.resolve("cluster.json." + UUID.randomUUID() + ".new");
         try {
             if (hasConfig()) {
                 long before =
                         ClusterConfig.read(configFile(), new Ed25519()).era().number();
                 if (before < next.era().number()) {
-                    Files.copy(
-                            configFile(), KnownEras.eraConfigFile(path, before), StandardCopyOption.REPLACE_EXISTING);
+                    DurableFiles.replace(KnownEras.eraConfigFile(path, before), Files.readAllBytes(configFile()));
                 }
             }
-            next.write(temporary);
-            Files.move(temporary, configFile(), StandardCopyOption.ATOMIC_MOVE, StandardCopyOption.REPLACE_EXISTING);
+            DurableFiles.replace(configFile(), next.toJson().getBytes(StandardCharsets.UTF_8));
         } catch (IOException e) {
             throw CliException.usage("cannot write " + configFile() + ": " + e + ". Make it writable and retry", e);
         }
@@ -327,8 +321,7 @@ public record ClusterDirectory(Path path) {
 
     /** Creates a directory with a new private key, accessible only to its owner. */
     public static PublicKey createKeyDirectory(Path directory, SecureRandom random) throws IOException {
-        Files.createDirectory(
-                directory, PosixFilePermissions.asFileAttribute(PosixFilePermissions.fromString("rwx------")));
+        DurableFiles.createPrivateDirectory(directory);
         Bytes privateKey = Ed25519.newPrivateKey(random);
         KeyFiles.writePrivate(directory.resolve("key.pem"), privateKey);
         return new Ed25519().signer(privateKey).publicKey();

@@ -3,6 +3,7 @@ package io.pbft.cli.cluster;
 import io.pbft.cli.container.Deployment;
 import io.pbft.cli.support.CliException;
 import io.pbft.cli.support.Failures;
+import io.pbft.crypto.io.DurableFiles;
 import io.pbft.protocol.ClusterConfig;
 import io.pbft.replica.server.DurableFile;
 import java.io.IOException;
@@ -63,11 +64,8 @@ final class DeploymentFiles {
      * must be readable by the container's user.
      */
     private static void write(Path directory, Map<String, String> files) throws IOException {
-        Files.createDirectory(
-                directory, PosixFilePermissions.asFileAttribute(PosixFilePermissions.fromString("rwx------")));
-        Files.createDirectory(
-                directory.resolve("secrets"),
-                PosixFilePermissions.asFileAttribute(PosixFilePermissions.fromString("rwx------")));
+        DurableFiles.createPrivateDirectory(directory);
+        DurableFiles.createPrivateDirectory(directory.resolve("secrets"));
         for (Map.Entry<String, String> entry : files.entrySet()) {
             Path file = directory.resolve(entry.getKey());
             DurableFile.write(file, entry.getValue().getBytes(StandardCharsets.UTF_8));

@@ -7,9 +7,10 @@ import io.pbft.cli.support.Failures;
 import io.pbft.cli.support.Json;
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.PublicKey;
+import io.pbft.crypto.io.DurableFiles;
 import io.pbft.protocol.ClusterConfig;
 import java.io.IOException;
-import java.nio.file.Files;
+import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
 
 /**
@@ -28,8 +29,8 @@ public final class PublicPack {
             pack.put("joins", replica.address());
         }
         try {
-            Files.createDirectories(file.resolveSibling(""));
-            Files.writeString(file, pack.toString());
+            DurableFiles.createDirectories(file.resolveSibling(""));
+            DurableFiles.overwrite(file, pack.toString().getBytes(StandardCharsets.UTF_8));
         } catch (IOException e) {
             throw CliException.usage("cannot write " + file + ": " + Failures.describeFileError(e), e);
         }

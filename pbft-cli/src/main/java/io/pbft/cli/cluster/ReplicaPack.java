@@ -7,22 +7,17 @@ import io.pbft.cli.support.CliException;
 import io.pbft.cli.support.Failures;
 import io.pbft.crypto.Ed25519;
 import io.pbft.crypto.KeyFiles;
+import io.pbft.crypto.io.DurableFiles;
 import io.pbft.protocol.ClusterConfig;
 import io.pbft.protocol.wire.Addresses;
 import io.pbft.replica.server.ReplicaFolder;
 import io.pbft.replica.server.disk.RejoinMarker;
 import java.io.IOException;
 import java.net.InetSocketAddress;
-import java.nio.ByteBuffer;
-import java.nio.channels.FileChannel;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.FileAlreadyExistsException;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.nio.file.StandardCopyOption;
-import java.nio.file.StandardOpenOption;
-import java.nio.file.attribute.PosixFilePermissions;
-import java.util.Set;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
@@ -47,8 +42,8 @@ public final class ReplicaPack {
                     + " move its whole directory instead");
         }
         try {
-            writeOwnerOnly(
-                    file, content(replicaFolder, cluster, id).put("neverStarted", true), StandardOpenOption.CREATE_NEW);
+            ObjectNode pack = content(replicaFolder, cluster, id).put("neverStarted", true);
+            DurableFiles.create(file, JSON.writeValueAsBytes(pack), DurableFiles.OWNER_ONLY);
         } catch (FileAlreadyExistsException e) {
             throw CliException.usage(file + " exists and is not overwritten; move it away first", e);
         } catch (IOException e) {
@@ -115,9 +110,8 @@ public final class ReplicaPack {
             requireCreatable(file, directory.replicaDirectory(id));
             boolean fresh = pack.path("neverStarted").asBoolean();
             if (fresh) {
-                Path next = file.resolveSibling(file.getFileName() + ".new");
-                writeOwnerOnly(next, ((ObjectNode) pack).put("neverStarted", false), StandardOpenOption.CREATE);
-                Files.move(next, file, StandardCopyOption.ATOMIC_MOVE, StandardCopyOption.REPLACE_EXISTING);
+                ((ObjectNode) pack).put("neverStarted", false);
+                DurableFiles.replace(file, JSON.writeValueAsBytes(pack), DurableFiles.OWNER_ONLY);
             }
             writeReplicaFiles(
                     directory, cluster, id, pack, fresh ? ReplicaFolder::markNew : replicaFolder -> {}, first);
@@ -215,18 +209,13 @@ public final class ReplicaPack {
             Consumer<ReplicaFolder> mark,
             ClusterConfig first)
             throws IOException {
-        Files.createDirectories(directory.path());
-        Files.createDirectory(
-                directory.replicaDirectory(id),
-                PosixFilePermissions.asFileAttribute(PosixFilePermissions.fromString("rwx------")));
+        DurableFiles.createDirectories(directory.path());
+        DurableFiles.createPrivateDirectory(directory.replicaDirectory(id));
         if (PublicPack.isPublicPack(pack)) {
             PublicPack.installKey(pack, directory.path(), directory.replicaDirectory(id));
         } else {
-            Path keyFile = directory.replicaDirectory(id).resolve("key.pem");
-            Files.createFile(
-                    keyFile, PosixFilePermissions.asFileAttribute(PosixFilePermissions.fromString("rw-------")));
-            Files.writeString(
-                    keyFile, pack.get("privateKey").textValue(), StandardOpenOption.WRITE, StandardOpenOption.SYNC);
+            byte[] key = pack.get("privateKey").textValue().getBytes(StandardCharsets.UTF_8);
+            DurableFiles.create(directory.replicaDirectory(id).resolve("key.pem"), key, DurableFiles.OWNER_ONLY);
         }
         if (pack.has("joins")) {
             ReplicaFolder.of(directory.path(), id).markJoining(pack.get("joins").asText());
@@ -237,21 +226,7 @@ public final class ReplicaPack {
         mark.accept(ReplicaFolder.of(directory.path(), id));
         if (!directory.hasConfig()) {
             // A service manager may start several replicas of this directory at the same time.
-            Path temporary = directory.path().resolve("cluster.json.new-" + id);
-            cluster.write(temporary);
-            Files.move(temporary, directory.configFile(), StandardCopyOption.ATOMIC_MOVE);
-        }
-    }
-
-    /** Writes and syncs a file that only its owner can read from the moment it is created. */
-    private static void writeOwnerOnly(Path file, ObjectNode pack, StandardOpenOption openOption) throws IOException {
-        var owner = PosixFilePermissions.asFileAttribute(PosixFilePermissions.fromString("rw-------"));
-        try (FileChannel channel = FileChannel.open(file, Set.of(openOption, StandardOpenOption.WRITE), owner)) {
-            ByteBuffer left = ByteBuffer.wrap(JSON.writeValueAsBytes(pack));
-            while (left.hasRemaining()) {
-                channel.write(left);
-            }
-            channel.force(true);
+            DurableFiles.replace(directory.configFile(), cluster.toJson().getBytes(StandardCharsets.UTF_8));
         }
     }
 }

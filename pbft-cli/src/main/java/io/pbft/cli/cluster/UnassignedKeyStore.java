@@ -4,12 +4,10 @@ import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Ed25519;
 import io.pbft.crypto.KeyFiles;
 import io.pbft.crypto.PublicKey;
+import io.pbft.crypto.io.DurableFiles;
 import java.io.IOException;
-import java.nio.channels.FileChannel;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.nio.file.StandardCopyOption;
-import java.nio.file.StandardOpenOption;
 import java.nio.file.attribute.PosixFilePermissions;
 import java.security.SecureRandom;
 import java.util.List;
@@ -43,7 +41,7 @@ public record UnassignedKeyStore(Path clusterDirectory) {
     }
 
     public PublicKey generate() throws IOException {
-        Files.createDirectories(clusterDirectory);
+        DurableFiles.createDirectories(clusterDirectory);
         createPrivateDirectory(directory());
         Bytes privateKey = Ed25519.newPrivateKey(new SecureRandom());
         PublicKey key = new Ed25519().signer(privateKey).publicKey();
@@ -60,9 +58,7 @@ public record UnassignedKeyStore(Path clusterDirectory) {
             throw new IOException(file(key) + " contains a different key than its name states");
         }
         createPrivateDirectory(nodeDirectory);
-        Files.move(file(key), nodeDirectory.resolve("key.pem"), StandardCopyOption.ATOMIC_MOVE);
-        sync(nodeDirectory);
-        sync(directory());
+        DurableFiles.rename(file(key), nodeDirectory.resolve("key.pem"));
     }
 
     /** Returns the public half of the private key in {@code file}. */
@@ -71,14 +67,7 @@ public record UnassignedKeyStore(Path clusterDirectory) {
     }
 
     private static void createPrivateDirectory(Path directory) throws IOException {
-        Files.createDirectories(
+        DurableFiles.createDirectories(
                 directory, PosixFilePermissions.asFileAttribute(PosixFilePermissions.fromString("rwx------")));
-        sync(directory.resolve(".."));
-    }
-
-    private static void sync(Path directory) throws IOException {
-        try (FileChannel channel = FileChannel.open(directory, StandardOpenOption.READ)) {
-            channel.force(true);
-        }
     }
 }

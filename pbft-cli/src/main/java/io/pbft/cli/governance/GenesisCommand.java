@@ -12,6 +12,7 @@ import io.pbft.cli.support.Failures;
 import io.pbft.cli.support.Json;
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Ed25519;
+import io.pbft.crypto.io.DurableFiles;
 import io.pbft.protocol.Administrators;
 import io.pbft.protocol.ClusterConfig;
 import io.pbft.protocol.ClusterConfig.ReplicaInfo;
@@ -254,7 +255,7 @@ public final class GenesisCommand extends CommandGroup {
         private static void writeConfig(ClusterConfig genesis, ClusterDirectory directory) {
             if (!directory.hasConfig()) {
                 try {
-                    Files.createDirectories(directory.path());
+                    DurableFiles.createDirectories(directory.path());
                 } catch (IOException e) {
                     throw CliException.usage(
                             "cannot create " + directory.path() + ": " + Failures.describeFileError(e), e);

@@ -11,6 +11,7 @@ import io.pbft.cli.support.HostPort;
 import io.pbft.client.ClientConfig;
 import io.pbft.crypto.PublicKey;
 import io.pbft.crypto.Signature;
+import io.pbft.crypto.io.DurableFiles;
 import io.pbft.protocol.ClusterConfig.ReplicaInfo;
 import io.pbft.protocol.governance.Descriptor;
 import io.pbft.protocol.membership.Change.Approval;
@@ -140,7 +141,7 @@ final class OrgCreateCommand implements Callable<Integer> {
                         .toList());
         Optional<PublicKey> held =
                 approvalKey.or(() -> signer.hasAgent() ? Optional.of(signer.onlyAgentKey()) : Optional.empty());
-        Files.createDirectories(directory.path());
+        DurableFiles.createDirectories(directory.path());
         List<Descriptor.Replica> replicas = new ArrayList<>();
         for (Descriptor.Replica replica : draft.replicas()) {
             PublicKey key = replicaKeys.isEmpty()

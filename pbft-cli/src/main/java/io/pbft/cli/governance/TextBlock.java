@@ -5,15 +5,14 @@ import io.pbft.cli.support.Failures;
 import io.pbft.cli.support.InputFile;
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Digest;
+import io.pbft.crypto.io.DurableFiles;
 import io.pbft.protocol.ConfigException;
 import io.pbft.protocol.MalformedMessage;
 import java.io.IOException;
 import java.io.InputStream;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.FileAlreadyExistsException;
-import java.nio.file.Files;
 import java.nio.file.Path;
-import java.nio.file.StandardOpenOption;
 import java.util.List;
 import java.util.Locale;
 import java.util.function.Function;
@@ -171,7 +170,7 @@ record TextBlock(Kind kind, Bytes content) {
 
     static void writeNew(Path file, byte[] bytes) {
         try {
-            Files.write(file, bytes, StandardOpenOption.CREATE_NEW);
+            DurableFiles.create(file, bytes);
         } catch (FileAlreadyExistsException e) {
             throw CliException.usage(file + " already exists; choose a different file name", e);
         } catch (IOException e) {

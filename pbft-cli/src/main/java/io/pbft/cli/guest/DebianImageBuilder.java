@@ -1,16 +1,15 @@
 package io.pbft.cli.guest;
 
 import io.pbft.cli.support.CliException;
+import io.pbft.crypto.io.DurableFiles;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.nio.file.StandardCopyOption;
 import java.nio.file.attribute.PosixFilePermissions;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
-import java.util.Objects;
 import java.util.Optional;
 import java.util.stream.Stream;
 
@@ -149,18 +148,11 @@ final class DebianImageBuilder implements AutoCloseable {
             roots.add(root);
         }
         roots.addAll(additions);
-        Path target = file.toAbsolutePath();
-        Path partial = target.resolveSibling(Objects.requireNonNull(target.getFileName()) + ".partial");
         List<String> command = new ArrayList<>(List.of(
                 "tar", "--create", "--sort=name", "--owner=0", "--group=0", "--file", workDirectory + "/image.tar"));
         roots.forEach(root -> command.addAll(List.of("-C", root.toAbsolutePath().toString(), ".")));
         run(command);
-        try {
-            Files.move(workDirectory.resolve("image.tar"), partial, StandardCopyOption.REPLACE_EXISTING);
-            Files.move(partial, target, StandardCopyOption.ATOMIC_MOVE);
-        } finally {
-            Files.deleteIfExists(partial);
-        }
+        DurableFiles.replace(file, out -> Files.copy(workDirectory.resolve("image.tar"), out));
     }
 
     /** Runs a program and returns its standard output. */

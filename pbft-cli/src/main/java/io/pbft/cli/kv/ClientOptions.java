@@ -6,6 +6,7 @@ import io.pbft.cli.support.CliException;
 import io.pbft.client.ClientConfig;
 import io.pbft.client.PbftException;
 import io.pbft.client.Receipt;
+import io.pbft.crypto.io.DurableFiles;
 import io.pbft.protocol.ClusterConfig;
 import java.io.IOException;
 import java.io.PrintWriter;
@@ -132,7 +133,7 @@ public final class ClientOptions {
             throw CliException.unreachable("the operation completed, but the reply has no receipt");
         }
         try {
-            Files.write(file.get(), receipt.get().encode().toByteArray());
+            DurableFiles.overwrite(file.get(), receipt.get().encode().toByteArray());
         } catch (IOException e) {
             throw CliException.usage("the operation was executed, but its receipt cannot be written to " + file.get()
                     + ": " + e + ". The receipt, in hexadecimal: "

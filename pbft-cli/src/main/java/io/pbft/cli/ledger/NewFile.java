@@ -2,9 +2,8 @@ package io.pbft.cli.ledger;
 
 import io.pbft.cli.support.CliException;
 import io.pbft.cli.support.Failures;
-import java.io.BufferedOutputStream;
+import io.pbft.crypto.io.DurableFiles;
 import java.io.IOException;
-import java.io.OutputStream;
 import java.nio.file.Files;
 import java.nio.file.Path;
 
@@ -12,24 +11,16 @@ import java.nio.file.Path;
 final class NewFile {
     private NewFile() {}
 
-    interface Content {
-        void writeTo(OutputStream out) throws IOException;
-    }
-
-    static void write(Path file, Content content) {
+    static void write(Path file, DurableFiles.Content content) {
         if (Files.exists(file)) {
             throw CliException.usage(file + " already exists. Remove it, or choose a different --out");
         }
         try {
-            Path directory = Files.createDirectories(file.toAbsolutePath().resolveSibling(""));
-            Path partial = Files.createTempFile(directory, "proof", ".partial");
-            try {
-                try (OutputStream out = new BufferedOutputStream(Files.newOutputStream(partial))) {
-                    content.writeTo(out);
-                }
-                Files.move(partial, file);
-            } finally {
-                Files.deleteIfExists(partial);
+            DurableFiles.createDirectories(file.toAbsolutePath().resolveSibling(""));
+            if (file.getFileSystem().supportedFileAttributeViews().contains("posix")) {
+                DurableFiles.create(file, content, DurableFiles.OWNER_ONLY);
+            } else {
+                DurableFiles.create(file, content);
             }
         } catch (IOException e) {
             throw CliException.usage("cannot write " + file + ": " + Failures.describeFileError(e), e);

@@ -13,6 +13,7 @@ import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Ed25519;
 import io.pbft.crypto.KeyFiles;
 import io.pbft.crypto.NativeProvider;
+import io.pbft.crypto.io.DurableFiles;
 import io.pbft.protocol.Administrators;
 import io.pbft.protocol.ClusterConfig;
 import io.pbft.protocol.wire.Addresses;
@@ -143,9 +144,8 @@ public final class ObserverCommand implements Callable<Integer> {
     private Path createDataDirectory() {
         try {
             if (!Files.isDirectory(data)) {
-                Files.createDirectories(data.toAbsolutePath().resolveSibling("."));
-                Files.createDirectory(
-                        data, PosixFilePermissions.asFileAttribute(PosixFilePermissions.fromString("rwx------")));
+                DurableFiles.createDirectories(data.toAbsolutePath().resolveSibling("."));
+                DurableFiles.createPrivateDirectory(data);
             }
         } catch (IOException e) {
             throw CliException.usage("--data: cannot create " + data + ". Specify a writable directory", e);

@@ -5,6 +5,7 @@ import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Ed25519;
 import io.pbft.crypto.KeyFiles;
 import io.pbft.crypto.PublicKey;
+import io.pbft.crypto.io.DurableFiles;
 import io.pbft.protocol.ClusterConfig;
 import io.pbft.protocol.Link;
 import io.pbft.protocol.proof.EraHistory;
@@ -40,9 +41,8 @@ record AgentDirectory(Path path) {
     /** Creates the directory from a replica's present configuration, unless it exists. Returns the recovery key. */
     PublicKey create(ClusterConfig cluster, ReplicaFolder replica) throws IOException {
         if (!Files.exists(path)) {
-            Files.createDirectories(path.toAbsolutePath().resolveSibling(""));
-            Files.createDirectory(
-                    path, PosixFilePermissions.asFileAttribute(PosixFilePermissions.fromString("rwx------")));
+            DurableFiles.createDirectories(path.toAbsolutePath().resolveSibling(""));
+            DurableFiles.createPrivateDirectory(path);
         }
         requirePrivate();
         if (!Files.exists(keyFile())) {

@@ -2,6 +2,7 @@ package io.pbft.cli.recover;
 
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.KeyFiles;
+import io.pbft.crypto.io.DurableFiles;
 import io.pbft.protocol.ClusterConfig;
 import io.pbft.replica.server.DurableFile;
 import io.pbft.replica.server.ProofFiles;
@@ -18,7 +19,6 @@ import java.nio.file.SimpleFileVisitor;
 import java.nio.file.attribute.BasicFileAttributes;
 import java.nio.file.attribute.PosixFileAttributeView;
 import java.nio.file.attribute.PosixFileAttributes;
-import java.nio.file.attribute.PosixFilePermissions;
 import java.util.ArrayList;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
@@ -83,10 +83,9 @@ record ReplicaDirectoryRebuilder(Path path, int id, long prunedEntries) {
         forEach(
                 path,
                 "{" + CONFIG_FILE_NAME + "*,replica-*,.*}",
-                entry -> Files.move(entry, quarantine.resolve(entry.getFileName())));
+                entry -> DurableFiles.rename(entry, quarantine.resolve(entry.getFileName())));
         ReplicaFolder replica = replica();
-        Files.createDirectory(
-                replica.path(), PosixFilePermissions.asFileAttribute(PosixFilePermissions.fromString("rwx------")));
+        DurableFiles.createPrivateDirectory(replica.path());
         proofs.copyTo(replica.path(), cluster.era().number());
         PosixFileAttributes owner = Files.readAttributes(path, PosixFileAttributes.class);
         LedgerCarryOver.move(ReplicaFolder.of(quarantine, id), replica, owner);

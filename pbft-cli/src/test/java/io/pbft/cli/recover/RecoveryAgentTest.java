@@ -498,15 +498,16 @@ class RecoveryAgentTest {
     void unwritableAgentDirectoryPostponesOnlyTheRestart() throws Exception {
         create(4);
         PublicKey stolen = cluster.key(NodeId.replica(0));
-        // Dangling links make every write fail as on a full disk, even for root.
+        // These obstacles make every write fail as on a full disk, even for root.
         List<Path> obstacles = new ArrayList<>();
-        for (String file : List.of("eras-0.new", "next.pem", "stopped")) {
+        obstacles.add(Files.createDirectory(own.path().resolve("eras-0")));
+        for (String file : List.of("next.pem", "stopped")) {
             obstacles.add(Files.createSymbolicLink(own.path().resolve(file), temporary.resolve("missing/file")));
         }
         RecoveryAgent agent = agent();
 
-        assertThatThrownBy(agent::runDueWork).hasMessageContaining("cannot be written");
-        assertThatThrownBy(agent::runDueWork).hasMessageContaining("cannot be written");
+        assertThatThrownBy(agent::runDueWork).hasMessageContaining("eras-0 cannot be");
+        assertThatThrownBy(agent::runDueWork).hasMessageContaining("eras-0 cannot be");
         assertThat(running).isFalse();
         assertThat(cluster.key(NodeId.replica(0))).isNotEqualTo(stolen);
 

@@ -4,12 +4,12 @@ import io.pbft.checkpoint.StorageFailure;
 import io.pbft.checkpoint.io.Directories;
 import io.pbft.checkpoint.io.UninterruptibleFile;
 import io.pbft.crypto.Bytes;
+import io.pbft.crypto.io.DurableFiles;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
-import java.nio.file.StandardCopyOption;
 import java.nio.file.StandardOpenOption;
 import java.nio.file.attribute.FileAttribute;
 import java.nio.file.attribute.PosixFilePermissions;
@@ -101,26 +101,25 @@ public final class DiskLedgerFiles implements LedgerFiles {
     @Override
     public void replace(String file, Bytes content) {
         Path path = root.resolve(file);
-        Path temporary = root.resolve(file + ".tmp");
         try {
-            Files.deleteIfExists(temporary);
-            try (UninterruptibleFile out = openForWriting(temporary)) {
-                out.write(content.asReadOnlyBuffer(), 0);
-                out.force(false);
-            }
-            Files.move(temporary, path, StandardCopyOption.ATOMIC_MOVE);
-            durableNames.remove(path);
+            createParent(path);
+            DurableFiles.replace(path, content.toByteArray(), permissions("rw-r-----"));
+            durableNames.add(path);
             syncName(path);
         } catch (IOException e) {
             throw failure("write", file, e);
         }
     }
 
-    private UninterruptibleFile openForWriting(Path path) throws IOException {
+    private void createParent(Path path) throws IOException {
         Path parent = Objects.requireNonNull(path.getParent());
         if (!Files.isDirectory(parent)) {
             Files.createDirectories(parent, permissions("rwxr-x---"));
         }
+    }
+
+    private UninterruptibleFile openForWriting(Path path) throws IOException {
+        createParent(path);
         if (!forOthers && Files.notExists(path)) {
             Files.createFile(path, permissions("rw-r-----"));
         }

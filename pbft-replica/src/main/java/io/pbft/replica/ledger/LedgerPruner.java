@@ -2,15 +2,14 @@ package io.pbft.replica.ledger;
 
 import io.pbft.checkpoint.io.Directories;
 import io.pbft.checkpoint.io.UninterruptibleFile;
+import io.pbft.crypto.io.DurableFiles;
 import io.pbft.protocol.ledger.LedgerHead;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.nio.file.StandardCopyOption;
 import java.nio.file.StandardOpenOption;
 import java.util.List;
-import java.util.Objects;
 import java.util.Optional;
 import java.util.concurrent.atomic.AtomicLong;
 
@@ -136,7 +135,7 @@ public final class LedgerPruner {
             for (; next < to; next += LedgerLayout.SEGMENT_ENTRIES) {
                 boolean exists = Files.exists(bodies(next, ""));
                 if (exists) {
-                    Files.move(bodies(next, ""), bodies(next, SET_ASIDE), StandardCopyOption.ATOMIC_MOVE);
+                    DurableFiles.rename(bodies(next, ""), bodies(next, SET_ASIDE));
                 }
                 for (LedgerReader copy : copies) {
                     if (LedgerReader.await(copy.pruned()) > next
@@ -162,8 +161,7 @@ public final class LedgerPruner {
 
     private void restore(long entry) throws IOException {
         if (Files.exists(bodies(entry, SET_ASIDE))) {
-            Files.move(bodies(entry, SET_ASIDE), bodies(entry, ""), StandardCopyOption.ATOMIC_MOVE);
-            Directories.fsync(Objects.requireNonNull(bodies(entry, "").getParent()));
+            DurableFiles.rename(bodies(entry, SET_ASIDE), bodies(entry, ""));
         }
     }
 

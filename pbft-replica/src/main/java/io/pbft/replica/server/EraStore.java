@@ -72,12 +72,8 @@ public final class EraStore {
 
     /** Durably moves this replica to the era that {@code proof} leads to. */
     public void storeEra(Link proof, ClusterConfig next) {
-        // Peers also store the link, so it is harmless if a crash loses only that file.
-        DurableFile.write(
-                proofs.singleProofFile(next.era().number()),
-                Codec.encode(proof),
-                directory.eraCluster(),
-                next.toJson().getBytes(StandardCharsets.UTF_8));
+        DurableFile.write(proofs.singleProofFile(next.era().number()), Codec.encode(proof));
+        DurableFile.write(directory.eraCluster(), next.toJson().getBytes(StandardCharsets.UTF_8));
     }
 
     /** Durably moves this replica to a later era, whose proofs are already stored. */

@@ -4,6 +4,7 @@ import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Ed25519;
 import io.pbft.crypto.KeyFiles;
 import io.pbft.crypto.PublicKey;
+import io.pbft.crypto.io.DurableFiles;
 import io.pbft.protocol.Administrators;
 import io.pbft.protocol.ClusterConfig;
 import io.pbft.protocol.ClusterConfig.ClientInfo;
@@ -13,9 +14,9 @@ import io.pbft.protocol.ProtocolParameters;
 import io.pbft.protocol.membership.ClusterIds;
 import io.pbft.replica.server.net.FreePorts;
 import java.io.IOException;
+import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.nio.file.attribute.PosixFilePermissions;
 import java.security.SecureRandom;
 import java.util.ArrayList;
 import java.util.List;
@@ -104,7 +105,7 @@ public final class NewCluster {
         }
         ClusterConfig config = config(keys, random);
         try {
-            Files.createDirectories(directory);
+            DurableFiles.createDirectories(directory);
             for (int i = 0; i < addresses.size(); i++) {
                 ReplicaFolder folder = ReplicaFolder.of(directory, i);
                 writeKey(folder.path(), keys.get(i));
@@ -115,7 +116,7 @@ public final class NewCluster {
                 writeKey(directory.resolve("client-" + i), keys.get(addresses.size() + i));
             }
             writeKey(directory.resolve("admin-0"), keys.get(addresses.size() + clients));
-            config.write(file);
+            DurableFiles.replace(file, config.toJson().getBytes(StandardCharsets.UTF_8));
         } catch (IOException e) {
             throw new ConfigException(
                     directory.toString(), "", "cannot create a cluster here: " + e + "; choose an empty directory");
@@ -125,8 +126,7 @@ public final class NewCluster {
 
     /** Creates a directory that only its owner can access, and writes the key into it. */
     private static void writeKey(Path folder, Bytes key) throws IOException {
-        Files.createDirectory(
-                folder, PosixFilePermissions.asFileAttribute(PosixFilePermissions.fromString("rwx------")));
+        DurableFiles.createPrivateDirectory(folder);
         KeyFiles.writePrivate(folder.resolve("key.pem"), key);
     }
 

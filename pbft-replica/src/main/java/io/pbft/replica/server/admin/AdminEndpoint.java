@@ -5,6 +5,7 @@ import com.fasterxml.jackson.databind.ObjectMapper;
 import com.sun.net.httpserver.HttpExchange;
 import com.sun.net.httpserver.HttpServer;
 import io.pbft.crypto.Bytes;
+import io.pbft.crypto.io.DurableFiles;
 import io.pbft.protocol.ConfigException;
 import io.pbft.protocol.wire.Addresses;
 import io.pbft.replica.server.ReplicaStatus;
@@ -17,10 +18,8 @@ import java.net.InetAddress;
 import java.net.InetSocketAddress;
 import java.nio.channels.UnresolvedAddressException;
 import java.nio.charset.StandardCharsets;
-import java.nio.file.AtomicMoveNotSupportedException;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.nio.file.StandardCopyOption;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
@@ -257,12 +256,6 @@ public final class AdminEndpoint implements AutoCloseable {
 
     /** Writes the file atomically, so that readers never see partial content. */
     private static void writeAddressFile(Path file, Address address) throws IOException {
-        Path temporary = file.resolveSibling(file.getFileName() + ".new");
-        Files.write(temporary, JSON.writeValueAsBytes(Map.of("pid", address.pid(), "port", address.port())));
-        try {
-            Files.move(temporary, file, StandardCopyOption.ATOMIC_MOVE, StandardCopyOption.REPLACE_EXISTING);
-        } catch (AtomicMoveNotSupportedException e) {
-            Files.move(temporary, file, StandardCopyOption.REPLACE_EXISTING);
-        }
+        DurableFiles.replace(file, JSON.writeValueAsBytes(Map.of("pid", address.pid(), "port", address.port())));
     }
 }

@@ -11,6 +11,7 @@ import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Digest;
 import io.pbft.crypto.Ed25519;
 import io.pbft.crypto.KeyFiles;
+import io.pbft.crypto.io.DurableFiles;
 import io.pbft.protocol.ClusterConfig;
 import io.pbft.protocol.NodeId;
 import io.pbft.protocol.Predecessor;
@@ -140,7 +141,7 @@ public final class ClusterRestorer implements AutoCloseable {
 
     /** Avoids {@link Files#copy}, which may share the blocks of the two files, so that overwriting them needs space. */
     private static void copy(Path file, Path folder) throws IOException {
-        CopyOnWrite.disable(Files.createDirectories(folder));
+        CopyOnWrite.disable(DurableFiles.createDirectories(folder));
         Path copy = folder.resolve(file.getFileName());
         try (FileChannel from = FileChannel.open(file);
                 FileChannel to = FileChannel.open(copy, StandardOpenOption.CREATE_NEW, StandardOpenOption.WRITE)) {
@@ -151,6 +152,7 @@ public final class ClusterRestorer implements AutoCloseable {
             }
             to.force(true);
         }
+        DurableFiles.syncDirectory(folder);
     }
 
     private CheckpointCertificate signCertificate(long seq, Digest root) {

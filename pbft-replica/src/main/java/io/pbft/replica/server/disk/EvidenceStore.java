@@ -2,6 +2,7 @@ package io.pbft.replica.server.disk;
 
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Digest;
+import io.pbft.crypto.io.DurableFiles;
 import io.pbft.protocol.NodeId;
 import io.pbft.protocol.message.Signed;
 import io.pbft.protocol.proof.Equivocation;
@@ -9,7 +10,6 @@ import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.nio.file.StandardCopyOption;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -23,7 +23,7 @@ import org.slf4j.LoggerFactory;
  * Stores equivocation proofs, one per file, such as {@code equivocation-replica-2-PREPARE-1f0c....pbft}. Duplicates are
  * skipped, and the number of proofs per replica is limited so that a faulty replica cannot fill the disk.
  *
- * <p>Not thread-safe; used only on the core's thread.
+ * <p>Not thread-safe; used only on the core's thread. The limit also bounds the fsyncs for which that thread waits.
  */
 public final class EvidenceStore {
     static final int FILES_PER_REPLICA_MAX = 16;
@@ -56,13 +56,11 @@ public final class EvidenceStore {
         String name = PREFIX + accused + "-" + first.type() + "-"
                 + Digest.of(content).toHex().substring(0, 16) + SUFFIX;
         try {
-            Path file = Files.createDirectories(directory).resolve(name);
+            Path file = DurableFiles.createDirectories(directory).resolve(name);
             if (Files.exists(file) || proofCount(accused) >= FILES_PER_REPLICA_MAX) {
                 return;
             }
-            Path temporary = directory.resolve(name + ".new");
-            Files.write(temporary, content.toByteArray());
-            Files.move(temporary, file, StandardCopyOption.REPLACE_EXISTING);
+            DurableFiles.replace(file, content.toByteArray());
             proofCounts.merge(accused, 1, Integer::sum);
             LOG.warn(
                     "{} signed two conflicting {} messages; the proof is kept: pbft verify checks {}",

@@ -4,6 +4,7 @@ import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Ed25519;
 import io.pbft.crypto.KeyFiles;
 import io.pbft.crypto.PublicKey;
+import io.pbft.crypto.io.DurableFiles;
 import io.pbft.protocol.ClusterConfig;
 import io.pbft.protocol.ConfigException;
 import io.pbft.protocol.NodeId;
@@ -13,7 +14,6 @@ import io.pbft.transport.TransportConfig;
 import java.io.IOException;
 import java.net.InetSocketAddress;
 import java.nio.file.Files;
-import java.nio.file.StandardCopyOption;
 import java.util.Map;
 
 /** Resolves a replica's key, address and transport configuration. Stateless. */
@@ -34,7 +34,7 @@ public final class ReplicaIdentity {
         if (isNextKeyActive(cluster, id, folder)) {
             try {
                 // Overwrite the old key, which must never sign again.
-                Files.move(folder.nextKey(), folder.key(), StandardCopyOption.REPLACE_EXISTING);
+                DurableFiles.rename(folder.nextKey(), folder.key());
             } catch (IOException e) {
                 throw new ConfigException(
                         folder.key().toString(), "", "cannot replace the key with the replica's next key: " + e);
