@@ -6,6 +6,7 @@ import io.pbft.cli.probe.ClientKey;
 import io.pbft.cli.probe.EraHistoryQuery;
 import io.pbft.client.ClientConfig;
 import io.pbft.client.PbftClient;
+import io.pbft.client.Receipt;
 import io.pbft.protocol.ClusterConfig;
 import java.io.IOException;
 import java.io.UncheckedIOException;
@@ -50,8 +51,14 @@ final class EraProofs implements AutoCloseable {
     }
 
     /** Adds the proofs to an answer. The operation has been executed, so a problem is only reported next to the result. */
-    void addTo(ObjectNode answer, long fromEra, long receiptEra) throws InterruptedException {
-        if (receiptEra - fromEra > ERAS_MAX) {
+    void addTo(ObjectNode answer, long fromEra, Receipt receipt) throws InterruptedException {
+        long receiptEra = receipt.era();
+        if (!receipt.clusterId().equals(config.cluster().clusterId())) {
+            answer.put(
+                    "erasError",
+                    "the receipt is from era " + receiptEra + " of the earlier cluster "
+                            + receipt.clusterId().toHex() + ". Verify it with a cluster.json of that cluster and era");
+        } else if (receiptEra - fromEra > ERAS_MAX) {
             answer.put(
                     "erasError",
                     "the receipt is from era " + receiptEra + ", and an answer covers at most " + ERAS_MAX

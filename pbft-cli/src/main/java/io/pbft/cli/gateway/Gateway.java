@@ -3,11 +3,14 @@ package io.pbft.cli.gateway;
 import com.sun.net.httpserver.HttpServer;
 import com.sun.net.httpserver.HttpsConfigurator;
 import com.sun.net.httpserver.HttpsServer;
+import io.pbft.cli.cluster.KnownEras;
 import io.pbft.client.ClientConfig;
+import io.pbft.protocol.Predecessor;
 import io.pbft.replica.server.admin.RequestThreads;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
@@ -29,7 +32,12 @@ final class Gateway implements AutoCloseable {
      * @param data a directory that the caller has locked
      * @param requestTimeout the limit for a whole HTTP request, and for each write to an event stream
      */
-    record Settings(Path configFile, Path data, Duration keyRetention, Duration requestTimeout) {}
+    record Settings(
+            Path configFile,
+            Path data,
+            Duration keyRetention,
+            Optional<KeyInheritance.Choice> earlierKeys,
+            Duration requestTimeout) {}
 
     /** These threads only deliver events, and each stream may block one. */
     private final ExecutorService callbacks = Executors.newCachedThreadPool(threads("gateway-events"));
@@ -46,8 +54,18 @@ final class Gateway implements AutoCloseable {
                 .withWhenFull(ClientConfig.WhenFull.FAIL_FAST)
                 .withCloseTimeout(CLOSE_TIMEOUT);
         int keysMax = (int) Math.min(Integer.MAX_VALUE, Runtime.getRuntime().maxMemory() / HEAP_BYTES_PER_KEY);
+        // Only the configuration of era 0 names the predecessor.
+        Optional<Predecessor> predecessor =
+                KnownEras.loadBeside(settings.configFile(), config.cluster()).configs().stream()
+                        .flatMap(known -> known.era().predecessor().stream())
+                        .findFirst();
         operations = new KeyedOperations(
-                config, settings.data(), settings.keyRetention(), keysMax, System::currentTimeMillis);
+                config,
+                new KeyInheritance(predecessor, settings.earlierKeys()),
+                settings.data(),
+                settings.keyRetention(),
+                keysMax,
+                System::currentTimeMillis);
         try {
             server = bind(access);
         } catch (IOException e) {

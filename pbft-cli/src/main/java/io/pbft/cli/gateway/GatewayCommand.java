@@ -1,7 +1,6 @@
 package io.pbft.cli.gateway;
 
 import io.pbft.checkpoint.StorageFailure;
-import io.pbft.checkpoint.io.Directories;
 import io.pbft.checkpoint.io.DirectoryLock;
 import io.pbft.cli.cluster.ClientIdentityOptions;
 import io.pbft.cli.kv.ClientOptions;
@@ -16,6 +15,7 @@ import io.pbft.client.PbftClient;
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Digest;
 import io.pbft.crypto.NativeProvider;
+import io.pbft.crypto.io.DurableFiles;
 import io.pbft.etcd.server.ServerTls;
 import io.pbft.protocol.wire.Addresses;
 import java.io.IOException;
@@ -96,6 +96,14 @@ public final class GatewayCommand implements Callable<Integer> {
     private String keyRetention;
 
     @Option(
+            names = "--earlier-keys",
+            paramLabel = "adopt|none",
+            description = "Use once. Adopt the idempotency keys of a different cluster or client, such as after a"
+                    + " restore, or confirm that a successor's gateway has none. A successor adopts its"
+                    + " predecessor's keys by default.")
+    private Optional<KeyInheritance.Choice> earlierKeys = Optional.empty();
+
+    @Option(
             names = "--timeout",
             paramLabel = "SECONDS",
             defaultValue = "10",
@@ -116,6 +124,7 @@ public final class GatewayCommand implements Callable<Integer> {
                 identity.clusterDirectory().configFile(),
                 data.orElse(standard),
                 keyRetention(),
+                earlierKeys,
                 TRANSFER_TIMEOUT.plus(timeout.multipliedBy(2)));
         // Two gateways of one client would not see each other's keys, so the default directory is locked as well.
         try (DirectoryLock keys = lock(settings.data());
@@ -152,24 +161,22 @@ public final class GatewayCommand implements Callable<Integer> {
 
     private static DirectoryLock lock(Path directory) {
         try {
-            if (!Files.isDirectory(directory)) {
-                Files.createDirectories(
-                        directory, PosixFilePermissions.asFileAttribute(PosixFilePermissions.fromString("rwx------")));
-                Directories.fsync(directory.resolve(".."));
-            }
+            DurableFiles.createDirectories(
+                    directory, PosixFilePermissions.asFileAttribute(PosixFilePermissions.fromString("rwx------")));
             return DirectoryLock.acquire(directory, "the gateway's directory");
         } catch (IOException e) {
             throw CliException.usage(
                     "cannot create " + directory + ": " + Failures.describeFileError(e)
-                            + ". Choose a writable directory with --data",
+                            + ". Check its permissions, or name a writable directory with --data and move any existing"
+                            + " idempotency keys there",
                     e);
         } catch (StorageFailure e) {
             if (!e.isInUse()) {
                 throw e;
             }
             throw CliException.usage(
-                    "a gateway already uses " + directory + ". Stop it, or give this gateway its own client key and"
-                            + " directory",
+                    "a gateway already uses " + directory + ". Stop it. An additional gateway needs its own client"
+                            + " key and directory, and must not receive retries of the other's requests",
                     e);
         }
     }

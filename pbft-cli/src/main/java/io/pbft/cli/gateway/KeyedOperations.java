@@ -27,6 +27,7 @@ import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
 import java.util.function.LongSupplier;
+import java.util.function.Supplier;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -55,6 +56,29 @@ final class KeyedOperations implements AutoCloseable {
     private static final int RELEASED = 4;
 
     private record LoggedRequest(long position, Request request) {}
+
+    /** The logged outcome of a key. */
+    private record Stored(Digest operation, Answer answer) {
+        static Stored decode(Bytes record) {
+            WireReader in = new WireReader(record);
+            int kind = in.u8("kind", LOST);
+            in.digest("key");
+            Digest operation = in.digest("operation");
+            Bytes content = in.bytes("outcome", Integer.MAX_VALUE);
+            return new Stored(
+                    operation,
+                    kind == RECEIPT
+                            ? Answer.of(Receipt.decode(content))
+                            : new Answer(Answer.Kind.LOST, content.toUtf8()));
+        }
+
+        Bytes encode(Digest key) {
+            Optional<Bytes> receipt = answer.receipt().map(Receipt::encode);
+            WireWriter out = keyRecord(receipt.isPresent() ? RECEIPT : LOST, key, operation);
+            out.bytes(receipt.orElseGet(() -> Bytes.utf8(answer.error())));
+            return out.toBytes();
+        }
+    }
 
     /** An operation without an outcome. */
     private final class Pending implements OperationLog.Entry {
@@ -127,10 +151,30 @@ final class KeyedOperations implements AutoCloseable {
     private boolean closing;
 
     /** Loads the keys from a directory that the caller has locked, and connects to the cluster. */
-    KeyedOperations(ClientConfig config, Path directory, Duration retention, int keysMax, LongSupplier clock) {
+    KeyedOperations(
+            ClientConfig config,
+            KeyInheritance inheritance,
+            Path directory,
+            Duration retention,
+            int keysMax,
+            LongSupplier clock) {
         this.keysMax = keysMax;
-        Digest owner = Digest.ofBoth(config.cluster().clusterId().toBytes(), Bytes.utf8("client-" + config.clientId()));
-        this.log = new SegmentLog(directory, owner, retention, clock, (record, at) -> load(config, record, at));
+        Digest clusterId = config.cluster().clusterId();
+        Digest owner = KeyInheritance.owner(clusterId, config.clientId());
+        Supplier<Digest> firstOwner = () -> {
+            inheritance.checkEmpty(directory, retention, clock.getAsLong());
+            return owner;
+        };
+        this.log = new SegmentLog(directory, firstOwner, retention, clock, (record, at) -> load(config, record, at));
+        if (!log.owner().equals(owner)) {
+            try {
+                inherit(clusterId, inheritance.inheritedSeq(directory, log.owner(), config.clientId()));
+                log.changeOwner(owner);
+            } catch (RuntimeException e) {
+                log.close();
+                throw e;
+            }
+        }
         Map<Long, Map<Long, Pending>> unfinished = new TreeMap<>();
         for (Pending sent : pending.values()) {
             unfinished
@@ -167,6 +211,39 @@ final class KeyedOperations implements AutoCloseable {
         }
     }
 
+    /**
+     * Takes over the keys of a different cluster or client. A receipt stays only if this cluster contains its operation,
+     * and no request is sent again, because its session is gone. Every key is logged again, so that the outage does not
+     * count against its retention. After a crash, the next start repeats this with the same result.
+     */
+    private void inherit(Digest clusterId, long inheritedSeq) {
+        String advice = ". Read the state before you send the operation with a new Idempotency-Key";
+        int unknown = pending.size();
+        for (Digest key : List.copyOf(outcomes.keySet())) {
+            Bytes record = log.read(Objects.requireNonNull(outcomes.remove(key)));
+            Stored stored = Stored.decode(record);
+            Optional<Receipt> missing = stored.answer()
+                    .receipt()
+                    .filter(receipt -> !receipt.clusterId().equals(clusterId)
+                            && receipt.leaf().seq() > inheritedSeq);
+            if (missing.isPresent()) {
+                unknown++;
+                String error = "cluster " + missing.get().clusterId().toHex() + " answered this operation at sequence"
+                        + " number " + missing.get().leaf().seq() + ", but the current cluster may lack it" + advice;
+                record = new Stored(stored.operation(), new Answer(Answer.Kind.LOST, error)).encode(key);
+            }
+            outcomes.put(key, log.append(record));
+        }
+        Answer inFlight = new Answer(
+                Answer.Kind.LOST, "the operation was in flight when its cluster or client was replaced" + advice);
+        pending.forEach((key, sent) -> outcomes.put(key, log.append(new Stored(sent.operation, inFlight).encode(key))));
+        pending.clear();
+        LOG.warn(
+                "Took over {} idempotency keys. Of these, {} now answer 502, because the cluster may lack them",
+                outcomes.size(),
+                unknown);
+    }
+
     private static Request readRequest(int client, WireReader in) {
         long epoch = in.signedI64("epoch");
         long lowestUnacked = in.i64("lowestUnacked");
@@ -196,11 +273,11 @@ final class KeyedOperations implements AutoCloseable {
         return out.toBytes();
     }
 
-    private static WireWriter keyRecord(int kind, Pending entry) {
+    private static WireWriter keyRecord(int kind, Digest key, Digest operation) {
         WireWriter out = new WireWriter();
         out.u8(kind);
-        out.digest(entry.key);
-        out.digest(entry.operation);
+        out.digest(key);
+        out.digest(operation);
         return out;
     }
 
@@ -257,7 +334,9 @@ final class KeyedOperations implements AutoCloseable {
             }
         }
         if (position != null) {
-            return CompletableFuture.completedFuture(readOutcome(position, wanted));
+            Stored stored = Stored.decode(log.read(position));
+            requireSame(stored.operation(), wanted);
+            return CompletableFuture.completedFuture(stored.answer());
         }
         client.submitLogged(operation, wanted);
         return wanted.answer;
@@ -286,15 +365,6 @@ final class KeyedOperations implements AutoCloseable {
         }
     }
 
-    private Answer readOutcome(long position, Pending wanted) {
-        WireReader in = new WireReader(log.read(position));
-        int kind = in.u8("kind", LOST);
-        in.digest("key");
-        requireSame(in.digest("operation"), wanted);
-        Bytes content = in.bytes("outcome", Integer.MAX_VALUE);
-        return kind == RECEIPT ? Answer.of(Receipt.decode(content)) : new Answer(Answer.Kind.LOST, content.toUtf8());
-    }
-
     private synchronized void logRequests() {
         unlogged.forEach((request, entries) -> {
             LoggedRequest logged = new LoggedRequest(log.append(requestRecord(request, entries)), request);
@@ -312,12 +382,9 @@ final class KeyedOperations implements AutoCloseable {
         Answer answer =
                 outcome.kind() == Answer.Kind.TIMED_OUT ? new Answer(Answer.Kind.LOST, outcome.error()) : outcome;
         if (answer.kind() != Answer.Kind.REJECTED) {
-            Optional<Bytes> receipt = answer.receipt().map(Receipt::encode);
-            WireWriter record = keyRecord(receipt.isPresent() ? RECEIPT : LOST, entry);
-            record.bytes(receipt.orElseGet(() -> Bytes.utf8(answer.error())));
-            outcomes.put(entry.key, log.append(record.toBytes()));
+            outcomes.put(entry.key, log.append(new Stored(entry.operation, answer).encode(entry.key)));
         } else if (entry.sentIn != null) {
-            log.append(keyRecord(RELEASED, entry).toBytes());
+            log.append(keyRecord(RELEASED, entry.key, entry.operation).toBytes());
         }
         pending.remove(entry.key);
         return answer;

@@ -133,10 +133,7 @@ final class Routes implements HttpHandler {
         Optional<Receipt> receipt = answer.receipt();
         if (withReceipt && receipt.isPresent()) {
             document.put("receipt", receipt.get().encode().toByteArray());
-            eras.addTo(
-                    document,
-                    Long.parseLong(parameters.getOrDefault("fromEra", "0")),
-                    receipt.get().era());
+            eras.addTo(document, Long.parseLong(parameters.getOrDefault("fromEra", "0")), receipt.get());
         }
         send(exchange, answer.kind().status, document);
     }

@@ -1,10 +1,11 @@
 package io.pbft.cli.gateway;
 
 import io.pbft.checkpoint.StorageFailure;
-import io.pbft.checkpoint.io.Directories;
 import io.pbft.cli.support.Failures;
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Digest;
+import io.pbft.crypto.io.DurableFiles;
+import io.pbft.protocol.wire.WireReader;
 import java.io.BufferedInputStream;
 import java.io.DataInput;
 import java.io.DataInputStream;
@@ -15,7 +16,6 @@ import java.io.RandomAccessFile;
 import java.nio.ByteBuffer;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.nio.file.StandardCopyOption;
 import java.time.Duration;
 import java.util.Locale;
 import java.util.Map;
@@ -27,6 +27,7 @@ import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.function.LongSupplier;
 import java.util.function.ObjLongConsumer;
+import java.util.function.Supplier;
 import java.util.stream.Stream;
 import java.util.zip.CRC32C;
 
@@ -40,7 +41,7 @@ import java.util.zip.CRC32C;
  * </pre>
  *
  * The synced length is updated after each fsync. An invalid record beyond it is an interrupted write and is discarded.
- * An invalid record before it is corruption, and the log refuses to open.
+ * An invalid record before it is corruption, and the log refuses to open. The last segment names the current owner.
  */
 final class SegmentLog implements AutoCloseable {
     private static final Bytes MAGIC = Bytes.utf8("PBFTKEY1");
@@ -52,7 +53,6 @@ final class SegmentLog implements AutoCloseable {
     private static final int SEGMENTS_PER_RETENTION = 8;
 
     private final Path directory;
-    private final Bytes identity;
     private final long retentionMillis;
     private final LongSupplier clock;
     private final ExecutorService syncThread = Executors.newSingleThreadExecutor(Gateway.threads("gateway-sync"));
@@ -61,6 +61,7 @@ final class SegmentLog implements AutoCloseable {
     /** The time of each segment's newest record, by the segment's position. */
     private final TreeMap<Long, Long> segments = new TreeMap<>();
 
+    private Digest owner = Digest.ZERO;
     private RandomAccessFile active;
     private long activeSinceMillis;
     private long end;
@@ -69,11 +70,16 @@ final class SegmentLog implements AutoCloseable {
     /**
      * Opens or creates the log in a directory that the caller has locked, and passes every record to {@code reader}.
      *
-     * @throws StorageFailure if the log is corrupt or belongs to a different owner
+     * @param firstOwner supplies the owner if the log does not exist yet, or throws to prevent its creation
+     * @throws StorageFailure if the log is corrupt
      */
-    SegmentLog(Path directory, Digest owner, Duration retention, LongSupplier clock, ObjLongConsumer<Bytes> reader) {
+    SegmentLog(
+            Path directory,
+            Supplier<Digest> firstOwner,
+            Duration retention,
+            LongSupplier clock,
+            ObjLongConsumer<Bytes> reader) {
         this.directory = directory;
-        this.identity = MAGIC.concat(owner.toBytes());
         this.retentionMillis = retention.toMillis();
         this.clock = clock;
         try (Stream<Path> files = Files.list(directory)) {
@@ -81,6 +87,7 @@ final class SegmentLog implements AutoCloseable {
                     .filter(name -> name.matches("[0-9]{18}\\.keys"))
                     .forEach(name -> segments.put(Long.valueOf(name.substring(0, 18)), 0L));
             if (segments.isEmpty()) {
+                owner = firstOwner.get();
                 createSegment(0);
             }
             end = segments.firstKey();
@@ -109,10 +116,7 @@ final class SegmentLog implements AutoCloseable {
                     || header.getLong(LENGTH_OFFSET) != ~header.getLong(LENGTH_OFFSET + Long.BYTES)) {
                 throw corrupt(file(base).getFileName() + " has an invalid header");
             }
-            if (!header.startsWith(identity)) {
-                throw new StorageFailure("the idempotency keys in " + directory
-                        + " belong to a different cluster or client. Choose a new directory with --data");
-            }
+            owner = new WireReader(header.slice(MAGIC.size(), LENGTH_OFFSET)).digest("owner");
             end = base + HEADER_BYTES;
             activeSinceMillis = clock.getAsLong();
             for (Optional<Bytes> next = readRecord(in); next.isPresent(); next = readRecord(in)) {
@@ -158,13 +162,8 @@ final class SegmentLog implements AutoCloseable {
     }
 
     private void createSegment(long base) throws IOException {
-        Path temporary = directory.resolve("segment.new");
-        try (RandomAccessFile created = new RandomAccessFile(temporary.toFile(), "rw")) {
-            created.write(identity.concat(Bytes.wrap(lengthField(HEADER_BYTES))).toByteArray());
-            created.getFD().sync();
-        }
-        Files.move(temporary, file(base), StandardCopyOption.ATOMIC_MOVE);
-        Directories.fsync(directory);
+        Bytes header = MAGIC.concat(owner.toBytes()).concat(Bytes.wrap(lengthField(HEADER_BYTES)));
+        DurableFiles.replace(file(base), header.toByteArray());
         segments.put(base, 0L);
     }
 
@@ -200,7 +199,7 @@ final class SegmentLog implements AutoCloseable {
                 : CompletableFuture.runAsync(() -> syncUpTo(wanted), syncThread);
     }
 
-    /** Runs on the sync thread. No other thread replaces the active segment. */
+    /** Runs on the sync thread. No other thread replaces the active segment meanwhile. */
     private void syncUpTo(long wanted) {
         long reached;
         synchronized (this) {
@@ -232,14 +231,32 @@ final class SegmentLog implements AutoCloseable {
         long now = clock.getAsLong();
         if (end - segments.lastKey() >= SEGMENT_BYTES
                 || now - activeSinceMillis >= retentionMillis / SEGMENTS_PER_RETENTION) {
-            active.getFD().sync();
-            markSynced(end);
-            createSegment(end);
-            active.close();
-            active = new RandomAccessFile(file(end).toFile(), "rw");
-            activeSinceMillis = now;
-            end += HEADER_BYTES;
-            syncedEnd = end;
+            roll(now);
+        }
+    }
+
+    private void roll(long now) throws IOException {
+        active.getFD().sync();
+        markSynced(end);
+        createSegment(end);
+        active.close();
+        active = new RandomAccessFile(file(end).toFile(), "rw");
+        activeSinceMillis = now;
+        end += HEADER_BYTES;
+        syncedEnd = end;
+    }
+
+    synchronized Digest owner() {
+        return owner;
+    }
+
+    /** Makes all records durable, and only then the new owner. No {@link #sync} may be in progress. */
+    synchronized void changeOwner(Digest next) {
+        owner = next;
+        try {
+            roll(clock.getAsLong());
+        } catch (IOException e) {
+            throw fail(e);
         }
     }
 
@@ -274,7 +291,7 @@ final class SegmentLog implements AutoCloseable {
             }
             try {
                 Files.delete(file(oldest.getKey()));
-                Directories.fsync(directory);
+                DurableFiles.syncDirectory(directory);
             } catch (IOException e) {
                 throw fail(e);
             }

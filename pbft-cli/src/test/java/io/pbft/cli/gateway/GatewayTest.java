@@ -54,6 +54,7 @@ class GatewayTest {
     private static final InetSocketAddress LOOPBACK = new InetSocketAddress(InetAddress.getLoopbackAddress(), 0);
     private static final String KEY = "Idempotency-Key";
     private static final String BINARY = "application/octet-stream";
+    private static final KeyInheritance FIRST_CLUSTER = new KeyInheritance(Optional.empty(), Optional.empty());
     private static ShopCluster cluster;
 
     @TempDir
@@ -84,7 +85,12 @@ class GatewayTest {
         gateway = new Gateway(
                 config,
                 new Access(LOOPBACK, Optional.empty(), token),
-                new Gateway.Settings(cluster.shop.resolve("cluster.json"), data, Duration.ofDays(1), requestTimeout));
+                new Gateway.Settings(
+                        cluster.shop.resolve("cluster.json"),
+                        data,
+                        Duration.ofDays(1),
+                        Optional.empty(),
+                        requestTimeout));
     }
 
     private void start(Duration timeout) throws IOException {
@@ -242,7 +248,7 @@ class GatewayTest {
         ClusterFixture.create(stopped, 1);
         ClientConfig config = ClientConfig.fromDirectory(stopped, 0).withDeadline(Duration.ofMillis(20));
         // Over HTTP, a pause of the JVM could end the request before the deadline is noticed.
-        try (KeyedOperations keys = new KeyedOperations(config, data, PATIENT, 10, () -> 0)) {
+        try (KeyedOperations keys = new KeyedOperations(config, FIRST_CLUSTER, data, PATIENT, 10, () -> 0)) {
             assertThat(keys.submit("a", counted("1")).join().kind()).isEqualTo(Answer.Kind.REJECTED);
             assertThat(keys.submit("a", counted("2")).join().kind()).isEqualTo(Answer.Kind.REJECTED);
         }
@@ -255,7 +261,8 @@ class GatewayTest {
     void fullStoreRefusesNewKeysUntilOldOnesExpire() {
         AtomicLong clock = new AtomicLong(1_800_000_000_000L);
         Bytes operation = Payloads.prefix("count").concat(Bytes.utf8("\"expiring\""));
-        try (KeyedOperations keys = new KeyedOperations(cluster.client(), data, Duration.ofMinutes(8), 2, clock::get)) {
+        try (KeyedOperations keys =
+                new KeyedOperations(cluster.client(), FIRST_CLUSTER, data, Duration.ofMinutes(8), 2, clock::get)) {
             Answer first = keys.submit("a", operation).join();
             clock.addAndGet(Duration.ofMinutes(2).toMillis());
             Answer second = keys.submit("b", operation).join();
@@ -273,7 +280,8 @@ class GatewayTest {
     }
 
     private static void assertRetriesExecuteOnce(Path directory, List<String> names) {
-        try (KeyedOperations keys = new KeyedOperations(cluster.client(), directory, PATIENT, 10, () -> 0)) {
+        try (KeyedOperations keys =
+                new KeyedOperations(cluster.client(), FIRST_CLUSTER, directory, PATIENT, 10, () -> 0)) {
             for (String name : names) {
                 Answer answer = keys.submit(name, counted(name)).join();
                 assertThat(answer.kind()).as(name).isEqualTo(Answer.Kind.EXECUTED);
@@ -303,7 +311,7 @@ class GatewayTest {
                 }
                 return 0;
             };
-            try (KeyedOperations keys = new KeyedOperations(config, directory, PATIENT, 10, clock)) {
+            try (KeyedOperations keys = new KeyedOperations(config, FIRST_CLUSTER, directory, PATIENT, 10, clock)) {
                 remaining.set(writes);
                 // The operations share a request, because they wait for the connection.
                 List<CompletableFuture<Answer>> answers = names.stream()
@@ -325,7 +333,7 @@ class GatewayTest {
             task.run();
         });
         CompletableFuture<Void> failure;
-        try (KeyedOperations keys = new KeyedOperations(config, data, PATIENT, 10, () -> 0)) {
+        try (KeyedOperations keys = new KeyedOperations(config, FIRST_CLUSTER, data, PATIENT, 10, () -> 0)) {
             failure = keys.failure();
             keys.client().call(counted("[stopped]"));
             cluster.gate = new CompletableFuture<>();

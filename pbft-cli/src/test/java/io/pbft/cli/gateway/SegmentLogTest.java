@@ -29,7 +29,8 @@ class SegmentLogTest {
 
     private SegmentLog open() {
         loaded.clear();
-        return new SegmentLog(dir, Digest.ZERO, RETENTION, clock::get, (record, at) -> loaded.add(record.toUtf8()));
+        return new SegmentLog(
+                dir, () -> Digest.ZERO, RETENTION, clock::get, (record, at) -> loaded.add(record.toUtf8()));
     }
 
     private List<Path> files() throws IOException {
@@ -53,7 +54,11 @@ class SegmentLogTest {
             flipped[at] ^= 1;
             for (byte[] damaged : List.of(flipped, Arrays.copyOf(crashed, at))) {
                 Files.write(files().get(0), damaged);
-                if (at < synced) {
+                if (damaged == flipped && at >= 8 && at < 8 + Digest.SIZE) {
+                    try (SegmentLog log = open()) {
+                        assertThat(log.owner()).as("byte " + at).isNotEqualTo(Digest.ZERO);
+                    }
+                } else if (at < synced) {
                     assertThatThrownBy(this::open).as("byte " + at).isInstanceOf(StorageFailure.class);
                     assertThat(files().get(0)).hasBinaryContent(damaged);
                 } else {
@@ -100,9 +105,15 @@ class SegmentLogTest {
     }
 
     @Test
-    void logOfADifferentOwnerIsRefused() {
-        open().close();
-        assertThatThrownBy(() -> new SegmentLog(dir, Digest.of(Bytes.EMPTY), RETENTION, clock::get, (record, at) -> {}))
-                .hasMessageContaining("different cluster or client");
+    void newOwnerIsDurableAndKeepsTheRecords() {
+        Digest next = Digest.of(Bytes.EMPTY);
+        try (SegmentLog log = open()) {
+            log.append(Bytes.utf8("earlier"));
+            log.changeOwner(next);
+        }
+        try (SegmentLog log = open()) {
+            assertThat(log.owner()).isEqualTo(next);
+            assertThat(loaded).containsExactly("earlier");
+        }
     }
 }

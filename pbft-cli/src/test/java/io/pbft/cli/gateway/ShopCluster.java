@@ -4,9 +4,13 @@ import static io.pbft.cli.ClusterFixture.run;
 
 import io.pbft.checkpoint.State;
 import io.pbft.checkpoint.StateView;
+import io.pbft.cli.ClusterFixture;
+import io.pbft.cli.Eventually;
 import io.pbft.cli.cluster.ClusterDirectory;
 import io.pbft.client.ClientConfig;
+import io.pbft.client.PbftClient;
 import io.pbft.crypto.Bytes;
+import io.pbft.protocol.ClusterConfig;
 import io.pbft.replica.Operation;
 import io.pbft.replica.StateMachine;
 import io.pbft.replica.kv.KvStateMachine;
@@ -20,9 +24,11 @@ import java.net.http.HttpRequest;
 import java.net.http.HttpResponse;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.nio.file.StandardCopyOption;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
+import java.util.stream.Stream;
 
 /**
  * A chartered cluster in this JVM. The directory {@link #shop} has only the genesis and the key of client 1. The service
@@ -85,6 +91,14 @@ final class ShopCluster implements AutoCloseable {
     }
 
     ShopCluster(Path root) throws IOException {
+        this(root, List.of());
+        pass("client add --name other --public-key " + ClusterDirectory.placeholderKey());
+        pass("client add --name shop --public-key " + run("key", "generate", "--dir", shop));
+        run("key", "install", "--dir", shop, "client-1");
+    }
+
+    /** @param sources the options that name a predecessor */
+    private ShopCluster(Path root, List<Object> sources) throws IOException {
         this.root = root;
         shop = root.resolve("shop");
         acme = root.resolve("acme");
@@ -92,9 +106,18 @@ final class ShopCluster implements AutoCloseable {
         FreePorts.reserveOn("127.0.0.1", 4).forEach(port -> create.addAll(List.of("--replica", "127.0.0.1:" + port)));
         Path descriptor = save("descriptor", create.toArray());
         Path genesis = save(
-                "genesis", "genesis", "build", "--threshold", 1, "--parameter", "eventBytesMax=1048576", descriptor);
-        Path approval = save("approval", "genesis", "approve", "--dir", acme, genesis);
-        run("genesis", "install", "--dir", acme, genesis, approval);
+                "genesis",
+                with(
+                        sources,
+                        "genesis",
+                        "build",
+                        "--threshold",
+                        1,
+                        "--parameter",
+                        "eventBytesMax=1048576",
+                        descriptor));
+        Path approval = save("approval", with(sources, "genesis", "approve", "--dir", acme, genesis));
+        run(with(sources.stream().limit(2).toList(), "genesis", "install", "--dir", acme, genesis, approval));
         run("genesis", "install", "--dir", shop, genesis, approval);
         for (int id = 0; id < 4; id++) {
             servers.add(ReplicaServer.fromDirectory(
@@ -102,9 +125,30 @@ final class ShopCluster implements AutoCloseable {
                     id,
                     Services.of(new KvStateMachine()).with("count", new Count()).with("echo", new Echo())));
         }
-        pass("client add --name other --public-key " + ClusterDirectory.placeholderKey());
-        pass("client add --name shop --public-key " + run("key", "generate", "--dir", shop));
-        run("key", "install", "--dir", shop, "client-1");
+    }
+
+    private static Object[] with(List<Object> options, Object... command) {
+        return Stream.concat(Stream.of(command), options.stream()).toArray();
+    }
+
+    /** Stops this cluster and founds its successor in a new directory. The shop gets only its client key. */
+    ShopCluster succeed(Path next, Path backup) throws IOException {
+        close();
+        copy(acme.resolve("approval"), next.resolve("acme/approval"));
+        ShopCluster successor = new ShopCluster(
+                next, List.of("--backup", backup, "--predecessor-genesis", acme.resolve("cluster.json")));
+        copy(shop.resolve("client-1"), successor.shop.resolve("client-1"));
+        return successor;
+    }
+
+    /** Copies the files of a directory, without its subdirectories. */
+    static void copy(Path from, Path to) throws IOException {
+        Files.createDirectories(to);
+        try (Stream<Path> files = Files.list(from)) {
+            for (Path file : files.filter(Files::isRegularFile).toList()) {
+                Files.copy(file, to.resolve(file.getFileName()), StandardCopyOption.COPY_ATTRIBUTES);
+            }
+        }
     }
 
     private Path save(String name, Object... command) throws IOException {
@@ -124,6 +168,17 @@ final class ShopCluster implements AutoCloseable {
                 acme,
                 proposal,
                 save("approval", "proposal", "approve", "--dir", acme, proposal));
+    }
+
+    /** Returns the configuration of an era once a client has learned it. */
+    ClusterConfig awaitEra(long era) {
+        ClusterFixture.awaitEra(servers, era);
+        try (PbftClient client = PbftClient.connect(client())) {
+            client.call(Payloads.prefix("echo").concat(Bytes.utf8("1")));
+            Eventually.holds(
+                    "the client learns the era", () -> client.cluster().era().number() == era);
+            return client.cluster();
+        }
     }
 
     ClientConfig client() {
@@ -153,5 +208,6 @@ final class ShopCluster implements AutoCloseable {
     public void close() {
         gate.complete(null);
         servers.forEach(ReplicaServer::close);
+        servers.clear();
     }
 }
