@@ -89,7 +89,8 @@ final class BlameCommand implements Callable<Integer> {
             return analysis.fork().isEmpty() && analysis.evidence().isEmpty() ? Exit.OK : Exit.NEGATIVE_RESULT;
         } catch (ProofException | LedgerException e) {
             throw CliException.usage(
-                    "cannot compare " + first + " with " + second + ": " + TerminalText.escapeLine("" + e.getMessage()),
+                    "cannot compare " + LedgerSource.withoutSecrets(first) + " with "
+                            + LedgerSource.withoutSecrets(second) + ": " + TerminalText.escapeLine("" + e.getMessage()),
                     e);
         } catch (UncheckedIOException e) {
             throw CliException.unreachable(TerminalText.escapeLine("" + e.getMessage()), e);

@@ -2,6 +2,8 @@ package io.pbft.cli.ledger;
 
 import io.pbft.cli.support.CliException;
 import io.pbft.cli.support.Failures;
+import io.pbft.replica.ledger.HttpCredential;
+import io.pbft.replica.ledger.S3Credential;
 import java.io.File;
 import java.io.FileInputStream;
 import java.io.IOException;
@@ -9,45 +11,72 @@ import java.io.InputStream;
 import java.net.URI;
 import java.net.URISyntaxException;
 import java.nio.charset.StandardCharsets;
-import java.util.Base64;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.TreeMap;
+import java.util.function.Supplier;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
+import org.slf4j.LoggerFactory;
 
 /**
- * The passwords and tokens for copies of the ledger. Each belongs to one URL, because a command may read the copies of
- * several organizations. No message quotes a line, which may contain a secret.
+ * Supplies the current credential for one copy of the ledger. Each line belongs to one URL, because a command may read the
+ * copies of several organizations. No message quotes a line, which may contain a secret. Thread-safe.
  */
-final class LedgerCredentials {
+final class LedgerCredentials implements Supplier<HttpCredential> {
     static final String FILE_VARIABLE = "PBFT_LEDGER_CREDENTIALS_FILE";
     static final String TEXT_VARIABLE = "PBFT_LEDGER_CREDENTIALS";
 
     private static final int FILE_BYTES_MAX = 1 << 20;
-    private static final Pattern LINE =
-            Pattern.compile("(?i)(https?://\\S+)\\s+(?:basic\\s+([^:]*:.*)|bearer\\s+([!-~]+))");
+    private static final Pattern LINE = Pattern.compile("(?i)(?<url>https?://[^\\s?]+)(?:\\?[!-~]+"
+            + "|\\s+basic\\s+(?<user>[^:]*):(?<password>.*)"
+            + "|\\s+bearer\\s+(?<token>[!-~]+)"
+            + "|\\s+s3\\s+(?<region>[\\w-]+)\\s+(?<id>[!-~]+)\\s+(?<key>\\S+)(?:\\s+(?<session>[!-~]+))?)");
 
-    /** The values of the header {@code Authorization} by normalized URL. */
-    private final TreeMap<String, String> headers = new TreeMap<>();
+    private final String file;
+    private final String variable;
+    private final String wanted;
+    private HttpCredential current;
+    private boolean hasWarned;
 
-    /** Reads the file and then the variable, whose lines take precedence for the same URL. */
-    LedgerCredentials(Map<String, String> environment) {
-        String file = environment.getOrDefault(FILE_VARIABLE, "");
-        if (!file.isEmpty()) {
-            add(read(file), file);
-        }
-        add(environment.getOrDefault(TEXT_VARIABLE, ""), TEXT_VARIABLE);
+    LedgerCredentials(Map<String, String> environment, URI url) {
+        this.file = environment.getOrDefault(FILE_VARIABLE, "");
+        this.variable = environment.getOrDefault(TEXT_VARIABLE, "");
+        this.wanted = normalize(url);
+        this.current = load().orElse(HttpCredential.NONE);
     }
 
-    /** Returns the header of the longest listed URL that has the same origin and is a parent of {@code url}. */
-    Optional<String> authorization(URI url) {
-        String wanted = normalize(url);
-        return headers.descendingMap().entrySet().stream()
-                .filter(listed -> wanted.startsWith(listed.getKey()))
+    /**
+     * Reads the file again, unless it is a pipe. The previous credential stays in use while the file is invalid or lacks
+     * the URL, because a program may be rewriting it.
+     */
+    @Override
+    public synchronized HttpCredential get() {
+        try {
+            if (new File(file).isFile()) {
+                current = load().orElse(current);
+                hasWarned = false;
+            }
+        } catch (CliException e) {
+            if (!hasWarned) {
+                LoggerFactory.getLogger(LedgerCredentials.class)
+                        .warn("Keeping the previous credentials for {}: {}", wanted, e.getMessage());
+            }
+            hasWarned = true;
+        }
+        return current;
+    }
+
+    /** Selects the longest listed URL that is a parent of the wanted one. The variable takes precedence over the file. */
+    private Optional<HttpCredential> load() {
+        TreeMap<String, HttpCredential> listed = new TreeMap<>();
+        add(file.isEmpty() ? "" : read(file), file, listed);
+        add(variable, TEXT_VARIABLE, listed);
+        return listed.descendingMap().entrySet().stream()
+                .filter(entry -> wanted.startsWith(entry.getKey()))
                 .map(Map.Entry::getValue)
                 .findFirst();
     }
@@ -68,38 +97,45 @@ final class LedgerCredentials {
         }
     }
 
-    private void add(String text, String origin) {
+    private static void add(String text, String origin, Map<String, HttpCredential> listed) {
         List<String> lines = text.lines().map(String::strip).toList();
         for (int i = 0; i < lines.size(); i++) {
             String line = lines.get(i);
-            if (!line.isEmpty() && !line.startsWith("#") && !addLine(line)) {
+            if (!line.isEmpty() && !line.startsWith("#") && !addLine(line, listed)) {
                 throw CliException.usage("cannot read the credentials in " + origin + ": line " + (i + 1)
-                        + " must be \"URL basic USER:PASSWORD\" or \"URL bearer TOKEN\", in UTF-8");
+                        + " must be \"URL basic USER:PASSWORD\", \"URL bearer TOKEN\", \"URL?SIGNED_QUERY\" or"
+                        + " \"URL s3 REGION KEY_ID SECRET_KEY [SESSION_TOKEN]\", in UTF-8");
             }
         }
     }
 
-    private boolean addLine(String line) {
+    private static boolean addLine(String line, Map<String, HttpCredential> listed) {
         Matcher parts = LINE.matcher(line);
         if (!parts.matches()) {
             return false;
         }
         try {
-            URI url = new URI(parts.group(1));
+            URI url = new URI(parts.group("url"));
             if (url.getHost() == null || url.getUserInfo() != null) {
                 return false;
             }
-            headers.put(
-                    normalize(url),
-                    parts.group(2) == null
-                            ? "Bearer " + parts.group(3)
-                            : "Basic "
-                                    + Base64.getEncoder()
-                                            .encodeToString(parts.group(2).getBytes(StandardCharsets.UTF_8)));
+            listed.put(normalize(url), credential(parts));
             return true;
         } catch (URISyntaxException e) {
             return false;
         }
+    }
+
+    private static HttpCredential credential(Matcher line) throws URISyntaxException {
+        if (line.group("user") != null) {
+            return new HttpCredential.Basic(line.group("user"), line.group("password"));
+        } else if (line.group("token") != null) {
+            return new HttpCredential.Bearer(line.group("token"));
+        } else if (line.group("region") != null) {
+            String session = Objects.toString(line.group("session"), "");
+            return new S3Credential(line.group("region"), line.group("id"), line.group("key"), session);
+        }
+        return new HttpCredential.SignedQuery(Objects.toString(new URI(line.group()).getRawQuery(), ""));
     }
 
     /** The result has a port and ends with a slash, so a prefix never ends within a host name or a directory name. */

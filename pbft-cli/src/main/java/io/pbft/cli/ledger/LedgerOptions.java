@@ -42,7 +42,7 @@ public final class LedgerOptions {
 
     public static LedgerSource open(String location) {
         try {
-            return LedgerSource.open(location, url -> new LedgerCredentials(System.getenv()).authorization(url));
+            return LedgerSource.open(location, url -> new LedgerCredentials(System.getenv(), url));
         } catch (IllegalArgumentException e) {
             throw CliException.usage("cannot open the ledger: " + e.getMessage(), e);
         }

@@ -40,14 +40,20 @@ public final class Failures implements IExecutionExceptionHandler, IParameterExc
     public int handleParseException(ParameterException error, String[] args) {
         CommandLine command = error.getCommandLine();
         PrintWriter err = command.getErr();
-        err.println("pbft: " + error.getMessage());
+        err.println("pbft: " + withoutQueries("" + error.getMessage()));
         UnmatchedArgumentException.printSuggestions(error, err);
         if (error instanceof UnmatchedArgumentException unmatched && unmatched.isUnknownOption()) {
-            err.println("If " + unmatched.getUnmatched().get(0) + " is data and not an option, write -- before it.");
+            err.println("If " + withoutQueries(unmatched.getUnmatched().get(0))
+                    + " is data and not an option, write -- before it.");
         }
         err.println("Try '" + command.getCommandSpec().qualifiedName() + " --help'.");
         err.flush();
         return Exit.USAGE;
+    }
+
+    /** The query of a signed URL is a secret. */
+    private static String withoutQueries(String text) {
+        return text.replaceAll("(://[^\\s?]*\\?)[^\\s']+", "$1***");
     }
 
     @Override

@@ -72,6 +72,14 @@ class LedgerVerifyCommandTest {
     }
 
     @Test
+    void usageErrorsDoNotQuoteASignedQuery() {
+        String url = "http://127.0.0.1/ledger?sp=r&sig=hunter2";
+        for (String misplaced : List.of(url, "--from=" + url)) {
+            assertThat(verify(misplaced).err()).contains("/ledger?***").doesNotContain("hunter2");
+        }
+    }
+
+    @Test
     void secondAuditChecksOnlyTheNewEntries() throws IOException {
         assertThat(verify("--resume", head).out())
                 .contains("The ledger is valid", "Checked: entries 0 to 1.")

@@ -14,23 +14,24 @@ import java.net.http.HttpConnectTimeoutException;
 import java.net.http.HttpRequest;
 import java.net.http.HttpResponse;
 import java.time.Duration;
+import java.time.Instant;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Deque;
 import java.util.List;
 import java.util.Objects;
-import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 import java.util.function.Function;
+import java.util.function.Supplier;
 import java.util.regex.Pattern;
 import javax.net.ssl.SSLHandshakeException;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Reads a ledger from an observer or a static file server with range requests. It repeats a request after a temporary
+ * Reads a ledger from an observer, a file server or a bucket with range requests. It repeats a request after a temporary
  * error, and bounds the size and the total time of each read. It follows no redirects, so an untrusted copy can direct
  * neither requests nor credentials to a different server. Thread-safe.
  */
@@ -58,7 +59,7 @@ final class HttpLedgerSource implements LedgerSource {
     private static final Pattern OPTIONAL_FILES = Pattern.compile("pruned|ranges|genesis\\.json|heads/.*");
 
     private final URI base;
-    private final Optional<String> authorization;
+    private final Supplier<HttpCredential> credentials;
     private final Duration timeout;
     private final HttpClient client;
 
@@ -70,9 +71,10 @@ final class HttpLedgerSource implements LedgerSource {
     /** Until the server has responded once, a failure to connect means a wrong address, and is not retried. */
     private volatile boolean hasResponded;
 
-    HttpLedgerSource(String url, Function<URI, Optional<String>> authorizations, Duration timeout) {
-        this.base = parse(url.endsWith("/") ? url : url + "/");
-        this.authorization = authorizations.apply(base);
+    HttpLedgerSource(String url, Function<URI, Supplier<HttpCredential>> credentials, Duration timeout) {
+        String query = Objects.toString(parse(url).getRawQuery(), "");
+        this.base = parse(url.replaceFirst("/?([?#].*)?$", "/"));
+        this.credentials = query.isEmpty() ? credentials.apply(base) : () -> new HttpCredential.SignedQuery(query);
         this.timeout = timeout;
         this.client = HttpClient.newBuilder()
                 .version(HttpClient.Version.HTTP_1_1)
@@ -81,14 +83,19 @@ final class HttpLedgerSource implements LedgerSource {
                 .build();
     }
 
-    /** The error does not quote the URL, because it may contain a password. */
+    /** The error does not quote the URL, because it may contain a password or a signature. */
     private static URI parse(String url) {
-        String rule = "a ledger URL needs a host, and cannot have a user name or a query. Supply a password or token in"
-                + " PBFT_LEDGER_CREDENTIALS_FILE";
+        String rule =
+                "a ledger URL must be well-formed, needs a host, and cannot have a user name. Supply a password or"
+                        + " token in PBFT_LEDGER_CREDENTIALS_FILE";
         try {
             URI uri = new URI(url);
-            if (uri.getHost() == null || uri.getUserInfo() != null || uri.getQuery() != null) {
+            if (uri.getHost() == null || uri.getUserInfo() != null) {
                 throw new IllegalArgumentException(rule);
+            } else if (url.matches("(?i).*[?&]x-(amz|goog)-signature=.*")) {
+                throw new IllegalArgumentException(
+                        "a presigned URL covers only one object, but a ledger has many. Supply a"
+                                + " key or token in PBFT_LEDGER_CREDENTIALS_FILE");
             }
             return uri;
         } catch (URISyntaxException e) {
@@ -103,7 +110,10 @@ final class HttpLedgerSource implements LedgerSource {
             waiting.add(read);
         }
         startWaitingReads();
-        return read.result;
+        // Expired credentials also cause status 403, so the file counts as missing only if the head is still readable.
+        return read.result.thenCompose(content -> read.isForbidden
+                ? read(LedgerLayout.HEAD, 0, 1).thenApply(readable -> content)
+                : CompletableFuture.completedFuture(content));
     }
 
     private void startWaitingReads() {
@@ -139,9 +149,16 @@ final class HttpLedgerSource implements LedgerSource {
         private final long offset;
         private final int length;
 
-        /** The start of the range, from responses that broke off. */
+        /** The start of the range, from responses that were short or broke off. */
         private Bytes received = Bytes.EMPTY;
 
+        private String receivedVersion = "";
+
+        /** The position after the range, or after the file if the server has rejected the range. */
+        private long end;
+
+        private HttpCredential credential = HttpCredential.NONE;
+        private boolean isForbidden;
         private int attempts;
         private boolean hasStalled;
         private long deadlineNanos;
@@ -151,10 +168,15 @@ final class HttpLedgerSource implements LedgerSource {
             this.uri = base.resolve(file);
             this.offset = offset;
             this.length = length;
+            this.end = offset + length;
         }
 
         int countedBytes() {
             return Math.max(READ_BYTES_MIN, length);
+        }
+
+        private long position() {
+            return offset + received.size();
         }
 
         void start() {
@@ -169,11 +191,15 @@ final class HttpLedgerSource implements LedgerSource {
 
         private void attempt() {
             attempts++;
-            HttpRequest.Builder request = HttpRequest.newBuilder(uri)
-                    .header("Range", "bytes=" + (offset + received.size()) + "-" + (offset + length - 1))
-                    .header("Cache-Control", "no-cache");
-            authorization.ifPresent(value -> request.header("Authorization", value));
-            RangeResponse response = new RangeResponse(length - received.size());
+            credential = credentials.get();
+            URI address = credential.address(uri);
+            String range = "bytes=" + position() + "-" + (end - 1);
+            HttpRequest.Builder request = HttpRequest.newBuilder(address)
+                    .header("Range", range)
+                    .header("Accept-Encoding", "identity")
+                    .header("Cache-Control", "no-cache, no-transform");
+            credential.headers(address, range, Instant.now()).forEach(request::header);
+            RangeResponse response = new RangeResponse(position(), (int) (end - position()), credential);
             CompletableFuture<HttpResponse<Void>> exchange = client.sendAsync(request.build(), response);
             // The client's own request timeout ends with the headers, so it would not detect a stalled body.
             failOnError(exchange.copy()
@@ -190,22 +216,53 @@ final class HttpLedgerSource implements LedgerSource {
             if (status > 0) {
                 hasResponded = true;
             }
-            if (failure != null && status < 300) {
+            if (response.hasContent() && response.problem().isPresent()) {
+                throw unreadable(response.problem().orElseThrow());
+            } else if (failure != null && status < 300) {
                 onInterruption(response, Objects.requireNonNullElse(failure.getCause(), failure));
-            } else if (status == 200 && response.isWebPage()) {
-                throw unreadable("the server sent a web page, such as a login form, instead of the file");
-            } else if (status == 200 && offset + received.size() > 0) {
-                throw unreadable("the server does not support range requests");
-            } else if (status == 200 || status == 206) {
-                complete(received.isEmpty() ? response.body() : received.concat(response.body()));
-            } else if (status == 404
-                    || status == 416
-                    || (status == 403 && OPTIONAL_FILES.matcher(file).matches())) {
+            } else if (response.hasContent()) {
+                onContent(response);
+            } else if (status == 416 && response.fileSize() > position()) {
+                // The file has just grown, or the server rejects a range that extends beyond the file.
+                end = Math.min(end, response.fileSize());
+                retry(response.describe(), Duration.ZERO);
+            } else if (status == 404 || status == 416) {
                 complete(received);
-            } else if (TEMPORARY_STATUSES.contains(status)) {
-                retry(response.describe(authorization), response.retryAfter());
+            } else if (TEMPORARY_STATUSES.contains(status) || !credential.equals(credentials.get())) {
+                retry(response.describe(), response.retryAfter());
+            } else if (status == 403
+                    && received.isEmpty()
+                    && OPTIONAL_FILES.matcher(file).matches()) {
+                isForbidden = true;
+                complete(received);
             } else {
-                throw unreadable(response.describe(authorization));
+                throw unreadable(response.describe());
+            }
+        }
+
+        private void onContent(RangeResponse response) {
+            // Parts of two heads would look forged. The larger files mostly grow, and change their version with each
+            // entry.
+            if (!received.isEmpty()
+                    && received.size() <= HeadFrames.BYTES_MAX
+                    && !receivedVersion.equals(response.fileVersion())) {
+                received = Bytes.EMPTY;
+                end = offset + length;
+                retry("the file changed between two parts", Duration.ZERO);
+                return;
+            }
+            received = received.isEmpty() ? response.body() : received.concat(response.body());
+            receivedVersion = response.fileVersion();
+            if (position() == end || !response.isPartial()) {
+                complete(received);
+            } else if (response.body().isEmpty()) {
+                retry("the server sent no byte of the requested range", Duration.ZERO);
+            } else if (deadlineNanos - System.nanoTime() <= 0) {
+                throw unreadable("the server sends the file in parts that are too small");
+            } else {
+                // A short part is no failure, so only the deadline limits the number of parts.
+                attempts--;
+                attempt();
             }
         }
 
@@ -213,7 +270,7 @@ final class HttpLedgerSource implements LedgerSource {
             boolean timedOut = cause instanceof TimeoutException;
             String reason = timedOut
                     ? "no complete response within " + timeout.toSeconds() + " s"
-                    : RangeResponse.printable(cause.toString(), authorization);
+                    : response.printable(cause.toString());
             boolean unconnected = cause instanceof ConnectException
                     || cause instanceof HttpConnectTimeoutException
                     || cause instanceof SSLHandshakeException;
@@ -226,7 +283,7 @@ final class HttpLedgerSource implements LedgerSource {
             } else {
                 hasStalled |= timedOut;
             }
-            if (received.size() == length) {
+            if (position() == end) {
                 complete(received);
             } else {
                 retry(reason, Duration.ZERO);

@@ -4,9 +4,9 @@ import io.pbft.crypto.Bytes;
 import java.net.URI;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Function;
+import java.util.function.Supplier;
 
 /** Reads byte ranges of the files in a copy of the ledger. Its data is untrusted. {@code toString} names the copy. */
 @FunctionalInterface
@@ -40,19 +40,22 @@ public interface LedgerSource {
      * @throws IllegalArgumentException if the location is neither
      */
     static LedgerSource open(String location) {
-        return open(location, url -> Optional.empty());
+        return open(location, url -> () -> HttpCredential.NONE);
     }
 
-    /** Like {@link #open(String)}, with a function that returns the header {@code Authorization} for a URL. */
-    static LedgerSource open(String location, Function<URI, Optional<String>> authorizations) {
+    /** Like {@link #open(String)}. Unless the URL has a signed query, each request gets its credential from a supplier. */
+    static LedgerSource open(String location, Function<URI, Supplier<HttpCredential>> credentials) {
         if (location.startsWith("http://") || location.startsWith("https://")) {
-            return new HttpLedgerSource(location, authorizations, HttpLedgerSource.TIMEOUT);
+            return new HttpLedgerSource(location, credentials, HttpLedgerSource.TIMEOUT);
         }
         if (!Files.isDirectory(Path.of(location))) {
-            // A mistyped URL may contain a password.
-            throw new IllegalArgumentException(
-                    location.replaceFirst(":/.*@", "://") + " is neither a directory nor an HTTP URL");
+            throw new IllegalArgumentException(withoutSecrets(location) + " is neither a directory nor an HTTP URL");
         }
         return of(new DiskLedgerFiles(Path.of(location)));
+    }
+
+    /** Removes the query and the password from a URL, which may be mistyped, so that a message can quote it. */
+    static String withoutSecrets(String location) {
+        return location.replaceFirst("(?s)\\?[^@]*(=.*)?$", "").replaceFirst(":/.*@", "://");
     }
 }

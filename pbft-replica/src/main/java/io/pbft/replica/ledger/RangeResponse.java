@@ -8,7 +8,7 @@ import java.time.Duration;
 import java.time.Instant;
 import java.time.format.DateTimeFormatter;
 import java.time.format.DateTimeParseException;
-import java.util.Base64;
+import java.util.Comparator;
 import java.util.List;
 import java.util.Locale;
 import java.util.Objects;
@@ -21,10 +21,16 @@ import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Collects the start of an untrusted HTTP response, and closes the connection if the response is longer. The received
- * part stays available if the response breaks off. Thread-safe.
+ * Collects the requested range from an untrusted HTTP response, which may contain more or less than that range (RFC 9110,
+ * sections 14 and 15.3.7). It closes the connection if the response continues after the range. The received part stays
+ * available if the response breaks off. Thread-safe.
  */
 final class RangeResponse implements HttpResponse.BodyHandler<Void>, HttpResponse.BodySubscriber<Void> {
+    /** The limit for the bytes before the range. A server that ignores ranges sends them again for every read. */
+    private static final int SKIPPED_BYTES_MAX = 16 << 20;
+
+    private static final Pattern CONTENT_RANGE =
+            Pattern.compile("(?i)bytes (?:0*(?<first>[0-9]{1,18})-[0-9]+|\\*)/(?:0*(?<size>[0-9]{1,18})|\\*)");
     private static final int ERROR_BYTES_MAX = 4 << 10;
     private static final int REASON_CHARS_MAX = 300;
     private static final long RETRY_AFTER_SECONDS_MAX = 999_999_999;
@@ -32,19 +38,29 @@ final class RangeResponse implements HttpResponse.BodyHandler<Void>, HttpRespons
     private static final Pattern UNPRINTABLE = Pattern.compile("[\\p{C}\\p{Zl}\\p{Zp}]");
 
     private final CompletableFuture<Void> ended = new CompletableFuture<>();
+    private final long offset;
     private final int length;
+    private final HttpCredential credential;
+    private long bytesToSkip;
     private HttpResponse.@Nullable ResponseInfo info;
     private ByteBuffer received = ByteBuffer.allocate(0);
     private Flow.@Nullable Subscription subscription;
 
-    RangeResponse(int length) {
+    RangeResponse(long offset, int length, HttpCredential credential) {
+        this.offset = offset;
         this.length = length;
+        this.credential = credential;
     }
 
     @Override
     public synchronized HttpResponse.BodySubscriber<Void> apply(HttpResponse.ResponseInfo started) {
         info = started;
-        received = ByteBuffer.allocate(started.statusCode() < 300 ? length : ERROR_BYTES_MAX);
+        if (!hasContent()) {
+            received = ByteBuffer.allocate(ERROR_BYTES_MAX);
+        } else if (problem().isEmpty()) {
+            received = ByteBuffer.allocate(length);
+            bytesToSkip = offset - firstPosition();
+        }
         return this;
     }
 
@@ -64,6 +80,9 @@ final class RangeResponse implements HttpResponse.BodyHandler<Void>, HttpRespons
 
     /** Returns whether the whole part fits. */
     private synchronized boolean add(ByteBuffer part) {
+        int skipped = (int) Math.min(bytesToSkip, part.remaining());
+        bytesToSkip -= skipped;
+        part.position(part.position() + skipped);
         int fitting = Math.min(part.remaining(), received.remaining());
         received.put(part.slice(part.position(), fitting));
         return fitting == part.remaining();
@@ -97,8 +116,51 @@ final class RangeResponse implements HttpResponse.BodyHandler<Void>, HttpRespons
         return info == null ? "" : info.headers().firstValue(name).orElse("");
     }
 
-    boolean isWebPage() {
-        return header("Content-Type").startsWith("text/html");
+    boolean hasContent() {
+        return status() == 200 || status() == 206;
+    }
+
+    /** Returns why the content cannot be used as the requested range. */
+    Optional<String> problem() {
+        String type = header("Content-Type").toLowerCase(Locale.ROOT);
+        if (status() == 200 && type.startsWith("text/html")) {
+            return Optional.of("the server sent a web page, such as a login form, instead of the file");
+        } else if (header("Content-Encoding").matches("(?i).*(gzip|deflate|compress|br|zstd).*")) {
+            return Optional.of("the server sent the file compressed. Store and serve it without Content-Encoding");
+        } else if (type.startsWith("multipart/") || firstPosition() < 0 || firstPosition() > offset) {
+            return Optional.of(
+                    "the server sent a different range than the requested one. Check its proxies and caches");
+        } else if (offset - firstPosition() > SKIPPED_BYTES_MAX) {
+            return Optional.of("the server does not support range requests, which files above 16 MiB need");
+        }
+        return Optional.empty();
+    }
+
+    /** Returns the position in the file at which the content starts, or -1 if the header is invalid. */
+    private long firstPosition() {
+        if (!header("Content-Range").isEmpty()) {
+            return contentRange("first");
+        }
+        return status() == 206 ? offset : 0;
+    }
+
+    /** Returns the size of the file, or -1 if the response does not state it. */
+    long fileSize() {
+        return contentRange("size");
+    }
+
+    /** Returns whether the file may continue after the content of this complete response. */
+    boolean isPartial() {
+        return !header("Content-Range").isEmpty() && (fileSize() < 0 || fileSize() > offset + body().size());
+    }
+
+    private long contentRange(String field) {
+        Matcher range = CONTENT_RANGE.matcher(header("Content-Range"));
+        return range.matches() && range.group(field) != null ? Long.parseLong(range.group(field)) : -1;
+    }
+
+    String fileVersion() {
+        return header("ETag") + header("Last-Modified");
     }
 
     /** Returns the pause that the server requests, or zero. */
@@ -117,37 +179,34 @@ final class RangeResponse implements HttpResponse.BodyHandler<Void>, HttpRespons
         }
     }
 
-    /** Describes an error response to a request with this header {@code Authorization}. */
-    String describe(Optional<String> authorization) {
+    /** Describes an error response. */
+    String describe() {
         int status = status();
         if (status / 100 == 3) {
             // The query of a signed URL is a credential too.
             String target = header("Location").replaceFirst("[?#].*", "").replaceFirst("//[^/]*@", "//");
-            return "HTTP status " + status + ", a redirect to \"" + printable(target, authorization)
+            return "HTTP status " + status + ", a redirect to \"" + printable(target)
                     + "\". Redirects are not followed, so pass the final URL of the ledger";
         }
-        String reason = printable(new String(body().toByteArray(), StandardCharsets.UTF_8), authorization);
-        String credentials = authorization.isPresent()
+        String reason = printable(new String(body().toByteArray(), StandardCharsets.UTF_8));
+        String credentials = !credential.equals(HttpCredential.NONE)
                 ? ". Check the credentials for this URL"
                 : ". If the server needs credentials, list this URL in PBFT_LEDGER_CREDENTIALS_FILE";
         return "HTTP status " + status
                 + (reason.isEmpty() ? "" : ": \"" + reason + "\"")
                 + (status == 401 || status == 403 ? credentials : "")
-                + (status == 403 ? ". A bucket also sends this status for a missing file" : "");
+                + (status == 403
+                        ? ". Without the permission to list it, a bucket also sends this status for a missing file"
+                        : "");
     }
 
     /** Reduces a server's text to one short line without markup, control characters or the credentials that it repeats. */
-    static String printable(String text, Optional<String> authorization) {
-        String line = text;
-        if (authorization.isPresent()) {
-            String token = authorization.get().substring(authorization.get().indexOf(' ') + 1);
-            line = line.replace(token, "***");
-            if (authorization.get().startsWith("Basic ")) {
-                String pair = new String(Base64.getDecoder().decode(token), StandardCharsets.UTF_8);
-                String password = pair.substring(pair.indexOf(':') + 1);
-                line = line.replace(password.isEmpty() ? pair.substring(0, pair.length() - 1) : password, "***");
-            }
-        }
+    String printable(String text) {
+        // The longest secret comes first, because it may contain a shorter one.
+        String line = credential.secrets().stream()
+                .filter(secret -> !secret.isEmpty())
+                .sorted(Comparator.comparingInt(String::length).reversed())
+                .reduce(text, (rest, secret) -> rest.replace(secret, "***"));
         line = MARKUP.matcher(line).replaceAll(" ").replaceAll("\\s+", " ").strip();
         line = line.length() > REASON_CHARS_MAX ? line.substring(0, REASON_CHARS_MAX) + "..." : line;
         return UNPRINTABLE

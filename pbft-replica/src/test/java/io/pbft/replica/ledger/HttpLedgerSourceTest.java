@@ -11,9 +11,7 @@ import java.io.UncheckedIOException;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
 import java.time.Duration;
-import java.util.Base64;
 import java.util.List;
-import java.util.Optional;
 import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.LinkedBlockingQueue;
@@ -26,8 +24,6 @@ import org.junit.jupiter.api.Test;
 
 /** Tests the HTTP source against a local server that misbehaves in a different way for each file. */
 class HttpLedgerSourceTest {
-    private static final String ENCODED_PASSWORD =
-            Base64.getEncoder().encodeToString(Bytes.utf8("auditor:hunter2").toByteArray());
     private static final Bytes LARGE =
             Bytes.utf8(IntStream.range(0, 25_000).boxed().toList().toString());
 
@@ -115,7 +111,7 @@ class HttpLedgerSourceTest {
 
     private HttpLedgerSource source(Duration timeout) {
         String url = "http://127.0.0.1:" + server.getAddress().getPort() + "/ledger";
-        return new HttpLedgerSource(url, base -> Optional.of("Basic " + ENCODED_PASSWORD), timeout);
+        return new HttpLedgerSource(url, base -> () -> new HttpCredential.Basic("auditor", "hunter2"), timeout);
     }
 
     private Bytes read(String file, long offset, int length, Duration timeout) {
@@ -131,7 +127,7 @@ class HttpLedgerSourceTest {
     @Test
     void readsNoMoreThanItRequested() {
         assertThat(read("enormous", 0, 100, HttpLedgerSource.TIMEOUT).size()).isEqualTo(100);
-        assertThatThrownBy(() -> read("enormous", 5, 100, HttpLedgerSource.TIMEOUT))
+        assertThatThrownBy(() -> read("enormous", 1 << 30, 100, HttpLedgerSource.TIMEOUT))
                 .hasMessageContaining("does not support range requests");
     }
 
