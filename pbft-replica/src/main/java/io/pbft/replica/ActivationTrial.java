@@ -22,6 +22,7 @@ import io.pbft.replica.core.Input;
 import io.pbft.replica.core.ResultBudget;
 import io.pbft.replica.core.execution.Execution;
 import io.pbft.replica.core.replicated.Registry;
+import io.pbft.replica.core.replicated.SystemEntry;
 import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
@@ -45,6 +46,7 @@ public final class ActivationTrial {
 
     /** @param era the configuration under which the store's checkpoint was certified */
     public ActivationTrial(ClusterConfig era, StateStore store, StateMachine machine) {
+        SystemEntry.requireKnown(store.systemEntries());
         this.store = store;
         this.settings = new ActiveSettings(store, era.clusterId(), era.era().genesisJars());
         this.runner = new OperationRunner(machine, store, settings, failed -> failure = failed.cause());

@@ -9,13 +9,15 @@ import io.pbft.protocol.BuiltInService;
 import io.pbft.protocol.ClusterSettings;
 import io.pbft.protocol.governance.GrantedClients;
 import io.pbft.protocol.membership.AdminResult;
-import io.pbft.protocol.membership.ClusterIds;
+import io.pbft.protocol.membership.Feature;
+import io.pbft.protocol.membership.FeatureLevel;
 import io.pbft.protocol.membership.LayerChecks;
 import io.pbft.protocol.membership.QuotaChange;
 import io.pbft.protocol.membership.ServiceChange;
 import io.pbft.protocol.membership.SettingsChange;
 import io.pbft.protocol.service.JarVersion;
 import io.pbft.replica.core.replicated.StoredSettings;
+import io.pbft.replica.core.replicated.SystemEntry;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -30,7 +32,7 @@ import org.jspecify.annotations.Nullable;
  * <p>The size is tracked only while there is a limit, because tracking costs a lookup for each write. When a limit is
  * first set, each batch measures a bounded part of the existing state. Until that ends, the size is too low.
  *
- * <p>Only {@link #get}, {@link #jars} and {@link #quotas} are thread-safe.
+ * <p>Only {@link #get}, {@link #jars}, {@link #featureLevel} and {@link #quotas} are thread-safe.
  */
 final class ActiveSettings {
     /** The entries and bytes after which one batch stops measuring. They affect the replicated state. */
@@ -43,7 +45,7 @@ final class ActiveSettings {
 
     private final StateStore store;
     private final StoredSettings initialSettings;
-    private final boolean layerChecksNeedActivation;
+    private final Digest clusterId;
     private final QuotaTable quotas = new QuotaTable();
     private volatile StoredSettings storedSettings;
 
@@ -55,24 +57,31 @@ final class ActiveSettings {
     }
 
     ActiveSettings(StateStore store, Digest clusterId, List<JarVersion> genesisJars) {
+        this(store, clusterId, genesisJars, FeatureLevel.initial(clusterId));
+    }
+
+    ActiveSettings(StateStore store, Digest clusterId, List<JarVersion> genesisJars, int initialLevel) {
         this.store = store;
-        this.initialSettings = new StoredSettings(
-                ClusterSettings.initial(ClusterIds.disabledServices(clusterId)), Bytes.EMPTY, false, genesisJars);
-        this.layerChecksNeedActivation = LayerChecks.needActivation(clusterId);
-        this.storedSettings = store.systemEntry(StoredSettings.KEY)
-                .map(StoredSettings::decode)
-                .orElse(initialSettings);
+        this.clusterId = clusterId;
+        this.initialSettings = StoredSettings.initial(clusterId, genesisJars).withLevelAtLeast(initialLevel);
+        this.storedSettings =
+                store.systemEntry(StoredSettings.KEY).map(this::decode).orElse(initialSettings);
         this.isStored = store.systemEntry(StoredSettings.KEY).isPresent();
         if (isStored) {
             quotas.load(store.systemEntries());
         }
     }
 
+    /** A restored cluster or a successor inherits the entry, but also has the features of the release that created it. */
+    private StoredSettings decode(Bytes value) {
+        return StoredSettings.decode(value).withLevelAtLeast(initialSettings.featureLevel());
+    }
+
     /** Resets the settings after the store has installed a checkpoint. */
     void reload(List<StateView.Entry> system) {
         storedSettings = system.stream()
                 .filter(entry -> entry.key().equals(StoredSettings.KEY))
-                .map(entry -> StoredSettings.decode(entry.value()))
+                .map(entry -> decode(entry.value()))
                 .findFirst()
                 .orElse(initialSettings);
         isStored = system.stream().anyMatch(entry -> entry.key().equals(StoredSettings.KEY));
@@ -85,8 +94,7 @@ final class ActiveSettings {
     }
 
     void setJars(List<JarVersion> jars) {
-        storedSettings = new StoredSettings(
-                get(), storedSettings.nextUnmeasuredKey(), storedSettings.layerChecksActivated(), jars);
+        storedSettings = storedSettings.withJars(jars);
     }
 
     QuotaTable quotas() {
@@ -97,9 +105,10 @@ final class ActiveSettings {
         return storedSettings.settings();
     }
 
-    /** Adds the settings to the system changes of a checkpoint, unless they have never changed and name no jar. */
+    /** Adds the settings to the system changes of a checkpoint, unless the state needs no such entry. */
     Map<Bytes, Optional<Bytes>> addToSystemChanges(Map<Bytes, Optional<Bytes>> systemChanges) {
-        if (!isStored && jars().isEmpty()) {
+        systemChanges.keySet().forEach(this::requireWritable);
+        if (!isStored && jars().isEmpty() && !storedSettings.hasFeatureLevel()) {
             return systemChanges;
         }
         Map<Bytes, Optional<Bytes>> all = new TreeMap<>(systemChanges);
@@ -108,18 +117,23 @@ final class ActiveSettings {
         return all;
     }
 
+    /** Detects a programming error before it creates a state that this release would reject, or an earlier one would misread. */
+    private void requireWritable(Bytes key) {
+        SystemEntry kind = SystemEntry.find(key).orElse(null);
+        if (kind == null || kind.release().generation() > featureLevel()) {
+            throw new IllegalStateException(
+                    "SystemEntry does not declare the key " + key.toHex() + " for feature level " + featureLevel());
+        }
+    }
+
     /** Applies a change that enough administrators have signed. */
     AdminResult.ChangeResult applyChange(SettingsChange change) {
         ClusterSettings old = get();
         if (change.revision() != old.revision()) {
             return new AdminResult.ChangeResult(AdminResult.Verdict.OUTDATED, old.revision());
         }
-        StoredSettings next = new StoredSettings(
-                new ClusterSettings(
-                        old.revision() + 1, change.limitBytes(), old.stateBytes(), old.measuring(), change.disabled()),
-                storedSettings.nextUnmeasuredKey(),
-                storedSettings.layerChecksActivated(),
-                jars());
+        StoredSettings next = storedSettings.withSettings(new ClusterSettings(
+                old.revision() + 1, change.limitBytes(), old.stateBytes(), old.measuring(), change.disabled()));
         storedSettings = old.limitBytes() > 0 && change.limitBytes() > 0 ? next : next.withoutSize();
         isStored = true;
         return new AdminResult.ChangeResult(AdminResult.Verdict.DONE, get().revision());
@@ -180,11 +194,38 @@ final class ActiveSettings {
 
     /** Returns the services to reject behind layers. It is empty until the {@link LayerChecks} are active. */
     Set<BuiltInService> disabledBehindLayers() {
-        return checksLayers() ? get().disabled() : Set.of();
+        return isActive(Feature.LAYER_CHECKS) ? get().disabled() : Set.of();
     }
 
-    private boolean checksLayers() {
-        return !layerChecksNeedActivation || storedSettings.layerChecksActivated();
+    int featureLevel() {
+        return storedSettings.featureLevel();
+    }
+
+    /** Returns whether the layer checks, or a feature of a release after 0.5.0, apply to the next operation. */
+    boolean isActive(Feature feature) {
+        if (feature == Feature.LAYER_CHECKS) {
+            return feature.isInitialIn(clusterId) || storedSettings.layerChecksActivated();
+        }
+        return feature.release().generation() <= featureLevel();
+    }
+
+    /**
+     * Raises the {@link FeatureLevel} or reads it, and returns whether the request did so. At the base level, all other
+     * requests must fail as in release 0.5.0. That includes the query, which needs no approval.
+     */
+    boolean applyLevelChange(ServiceChange change) {
+        if (change.fromVersion() == featureLevel() && change.toVersion() > featureLevel()) {
+            if (change.toVersion() > FeatureLevel.NEWEST) {
+                // An exception would become the result, while upgraded replicas activate the level.
+                throw new Releases.MissingReleaseError(FeatureLevel.describeUnsupported(change.toVersion()));
+            }
+            storedSettings = storedSettings.withLevelAtLeast(change.toVersion());
+        } else if (storedSettings.hasFeatureLevel() && !change.isVersionQuery()) {
+            // This message becomes a replicated result, so it must not change.
+            throw new IllegalStateException("cannot change the feature level from " + change.fromVersion() + " to "
+                    + change.toVersion() + ", because level " + featureLevel() + " is active");
+        }
+        return storedSettings.hasFeatureLevel();
     }
 
     /**
@@ -192,18 +233,18 @@ final class ActiveSettings {
      * activation, all other requests must fail as in release 0.4.0. That includes the query, which needs no approval.
      */
     boolean applyLayerChange(ServiceChange change) {
-        if (checksLayers()) {
-            if (change.toVersion() != 0) {
+        if (isActive(Feature.LAYER_CHECKS)) {
+            if (!change.isVersionQuery()) {
                 throw new IllegalStateException("the latest version of " + LayerChecks.SERVICE + " is already active");
             }
             return true;
         }
         if (change.fromVersion() == LayerChecks.UNCHECKED_VERSION
                 && change.toVersion() == LayerChecks.CHECKED_VERSION) {
-            storedSettings = new StoredSettings(get(), storedSettings.nextUnmeasuredKey(), true, jars());
+            storedSettings = storedSettings.withLayerChecks();
             isStored = true;
         }
-        return checksLayers();
+        return isActive(Feature.LAYER_CHECKS);
     }
 
     /** Fails an operation or query for a disabled service, before any of that service's code runs. */

@@ -1,5 +1,6 @@
 package io.pbft.replica;
 
+import io.pbft.checkpoint.StateView;
 import io.pbft.checkpoint.StorageFailure;
 import io.pbft.checkpoint.StorageFailure.Part;
 import io.pbft.checkpoint.journal.Journal;
@@ -26,6 +27,7 @@ import io.pbft.protocol.message.ViewChange;
 import io.pbft.replica.core.Config;
 import io.pbft.replica.core.Recovered;
 import io.pbft.replica.core.Reservation;
+import io.pbft.replica.core.replicated.SystemEntry;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
@@ -73,6 +75,8 @@ public final class JournalRecovery {
      */
     public static Recovered recover(
             Config config, Journal journal, StateStore store, Verifier verifier, String place, boolean rejoining) {
+        // The journal of a later release could look corrupt, so this check comes first.
+        List<StateView.Entry> system = knownSystemEntries(store);
         JournalRecovery recovery = new JournalRecovery(config, verifier, place);
         List<JournalEntry> entries = journal.load();
         entries.stream()
@@ -94,7 +98,7 @@ public final class JournalRecovery {
                 recovery.reservation,
                 store.durableSeq(),
                 store.durableRoot(),
-                store.systemEntries(),
+                system,
                 rejoining,
                 store.hasCheckpoint(last.seq()));
     }
@@ -118,9 +122,15 @@ public final class JournalRecovery {
                 Reservation.NONE,
                 store.durableSeq(),
                 store.durableRoot(),
-                store.systemEntries(),
+                knownSystemEntries(store),
                 rejoining,
                 store.hasCheckpoint(base.seq()));
+    }
+
+    private static List<StateView.Entry> knownSystemEntries(StateStore store) {
+        List<StateView.Entry> system = store.systemEntries();
+        SystemEntry.requireKnown(system);
+        return system;
     }
 
     /**

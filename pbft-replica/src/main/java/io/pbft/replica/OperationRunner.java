@@ -12,6 +12,7 @@ import io.pbft.protocol.governance.Action;
 import io.pbft.protocol.governance.GrantedClients;
 import io.pbft.protocol.membership.AdminOperation;
 import io.pbft.protocol.membership.AdminResult;
+import io.pbft.protocol.membership.FeatureLevel;
 import io.pbft.protocol.membership.LayerChecks;
 import io.pbft.protocol.membership.ServiceChange;
 import io.pbft.protocol.membership.TimerCancellation;
@@ -230,7 +231,10 @@ final class OperationRunner {
                 // Clients of 0.2.0 may send this during a rolling upgrade; see ServiceChange.query.
                 throw VersionedService.unversionedException();
             }
-            return namesLayerChecks(change.service()) && settings.applyLayerChange(change)
+            if (namesActivation(change, FeatureLevel.SERVICE) && settings.applyLevelChange(change)) {
+                return settings.featureLevel();
+            }
+            return namesActivation(change, LayerChecks.SERVICE) && settings.applyLayerChange(change)
                     ? LayerChecks.CHECKED_VERSION
                     : VersionedService.find(unpinnedServices(), change.service())
                             .activation()
@@ -264,8 +268,8 @@ final class OperationRunner {
         return closeView(view, result);
     }
 
-    private boolean namesLayerChecks(String service) {
-        return service.equals(LayerChecks.SERVICE)
+    private boolean namesActivation(ServiceChange change, String service) {
+        return change.service().equals(service)
                 && stateMachine.versionedServices().stream()
                         .noneMatch(own -> own.name().equals(service));
     }

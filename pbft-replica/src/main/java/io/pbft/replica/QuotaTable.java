@@ -6,6 +6,7 @@ import io.pbft.protocol.ClientQuota;
 import io.pbft.protocol.membership.AdminResult;
 import io.pbft.protocol.wire.WireReader;
 import io.pbft.protocol.wire.WireWriter;
+import io.pbft.replica.core.replicated.SystemEntry;
 import java.util.Comparator;
 import java.util.HashSet;
 import java.util.List;
@@ -22,7 +23,6 @@ import org.jspecify.annotations.Nullable;
  * <p>Only {@link #fullest} is thread-safe.
  */
 final class QuotaTable {
-    private static final Bytes KEY_PREFIX = Bytes.utf8("Q");
 
     private final Map<Integer, ClientQuota> quotas = new ConcurrentHashMap<>();
     private final Set<Integer> changedClients = new HashSet<>();
@@ -32,7 +32,7 @@ final class QuotaTable {
         quotas.clear();
         changedClients.clear();
         for (StateView.Entry entry : system) {
-            if (entry.key().startsWith(KEY_PREFIX)) {
+            if (SystemEntry.QUOTA.matches(entry.key())) {
                 ClientQuota quota = ClientQuota.read(new WireReader(entry.value()));
                 quotas.put(quota.client(), quota);
             }
@@ -43,7 +43,7 @@ final class QuotaTable {
     void drainChanges(Map<Bytes, Optional<Bytes>> changes) {
         for (int client : changedClients) {
             WireWriter key = new WireWriter();
-            key.raw(KEY_PREFIX);
+            key.raw(SystemEntry.QUOTA.key());
             key.u32(client);
             changes.put(key.toBytes(), Optional.ofNullable(get(client)).map(QuotaTable::encode));
         }

@@ -33,6 +33,7 @@ import io.pbft.replica.core.Input;
 import io.pbft.replica.core.Promise;
 import io.pbft.replica.core.ReplicaReport;
 import io.pbft.replica.core.Reservation;
+import io.pbft.replica.core.replicated.SystemEntry;
 import io.pbft.replica.service.MissingJarError;
 import io.pbft.replica.transfer.StateRepair;
 import io.pbft.replica.transfer.StateServer;
@@ -274,12 +275,18 @@ public final class ReplicaDriver {
         return settings.jars();
     }
 
+    /** Returns the feature level as of the last executed operation. Thread-safe. */
+    public int featureLevel() {
+        return settings.featureLevel();
+    }
+
     /** Returns the quotas that are closest to their limits. Thread-safe. */
     public List<ClientQuota> fullestQuotas(int count) {
         return settings.quotas().fullest(count);
     }
 
     private void onStateInstalled(Input.StateInstalled state) {
+        SystemEntry.requireKnown(state.systemEntries());
         settings.reload(state.systemEntries());
         dependencies.listener().onStateInstalled(state.systemEntries());
         dependencies.listener().onVersionsMayHaveChanged();

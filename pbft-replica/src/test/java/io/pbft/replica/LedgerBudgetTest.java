@@ -94,7 +94,7 @@ class LedgerBudgetTest {
     }
 
     private AdminResult budgets() {
-        return operate(new AdminOperation.ReadChangeProof(AdminOperation.ReadChangeProof.LEDGER_BUDGETS));
+        return operate(AdminOperation.ReadChangeProof.LEDGER_BUDGETS);
     }
 
     @Test

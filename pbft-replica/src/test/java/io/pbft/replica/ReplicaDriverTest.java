@@ -38,6 +38,7 @@ import io.pbft.replica.core.Input;
 import io.pbft.replica.core.Promise;
 import io.pbft.replica.core.Reservation;
 import io.pbft.replica.core.ResultBudget;
+import io.pbft.replica.core.replicated.SystemEntry;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
@@ -570,7 +571,7 @@ class ReplicaDriverTest {
         Signed<?> second = signed(new Prepare(0, 1, BATCH.digest(), 2));
         DriverFixture bench = DriverFixture.emitting(
                 DriverFixture.IDLE,
-                new Effect.TakeSnapshot(128, Map.of(Bytes.utf8("time"), Optional.of(Bytes.utf8("9")))),
+                new Effect.TakeSnapshot(128, Map.of(SystemEntry.AGREED_TIME.key(), Optional.of(Bytes.utf8("9")))),
                 new Effect.TruncateJournal(stable),
                 note,
                 new Effect.StoreEvidence(first, second));

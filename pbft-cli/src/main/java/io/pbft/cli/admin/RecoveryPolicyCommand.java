@@ -10,8 +10,8 @@ import io.pbft.cli.support.Json;
 import io.pbft.client.admin.internal.Reconfiguration;
 import io.pbft.protocol.ClusterConfig;
 import io.pbft.protocol.governance.Action;
+import io.pbft.protocol.membership.Feature;
 import io.pbft.protocol.membership.KeyRenewal;
-import io.pbft.protocol.membership.RecoveryAgentIds;
 import io.pbft.protocol.membership.RecoveryPolicy;
 import io.pbft.replica.server.status.HealthReport;
 import io.pbft.replica.server.status.ProbeResult;
@@ -124,11 +124,10 @@ public final class RecoveryPolicyCommand {
                 // An earlier release cannot decode the change. Registered agents prove support.
                 if (!change.currentConfig().era().recovery().isEnabled()) {
                     requireFeatureOnAll(
-                            session, change.currentConfig(), RecoveryAgentIds.FEATURE, "enable proactive recovery");
+                            session, change.currentConfig(), Feature.PROACTIVE_RECOVERY, "enable proactive recovery");
                 }
                 if (pruneHistory) {
-                    requireFeatureOnAll(
-                            session, change.currentConfig(), KeyRenewal.PRUNING_FEATURE, "prune the history");
+                    requireFeatureOnAll(session, change.currentConfig(), Feature.RENEWAL_PRUNING, "prune the history");
                     if (!options.dryRun()) {
                         session.upgradeService(KeyRenewal.PRUNING_SERVICE, 1, 2);
                     }
@@ -198,10 +197,10 @@ public final class RecoveryPolicyCommand {
         }
 
         private static void requireFeatureOnAll(
-                AdminSession session, ClusterConfig cluster, String feature, String action) {
+                AdminSession session, ClusterConfig cluster, Feature feature, String action) {
             for (ProbeResult seen : session.probe(cluster)) {
                 HealthReport health = seen.news();
-                if (health == null || !health.versions().features().contains(feature)) {
+                if (health == null || !feature.isReportedIn(health.versions().features())) {
                     throw CliException.failed("cannot " + action + ", because replica " + seen.id()
                             + (health == null ? " does not respond. Start it" : " runs an earlier release. Upgrade it")
                             + " and retry. Nothing was changed");

@@ -10,7 +10,7 @@ import io.pbft.protocol.ClusterConfig;
 import io.pbft.protocol.governance.Descriptor;
 import io.pbft.protocol.membership.Change.Approval;
 import io.pbft.protocol.membership.ClusterIds;
-import io.pbft.protocol.membership.LayerChecks;
+import io.pbft.protocol.membership.Feature;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
 import java.util.Base64;
@@ -54,7 +54,7 @@ final class Documents {
         return block.decode(file, TextBlock.Kind.GENESIS, json -> {
             ClusterConfig genesis = ClusterConfig.parse("genesis", json.toByteArray(), new Ed25519());
             boolean hasLoweredGeneration =
-                    genesis.era().predecessor().isPresent() && LayerChecks.needActivation(genesis.clusterId());
+                    genesis.era().predecessor().isPresent() && !Feature.LAYER_CHECKS.isInitialIn(genesis.clusterId());
             if (genesis.era().number() > 0
                     || hasLoweredGeneration
                     || !genesis.charter().exists()

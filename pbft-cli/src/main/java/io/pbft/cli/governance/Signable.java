@@ -15,6 +15,9 @@ import io.pbft.protocol.governance.Genesis;
 import io.pbft.protocol.governance.Organization;
 import io.pbft.protocol.governance.Proposal;
 import io.pbft.protocol.membership.Change.Approval;
+import io.pbft.protocol.membership.ClusterIds;
+import io.pbft.protocol.membership.Feature;
+import io.pbft.protocol.membership.FeatureLevel;
 import io.pbft.protocol.membership.LayerChecks;
 import io.pbft.protocol.membership.ParameterValues;
 import io.pbft.protocol.service.JarVersion;
@@ -126,10 +129,15 @@ record Signable(
             text.line("Start with " + jar.describe());
             text.jar(jar);
         }
-        if (LayerChecks.needActivation(genesis.clusterId())) {
+        if (!Feature.LAYER_CHECKS.isInitialIn(genesis.clusterId())) {
             text.warn("The cluster ID is that of release 0.4.0, so bundles and timers can call disabled services."
                     + " Build the genesis with this release, or activate " + LayerChecks.SERVICE + "="
                     + LayerChecks.CHECKED_VERSION + " later.");
+        }
+        if (ClusterIds.generation(genesis.clusterId()) < FeatureLevel.NEWEST) {
+            text.warn("The cluster ID is that of an earlier release, so the newest features may be inactive."
+                    + " Build the genesis with this release, or activate " + FeatureLevel.SERVICE + "="
+                    + FeatureLevel.NEWEST + " later.");
         }
         text.outcome(EraConfig.of(genesis));
         return text;

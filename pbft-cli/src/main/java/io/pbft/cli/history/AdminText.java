@@ -11,7 +11,6 @@ import io.pbft.protocol.governance.Proposal;
 import io.pbft.protocol.membership.AdminOperation;
 import io.pbft.protocol.membership.AdminResult;
 import io.pbft.protocol.membership.Change;
-import io.pbft.protocol.membership.KeyRenewal;
 import io.pbft.protocol.membership.ParameterValues;
 import io.pbft.protocol.membership.Plan;
 import io.pbft.protocol.membership.Registration;
@@ -52,8 +51,7 @@ record AdminText(Supplier<Optional<ClusterConfig>> era, Function<PublicKey, Opti
 
     private static boolean isRead(AdminOperation operation) {
         if (operation instanceof AdminOperation.ActivateService activate) {
-            return activate.change().change().toVersion() == 0
-                    && !activate.change().change().service().equals(KeyRenewal.PRUNING_SERVICE);
+            return activate.change().change().isVersionQuery();
         }
         return operation instanceof AdminOperation.ListRegistrations
                 || operation instanceof AdminOperation.ListRegistrationsAt

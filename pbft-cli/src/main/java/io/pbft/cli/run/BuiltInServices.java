@@ -8,7 +8,7 @@ import io.pbft.guest.GuestService;
 import io.pbft.guest.linux.KernelVersion;
 import io.pbft.guest.wire.GuestRequest;
 import io.pbft.protocol.ClusterConfig;
-import io.pbft.protocol.membership.ClusterIds;
+import io.pbft.protocol.membership.Feature;
 import io.pbft.replica.Operation;
 import io.pbft.replica.Releases;
 import io.pbft.replica.StateMachine;
@@ -42,16 +42,18 @@ public final class BuiltInServices {
      * 2, because it may have been restored from a backup in which that version is active.
      */
     private static Releases guestVersions(ClusterConfig cluster, Function<KernelVersion, StateMachine> guests) {
-        KernelVersion initial = ClusterIds.generation(cluster.clusterId()) >= 2 ? KernelVersion.V3 : KernelVersion.V2;
-        return addedByUpgrade(cluster, 1, GuestRequest.SERVICE, guests.apply(initial))
+        KernelVersion initial = Feature.REVISED_BUILT_IN_SERVICES.isInitialIn(cluster.clusterId())
+                ? KernelVersion.V3
+                : KernelVersion.V2;
+        return addedByUpgrade(cluster, Feature.ETCD_AND_GUESTS, GuestRequest.SERVICE, guests.apply(initial))
                 .with(3, guests.apply(KernelVersion.V3), state -> {});
     }
 
     /** Clusters of generation 2 start at version 3, and {@code pbft restore} activates it in an older backup. */
     private static Releases etcdVersions(ClusterConfig cluster) {
-        return ClusterIds.generation(cluster.clusterId()) >= 2
+        return Feature.REVISED_BUILT_IN_SERVICES.isInitialIn(cluster.clusterId())
                 ? Releases.of(EtcdMachine.SERVICE, 3, new EtcdMachine())
-                : addedByUpgrade(cluster, 1, EtcdMachine.SERVICE, EtcdMachine.version2())
+                : addedByUpgrade(cluster, Feature.ETCD_AND_GUESTS, EtcdMachine.SERVICE, EtcdMachine.version2())
                         .with(3, new EtcdMachine(), state -> {});
     }
 
@@ -61,7 +63,8 @@ public final class BuiltInServices {
      */
     private static Releases treeVersions(ClusterConfig cluster) {
         TreeMachine latest = TreeMachine.version2();
-        TreeMachine initial = ClusterIds.generation(cluster.clusterId()) >= 2 ? latest : new TreeMachine();
+        TreeMachine initial =
+                Feature.REVISED_BUILT_IN_SERVICES.isInitialIn(cluster.clusterId()) ? latest : new TreeMachine();
         return Releases.of(TreeRequest.SERVICE, 1, initial).with(2, latest, state -> {});
     }
 
@@ -70,10 +73,10 @@ public final class BuiltInServices {
      * service did not exist, and version 2 is the service. An older cluster stays at version 1 until an administrator
      * runs {@code pbft upgrade activate --service NAME=2}.
      *
-     * @param generation the first {@link ClusterIds generation} of clusters that start at version 2
+     * @param feature clusters that were created with this feature start at version 2
      */
-    static Releases addedByUpgrade(ClusterConfig cluster, int generation, String name, StateMachine machine) {
-        return ClusterIds.generation(cluster.clusterId()) >= generation
+    static Releases addedByUpgrade(ClusterConfig cluster, Feature feature, String name, StateMachine machine) {
+        return feature.isInitialIn(cluster.clusterId())
                 ? Releases.of(name, 2, machine)
                 : Releases.of(name, 1, new AbsentService()).with(2, machine, state -> {});
     }

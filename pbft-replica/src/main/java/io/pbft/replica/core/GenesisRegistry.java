@@ -7,8 +7,7 @@ import io.pbft.protocol.ClientKeys;
 import io.pbft.protocol.ClusterConfig;
 import io.pbft.protocol.Rights;
 import io.pbft.protocol.governance.EraConfig;
-import io.pbft.protocol.membership.ClusterIds;
-import io.pbft.protocol.membership.KeyRenewal;
+import io.pbft.protocol.membership.Feature;
 import io.pbft.protocol.membership.Registration;
 import java.util.ArrayList;
 import java.util.List;
@@ -80,7 +79,7 @@ public record GenesisRegistry(
                 cluster.replicas().stream()
                         .map(ClusterConfig.ReplicaInfo::publicKey)
                         .toList());
-        boolean prunes = ClusterIds.generation(cluster.clusterId()) >= KeyRenewal.PRUNING_GENERATION;
+        boolean prunes = Feature.RENEWAL_PRUNING.isInitialIn(cluster.clusterId());
         // The charter defines the operators, and only proposals register clients, whatever the file lists.
         boolean chartered = cluster.charter().exists();
         return new GenesisRegistry(

@@ -38,10 +38,19 @@ public sealed interface AdminOperation {
          * Returns {@link AdminResult.LedgerBudgets} if any is set. It is not a separate operation, because release 0.4.0
          * rejects a batch with an unknown one. Without a budget, every release reports that there is no such configuration.
          */
-        public static final long LEDGER_BUDGETS = Long.MAX_VALUE;
+        public static final ReadChangeProof LEDGER_BUDGETS = new ReadChangeProof(Long.MAX_VALUE);
 
-        /** In the same way, this number plus i returns the i-th grant as an {@link AdminResult.GrantEntry}, if it exists. */
-        public static final long FIRST_GRANT = 1L << 62;
+        private static final long FIRST_GRANT = 1L << 62;
+
+        /** Returns the request for one {@link AdminResult.GrantEntry}, which uses this operation for the same reason. */
+        public static ReadChangeProof ofGrant(int index) {
+            return new ReadChangeProof(FIRST_GRANT + index);
+        }
+
+        /** Reverses {@link #ofGrant}. No grant has the index that a different request yields. */
+        public long grantIndex() {
+            return configuration - FIRST_GRANT;
+        }
     }
 
     /** Schedules this plan to follow the current era, and returns {@link AdminResult.ChangeResult}. */

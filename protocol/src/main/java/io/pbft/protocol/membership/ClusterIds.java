@@ -21,10 +21,7 @@ import java.util.Set;
  * of its genesis.
  */
 public final class ClusterIds {
-    /** The generation of release 0.6.0. Generations 1 to 3 are releases 0.3.0 to 0.5.0. */
-    static final int GENERATION = 4;
-
-    private static final int FIRST_CHARTER_GENERATION = 2;
+    static final int GENERATION = Release.CURRENT.generation();
 
     private static final Bytes GENERATION_MARKER = Bytes.utf8("pbftgen");
     private static final Bytes GENESIS_MARKER = Bytes.utf8("pbftorg");
@@ -50,7 +47,7 @@ public final class ClusterIds {
             id[DISABLED_MASK_OFFSET] = (byte) BuiltInService.toMask(disabled);
         }
         GENERATION_MARKER.copyTo(id, RANDOM_BYTES);
-        id[Digest.SIZE - 1] = GENERATION;
+        id[Digest.SIZE - 1] = (byte) GENERATION;
         return Digest.copyOf(id, 0, Digest.SIZE);
     }
 
@@ -58,7 +55,7 @@ public final class ClusterIds {
     public static Digest ofGenesis(Digest genesis) {
         byte[] id = genesis.toBytes().toByteArray();
         GENESIS_MARKER.copyTo(id, RANDOM_BYTES);
-        id[Digest.SIZE - 1] = GENERATION;
+        id[Digest.SIZE - 1] = (byte) GENERATION;
         return Digest.copyOf(id, 0, Digest.SIZE);
     }
 
@@ -69,8 +66,7 @@ public final class ClusterIds {
 
     /** Returns whether the cluster was founded with a charter by this release or an earlier one. */
     public static boolean hasKnownGenesis(Digest clusterId) {
-        int generation = generation(clusterId);
-        return hasGenesis(clusterId) && generation >= FIRST_CHARTER_GENERATION && generation <= GENERATION;
+        return hasGenesis(clusterId) && Feature.CHARTER.isInitialIn(clusterId) && generation(clusterId) <= GENERATION;
     }
 
     /** Returns whether the cluster was founded with the genesis that has this digest, by a release of any generation. */

@@ -17,12 +17,6 @@ public final class KeyRenewal {
     /** A renewal expires this long after the time that it names, so a delayed copy cannot take effect later. */
     public static final long VALID_MILLIS = 60_000;
 
-    /** The feature that a replica reports if it can remove old renewals from the replicated state. */
-    public static final String PRUNING_FEATURE = "renewal-pruning";
-
-    /** The first {@linkplain ClusterIds#generation generation} of clusters that prune renewals without an activation. */
-    public static final int PRUNING_GENERATION = 2;
-
     /** The name in the {@link ServiceChange} that activates pruning in an older cluster. No service can have this name. */
     public static final String PRUNING_SERVICE = "#renewal-pruning";
 

@@ -1,6 +1,5 @@
 package io.pbft.protocol.membership;
 
-import io.pbft.crypto.Digest;
 import java.util.List;
 
 /**
@@ -16,12 +15,5 @@ public final class LayerChecks {
     public static final int CHECKED_VERSION = 2;
     public static final List<Integer> VERSIONS = List.of(UNCHECKED_VERSION, CHECKED_VERSION);
 
-    private static final int FIRST_CHECKED_GENERATION = 3;
-
     private LayerChecks() {}
-
-    /** Returns whether the cluster was created by a release without the checks. */
-    public static boolean needActivation(Digest clusterId) {
-        return ClusterIds.generation(clusterId) < FIRST_CHECKED_GENERATION;
-    }
 }

@@ -10,9 +10,6 @@ public final class RecoveryAgentIds {
     /** The highest client ID of any kind. */
     public static final int LAST_ID = FIRST_ID + Limits.REPLICAS_MAX - 1;
 
-    /** The feature that a replica reports if its build supports proactive recovery. */
-    public static final String FEATURE = "proactive-recovery";
-
     private RecoveryAgentIds() {}
 
     /** Returns the client ID of a replica's agent. */

@@ -32,9 +32,6 @@ public record ReplicaSummary(
         ServiceReport serviceReport) {
     public static final long NO_SETTINGS = -1;
 
-    /** The feature that a replica reports if it can list and cancel timers. */
-    public static final String TIMER_ADMIN_FEATURE = "timer-administration";
-
     private static final byte QUERY_CODE = 64;
     private static final byte REPLY_CODE = 65;
     private static final int HEADER_BYTES = 1 + Long.BYTES;
@@ -94,7 +91,7 @@ public record ReplicaSummary(
                 && !NOT_SERVING_STATES.contains(status.path("state").asText());
         List<String> features = new ArrayList<>();
         reply.path("versions").path("features").forEach(feature -> features.add(feature.asText()));
-        boolean managesTimers = features.contains(TIMER_ADMIN_FEATURE);
+        boolean managesTimers = Feature.TIMER_ADMINISTRATION.isReportedIn(features);
         long settingsRevision = reply.path("settings").path("revision").asLong(NO_SETTINGS);
         return Optional.of(new ReplicaSummary(
                 serving, services(reply.path("versions")), managesTimers, settingsRevision, features, report));

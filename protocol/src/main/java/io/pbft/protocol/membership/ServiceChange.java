@@ -44,6 +44,16 @@ public record ServiceChange(String service, int fromVersion, int toVersion, long
         return new ServiceChange(service, 1, 0, validUntilMillis);
     }
 
+    /** Returns whether this request only reads the active version. */
+    public boolean isVersionQuery() {
+        return toVersion == 0 && !activatesPruning();
+    }
+
+    /** Returns whether this change activates {@link Feature#RENEWAL_PRUNING}, which ignores both versions. */
+    public boolean activatesPruning() {
+        return service.equals(KeyRenewal.PRUNING_SERVICE);
+    }
+
     private byte[] signingPayload(Digest clusterId) {
         return Approvals.signingPayload(SIGNING_DOMAIN, clusterId, this::put);
     }

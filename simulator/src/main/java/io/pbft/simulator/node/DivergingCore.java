@@ -7,6 +7,7 @@ import io.pbft.replica.core.Effect;
 import io.pbft.replica.core.Effects;
 import io.pbft.replica.core.Input;
 import io.pbft.replica.core.WrappedCore;
+import io.pbft.replica.core.replicated.SystemEntry;
 import java.util.Map;
 import java.util.Optional;
 import java.util.TreeMap;
@@ -19,8 +20,10 @@ import java.util.function.BooleanSupplier;
  * results still apply. Not thread-safe.
  */
 final class DivergingCore implements WrappedCore {
-    /** A key among the system entries that the core does not use, and that a service cannot see. */
-    private static final Bytes EXTRA_KEY = Bytes.utf8("~diverged");
+    /** Records that a proposal was dropped. No proposal has this digest and the entry never expires, so it has no effect. */
+    private static final Bytes EXTRA_KEY = SystemEntry.DROPPED_PROPOSAL.key(Bytes.utf8("diverged"));
+
+    private static final Bytes NO_EXPIRY = Bytes.fromHex("7fffffffffffffff");
 
     private final Core core;
     private final StateStore store;
@@ -55,7 +58,7 @@ final class DivergingCore implements WrappedCore {
 
     private static Effect withExtraEntry(Effect.TakeSnapshot snapshot) {
         Map<Bytes, Optional<Bytes>> changes = new TreeMap<>(snapshot.systemChanges());
-        changes.put(EXTRA_KEY, Optional.of(EXTRA_KEY));
+        changes.put(EXTRA_KEY, Optional.of(NO_EXPIRY));
         return new Effect.TakeSnapshot(snapshot.seq(), changes);
     }
 

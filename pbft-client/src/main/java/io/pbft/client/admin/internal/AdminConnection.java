@@ -25,6 +25,7 @@ import io.pbft.protocol.membership.AdminOperation;
 import io.pbft.protocol.membership.AdminResult;
 import io.pbft.protocol.membership.AdminResult.Verdict;
 import io.pbft.protocol.membership.Change;
+import io.pbft.protocol.membership.FeatureLevel;
 import io.pbft.protocol.membership.JarChange;
 import io.pbft.protocol.membership.LayerChecks;
 import io.pbft.protocol.membership.Plan;
@@ -173,7 +174,8 @@ public class AdminConnection implements AutoCloseable {
     }
 
     public List<LedgerBudget> ledgerBudgets() {
-        return readChangeProof(AdminOperation.ReadChangeProof.LEDGER_BUDGETS) instanceof AdminResult.LedgerBudgets found
+        return call(AdminOperation.ReadChangeProof.LEDGER_BUDGETS, AdminResult.class)
+                        instanceof AdminResult.LedgerBudgets found
                 ? found.budgets()
                 : List.of();
     }
@@ -333,9 +335,9 @@ public class AdminConnection implements AutoCloseable {
         try {
             return submitServiceChange(ServiceChange.activeVersionQuery(service, validUntilMillis()));
         } catch (AdminException e) {
-            // Until the layer checks are active, replicas reject this query as release 0.4.0 does.
-            if (service.equals(LayerChecks.SERVICE) && e.getCause() instanceof OperationFailedException) {
-                return LayerChecks.UNCHECKED_VERSION;
+            // Until the first activation, replicas reject this query as earlier releases do.
+            if (FeatureLevel.isActivationName(service) && e.getCause() instanceof OperationFailedException) {
+                return service.equals(FeatureLevel.SERVICE) ? FeatureLevel.BASE : LayerChecks.UNCHECKED_VERSION;
             }
             throw e;
         }

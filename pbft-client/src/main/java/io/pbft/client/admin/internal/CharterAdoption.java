@@ -6,6 +6,7 @@ import io.pbft.protocol.ClusterConfig;
 import io.pbft.protocol.governance.Charter;
 import io.pbft.protocol.governance.Organization;
 import io.pbft.protocol.membership.AdminResult;
+import io.pbft.protocol.membership.Feature;
 import io.pbft.protocol.membership.Plan;
 import io.pbft.protocol.membership.ReplicaSummary;
 import java.util.List;
@@ -59,7 +60,7 @@ public final class CharterAdoption {
         Map<Integer, ReplicaSummary> summaries = connection.replicaSummaries(active);
         List<Integer> unready = active.era().members().ids().stream()
                 .filter(id -> summaries.get(id) == null
-                        || !summaries.get(id).features().contains(Charter.FEATURE))
+                        || !Feature.CHARTER.isReportedIn(summaries.get(id).features()))
                 .toList();
         if (!unready.isEmpty()) {
             throw new AdminException(

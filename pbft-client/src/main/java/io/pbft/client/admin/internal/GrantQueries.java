@@ -13,7 +13,7 @@ import java.util.List;
 public record GrantQueries(AdminConnection connection) {
     public List<GrantStatus> list() {
         List<GrantStatus> grants = new ArrayList<>();
-        while (connection.readChangeProof(AdminOperation.ReadChangeProof.FIRST_GRANT + grants.size())
+        while (connection.call(AdminOperation.ReadChangeProof.ofGrant(grants.size()), AdminResult.class)
                 instanceof AdminResult.GrantEntry entry) {
             grants.add(entry.status());
         }

@@ -12,13 +12,13 @@ import io.pbft.protocol.ClusterConfig;
 import io.pbft.protocol.ClusterConfig.ReplicaInfo;
 import io.pbft.protocol.Quorum;
 import io.pbft.protocol.governance.Action;
-import io.pbft.protocol.governance.Charter;
 import io.pbft.protocol.governance.EraConfig;
 import io.pbft.protocol.governance.Proposal;
 import io.pbft.protocol.membership.AdminOperation;
 import io.pbft.protocol.membership.AdminResult;
 import io.pbft.protocol.membership.AdminResult.Verdict;
 import io.pbft.protocol.membership.Change.Approval;
+import io.pbft.protocol.membership.Feature;
 import io.pbft.protocol.membership.Registration;
 import java.security.SecureRandom;
 import java.time.Duration;
@@ -175,7 +175,7 @@ public final class Proposals {
         }
         List<Integer> unready = new ArrayList<>(active.era().members().ids());
         connection.replicaSummaries(active).forEach((id, summary) -> {
-            if (summary.serving() && summary.features().contains(Charter.EXTENDED_FEATURE)) {
+            if (summary.serving() && Feature.EXTENDED_CHARTER.isReportedIn(summary.features())) {
                 unready.remove(id);
             }
         });

@@ -11,7 +11,7 @@ import io.pbft.protocol.Quorum;
 import io.pbft.protocol.governance.Proposal;
 import io.pbft.protocol.membership.AdminResult;
 import io.pbft.protocol.membership.AdminResult.Verdict;
-import io.pbft.protocol.membership.ClusterIds;
+import io.pbft.protocol.membership.Feature;
 import io.pbft.protocol.membership.Plan;
 import io.pbft.protocol.membership.RecoveryPolicy;
 import io.pbft.protocol.membership.ReplicaSummary;
@@ -365,7 +365,7 @@ public final class Reconfiguration {
      */
     static boolean hasUnagreedFeature(ClusterConfig local, Optional<Plan> agreed) {
         return needsUpgradedReplicas(local.parameters())
-                && ClusterIds.generation(local.clusterId()) < SettingsChanges.FIRST_SETTINGS_GENERATION
+                && !Feature.SETTINGS.isInitialIn(local.clusterId())
                 && agreed.filter(plan -> needsUpgradedReplicas(plan.parameters()))
                         .isEmpty();
     }

@@ -4,7 +4,7 @@ import io.pbft.client.admin.AdminException;
 import io.pbft.client.admin.AdminException.Reason;
 import io.pbft.protocol.ClusterConfig;
 import io.pbft.protocol.ClusterConfig.ReplicaInfo;
-import io.pbft.protocol.membership.LayerChecks;
+import io.pbft.protocol.membership.FeatureLevel;
 import io.pbft.protocol.membership.ReplicaSummary;
 import io.pbft.protocol.membership.ServiceChange;
 import io.pbft.protocol.membership.ServiceReport;
@@ -87,7 +87,10 @@ public final class ServiceActivation {
             }
             List<Integer> installed = summary.services().get(service);
             if (installed == null) {
-                problems.add(name + " has " + describe(summary.services()));
+                problems.add(name
+                        + (service.equals(FeatureLevel.SERVICE)
+                                ? " runs a release before 0.6.0"
+                                : " has " + describe(summary.services())));
             } else {
                 IntStream.rangeClosed(after + 1, last)
                         .filter(version -> !installed.contains(version))
@@ -117,7 +120,7 @@ public final class ServiceActivation {
 
     private static String describe(Map<String, List<Integer>> services) {
         String text = services.entrySet().stream()
-                .filter(entry -> !entry.getKey().equals(LayerChecks.SERVICE))
+                .filter(entry -> !FeatureLevel.isActivationName(entry.getKey()))
                 .map(entry -> entry.getKey() + " " + entry.getValue())
                 .collect(Collectors.joining(", "));
         return text.isEmpty() ? "no versioned service" : text;

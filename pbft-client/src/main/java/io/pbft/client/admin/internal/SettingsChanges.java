@@ -8,7 +8,7 @@ import io.pbft.protocol.ClusterConfig;
 import io.pbft.protocol.ClusterSettings;
 import io.pbft.protocol.membership.AdminOperation;
 import io.pbft.protocol.membership.AdminResult;
-import io.pbft.protocol.membership.ClusterIds;
+import io.pbft.protocol.membership.Feature;
 import io.pbft.protocol.membership.QuotaChange;
 import io.pbft.protocol.membership.ReplicaSummary;
 import io.pbft.protocol.membership.SettingsChange;
@@ -26,8 +26,6 @@ import java.util.Set;
  * or faulty replica cannot prevent administrators from raising the limit.
  */
 public final class SettingsChanges {
-    /** The first generation of clusters that have never run a release without settings. */
-    static final int FIRST_SETTINGS_GENERATION = 2;
 
     private final AdminConnection connection;
 
@@ -37,7 +35,7 @@ public final class SettingsChanges {
     public SettingsChanges(AdminConnection connection) {
         this.connection = connection;
         if (connection.cluster().charter().exists()
-                || ClusterIds.generation(connection.cluster().clusterId()) >= FIRST_SETTINGS_GENERATION) {
+                || Feature.SETTINGS.isInitialIn(connection.cluster().clusterId())) {
             this.possiblyOutdatedReplicas = List.of();
         } else {
             ClusterConfig active = connection.activeConfig(connection.eraStatus());

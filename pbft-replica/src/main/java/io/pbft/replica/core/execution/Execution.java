@@ -21,6 +21,7 @@ import io.pbft.replica.core.ReplyTree;
 import io.pbft.replica.core.ResultBudget;
 import io.pbft.replica.core.replicated.AdminOutcome;
 import io.pbft.replica.core.replicated.ClientTable;
+import io.pbft.replica.core.replicated.SystemEntry;
 import io.pbft.replica.core.state.DivergenceRecovery;
 import io.pbft.replica.core.state.ReplicaState;
 import io.pbft.replica.core.state.Slot;
@@ -44,8 +45,6 @@ public final class Execution {
 
     /** The size of a page of registrations without its entries. */
     private static final int REGISTRATION_PAGE_HEADER_BYTES = 32;
-
-    static final Bytes AGREED_TIME_KEY = Bytes.utf8("T");
 
     /** The batch that is currently executing, as it was ordered and as the ledger records it. */
     private record RunningBatch(
@@ -348,7 +347,7 @@ public final class Execution {
         if (state.parameters.hasLedger()) {
             ledger.drainChanges(seq, changes);
         }
-        changes.put(AGREED_TIME_KEY, Optional.of(ClientTable.encodeLongs(state.agreedTimeMillis())));
+        changes.put(SystemEntry.AGREED_TIME.key(), Optional.of(ClientTable.encodeLongs(state.agreedTimeMillis())));
         throttle.onCheckpointStarted(seq);
         out.add(new Effect.TakeSnapshot(seq, changes));
     }
@@ -389,7 +388,7 @@ public final class Execution {
     /** Returns the agreed time in the system entries of a state, or 0 if it is absent. */
     public static long agreedTimeMillis(List<StateView.Entry> system) {
         for (StateView.Entry entry : system) {
-            if (entry.key().equals(AGREED_TIME_KEY)) {
+            if (SystemEntry.AGREED_TIME.matches(entry.key())) {
                 return entry.value().asReadOnlyBuffer().getLong();
             }
         }

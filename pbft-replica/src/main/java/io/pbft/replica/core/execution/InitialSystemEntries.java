@@ -7,6 +7,7 @@ import io.pbft.replica.core.Config;
 import io.pbft.replica.core.ExecutionParameters;
 import io.pbft.replica.core.GenesisRegistry;
 import io.pbft.replica.core.replicated.Registry;
+import io.pbft.replica.core.replicated.SystemEntry;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -27,7 +28,7 @@ public final class InitialSystemEntries {
         ProtocolParameters any = ProtocolParameters.DEFAULT;
         Config config = new Config(0, new Quorum(4), 0, any, List.of(ExecutionParameters.of(0, 0, any)), founders);
         new Registry(config).drainChanges(founders.activeAfterSeq() + 1, entries);
-        entries.put(Execution.AGREED_TIME_KEY, Optional.of(agreedTime));
+        entries.put(SystemEntry.AGREED_TIME.key(), Optional.of(agreedTime));
         return entries;
     }
 
@@ -36,6 +37,6 @@ public final class InitialSystemEntries {
      * epoch).
      */
     public static boolean isAgreedTimeKey(Bytes key) {
-        return key.equals(Execution.AGREED_TIME_KEY);
+        return SystemEntry.AGREED_TIME.matches(key);
     }
 }

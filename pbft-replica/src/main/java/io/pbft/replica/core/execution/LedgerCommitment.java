@@ -11,6 +11,7 @@ import io.pbft.replica.core.Effect;
 import io.pbft.replica.core.Effects;
 import io.pbft.replica.core.InvariantViolation;
 import io.pbft.replica.core.ReplyTree;
+import io.pbft.replica.core.replicated.SystemEntry;
 import io.pbft.replica.core.state.ReplicaState;
 import java.util.List;
 import java.util.Map;
@@ -22,8 +23,6 @@ import java.util.TreeMap;
  * is part of the replicated state. It is used only in an era with a ledger. Not thread-safe.
  */
 public final class LedgerCommitment {
-    /** The key of the system entry with the {@link LedgerFrontier}. */
-    public static final Bytes KEY = Bytes.utf8("L");
 
     /** How long an entry may stay uncertified before the replica requests a checkpoint. */
     static final int UNCERTIFIED_MILLIS_MAX = 5_000;
@@ -50,7 +49,7 @@ public final class LedgerCommitment {
     /** Returns the frontier in the system entries of a state. It is empty if the ledger has not started. */
     public static LedgerFrontier frontier(List<StateView.Entry> system) {
         return system.stream()
-                .filter(entry -> entry.key().equals(KEY))
+                .filter(entry -> SystemEntry.LEDGER_FRONTIER.matches(entry.key()))
                 .map(entry -> LedgerFrontier.decode(entry.value()))
                 .findFirst()
                 .orElse(LedgerFrontier.EMPTY);
@@ -72,7 +71,7 @@ public final class LedgerCommitment {
 
     /** Adds the frontier to the system changes of the checkpoint at {@code seq}. */
     void drainChanges(long seq, Map<Bytes, Optional<Bytes>> changes) {
-        changes.put(KEY, Optional.of(frontier.encode()));
+        changes.put(SystemEntry.LEDGER_FRONTIER.key(), Optional.of(frontier.encode()));
         headsBySeq.headMap(state.lowWaterMark()).clear();
         headsBySeq.put(seq, frontier.head());
     }

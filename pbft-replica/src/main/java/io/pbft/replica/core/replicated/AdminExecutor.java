@@ -5,7 +5,6 @@ import io.pbft.protocol.MalformedMessage;
 import io.pbft.protocol.governance.Charter;
 import io.pbft.protocol.membership.AdminOperation;
 import io.pbft.protocol.membership.AdminResult;
-import io.pbft.protocol.membership.KeyRenewal;
 import io.pbft.protocol.membership.LearnerIds;
 import io.pbft.protocol.membership.Plan;
 import io.pbft.protocol.membership.RecoveryAgentIds;
@@ -118,7 +117,7 @@ final class AdminExecutor {
             return result(verdict);
         }
         if (operation instanceof AdminOperation.ReadChangeProof read
-                && read.configuration() == AdminOperation.ReadChangeProof.LEDGER_BUDGETS
+                && read.equals(AdminOperation.ReadChangeProof.LEDGER_BUDGETS)
                 && clients.ledgerBudgets.isActive()) {
             return new AdminResult.LedgerBudgets(clients.ledgerBudgets.list(timeMillis));
         }
@@ -140,11 +139,11 @@ final class AdminExecutor {
         if (operation instanceof AdminOperation.ReadEraStatus) {
             return reconfiguration.eraStatus();
         }
-        long number = ((AdminOperation.ReadChangeProof) operation).configuration();
+        AdminOperation.ReadChangeProof read = (AdminOperation.ReadChangeProof) operation;
         return clients.grants()
-                .at(number - AdminOperation.ReadChangeProof.FIRST_GRANT)
+                .at(read.grantIndex())
                 .<AdminResult>map(AdminResult.GrantEntry::new)
-                .orElseGet(() -> history.proofOfChange(number));
+                .orElseGet(() -> history.proofOfChange(read.configuration()));
     }
 
     /** Returns the registrations from an ID on. The operators of a charter take the place of the administrators. */
@@ -195,7 +194,7 @@ final class AdminExecutor {
 
     private static boolean activatesPruning(AdminOperation adminOperation) {
         return adminOperation instanceof AdminOperation.ActivateService serve
-                && serve.change().change().service().equals(KeyRenewal.PRUNING_SERVICE);
+                && serve.change().change().activatesPruning();
     }
 
     private void adoptPlan(long seq, Plan.Approved plan, Bytes operation) {

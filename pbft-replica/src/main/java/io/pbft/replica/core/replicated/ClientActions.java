@@ -30,7 +30,7 @@ final class ClientActions {
     private final ReconfigurationState reconfiguration;
 
     /** The quotas that the driver has yet to apply, by client ID. */
-    private final StoredNumbers pendingQuotas = new StoredNumbers("Y");
+    private final StoredNumbers pendingQuotas = new StoredNumbers(SystemEntry.PENDING_QUOTA);
 
     private final Grants grants = new Grants();
     private final List<Integer> changedKeys = new ArrayList<>();

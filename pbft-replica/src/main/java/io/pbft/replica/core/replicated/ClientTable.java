@@ -61,10 +61,6 @@ public final class ClientTable {
     /** No client takes this long to collect an available result. */
     static final long SESSION_LONG_IDLE_MILLIS = 60_000;
 
-    static final byte EPOCH_FLOOR_PREFIX = 'F';
-    private static final byte SESSION_PREFIX = 'S';
-    private static final byte REPLY_PREFIX = 'R';
-
     /** The cached reply to an executed operation. */
     public record CachedReply(long seq, long timeMillis, Digest operationDigest, Outcome outcome, Bytes result) {}
 
@@ -513,19 +509,17 @@ public final class ClientTable {
         evictedSessions.clear();
         clientsWithRaisedFloor.clear();
         for (StateView.Entry entry : entries) {
-            ByteBuffer key = entry.key().asReadOnlyBuffer();
+            // The prefixes of this table have one byte.
+            ByteBuffer key = entry.key().asReadOnlyBuffer().position(1);
             ByteBuffer value = entry.value().asReadOnlyBuffer();
-            byte kind = key.get();
-            if (kind == EPOCH_FLOOR_PREFIX
-                    && !entry.key().equals(StoredSettings.KEY)
-                    && !entry.key().equals(ProposalExecutor.EXTENDED_CHARTER_KEY)) {
+            if (SystemEntry.EPOCH_FLOOR.matches(entry.key())) {
                 sessionsOf(key.getInt()).epochFloor = value.getLong();
-            } else if (kind == SESSION_PREFIX) {
+            } else if (SystemEntry.SESSION.matches(entry.key())) {
                 Session session = getOrCreateSession(key.getInt(), key.getLong());
                 session.lowWaterMark = value.getLong();
                 session.lastUsedSeq = value.getLong();
                 session.lastUsedMillis = value.getLong();
-            } else if (kind == REPLY_PREFIX) {
+            } else if (SystemEntry.REPLY.matches(entry.key())) {
                 int client = key.getInt();
                 Session session = getOrCreateSession(client, key.getLong());
                 long number = key.getLong();
@@ -547,21 +541,16 @@ public final class ClientTable {
     }
 
     private static Bytes epochFloorKey(int client) {
-        return Bytes.wrap(
-                ByteBuffer.allocate(5).put(EPOCH_FLOOR_PREFIX).putInt(client).array());
+        return SystemEntry.EPOCH_FLOOR.key(ByteBuffer.allocate(4).putInt(client).array());
     }
 
     private static Bytes sessionKey(int client, long epoch) {
-        return Bytes.wrap(ByteBuffer.allocate(13)
-                .put(SESSION_PREFIX)
-                .putInt(client)
-                .putLong(epoch)
-                .array());
+        return SystemEntry.SESSION.key(
+                ByteBuffer.allocate(12).putInt(client).putLong(epoch).array());
     }
 
     private static Bytes replyKey(int client, long epoch, long number) {
-        return Bytes.wrap(ByteBuffer.allocate(21)
-                .put(REPLY_PREFIX)
+        return SystemEntry.REPLY.key(ByteBuffer.allocate(20)
                 .putInt(client)
                 .putLong(epoch)
                 .putLong(number)

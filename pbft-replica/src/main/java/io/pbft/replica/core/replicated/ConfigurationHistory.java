@@ -21,8 +21,6 @@ import org.jspecify.annotations.Nullable;
 
 /** Numbers the configurations, and stores the signed change or plan that created each of them. Not thread-safe. */
 final class ConfigurationHistory {
-    private static final byte CURRENT_NUMBER_KEY = 'N';
-    private static final byte HISTORY_PREFIX = 'H';
 
     private final TreeMap<Long, Bytes> operationByConfiguration = new TreeMap<>();
 
@@ -146,7 +144,7 @@ final class ConfigurationHistory {
     /** @param needed the number of administrators that must sign a change, which is stored in the same entry */
     void putCurrentNumber(int needed, Map<Bytes, Optional<Bytes>> changes) {
         changes.put(
-                Bytes.wrap(new byte[] {CURRENT_NUMBER_KEY}),
+                SystemEntry.CONFIGURATION_NUMBER.key(),
                 Optional.of(Bytes.wrap(ByteBuffer.allocate(Long.BYTES + Integer.BYTES)
                         .putLong(currentNumber)
                         .putInt(needed)
@@ -161,10 +159,7 @@ final class ConfigurationHistory {
     }
 
     static Bytes historyKey(long number) {
-        return Bytes.wrap(ByteBuffer.allocate(1 + Long.BYTES)
-                .put(HISTORY_PREFIX)
-                .putLong(number)
-                .array());
+        return SystemEntry.CONFIGURATION_CHANGE.key(ClientTable.encodeLongs(number));
     }
 
     /**
@@ -180,13 +175,11 @@ final class ConfigurationHistory {
         currentNumber = 0;
         boolean found = false;
         for (StateView.Entry entry : entries) {
-            ByteBuffer key = entry.key().asReadOnlyBuffer();
-            byte kind = key.get();
-            if (kind == CURRENT_NUMBER_KEY) {
+            if (SystemEntry.CONFIGURATION_NUMBER.matches(entry.key())) {
                 found = true;
                 currentNumber = entry.value().asReadOnlyBuffer().getLong();
-            } else if (kind == HISTORY_PREFIX) {
-                long configuration = key.getLong();
+            } else if (SystemEntry.CONFIGURATION_CHANGE.matches(entry.key())) {
+                long configuration = entry.key().getLong(1);
                 operationByConfiguration.put(configuration, entry.value());
                 AdminOperation operation = AdminOperation.decode(entry.value());
                 if (operation instanceof AdminOperation.ChangeRegistration make) {

@@ -31,8 +31,6 @@ import java.util.TreeSet;
  * <p>If the execution parameters disable events, the state contains neither key. Not thread-safe.
  */
 public final class EventLog {
-    private static final byte BLOCK_PREFIX = 'E';
-    private static final Bytes EVICTED_SEQ_KEY = Bytes.utf8("G");
 
     /** The maximum size of one part, which leaves room for its key within the size limit of a state entry. */
     private static final int PART_BYTES_MAX = 240 << 10;
@@ -215,7 +213,7 @@ public final class EventLog {
         changedBlocks.clear();
         if (evictedSeqChanged) {
             changes.put(
-                    EVICTED_SEQ_KEY,
+                    SystemEntry.EVICTED_EVENTS.key(),
                     lastEvictedSeq == DISABLED_SEQ
                             ? Optional.empty()
                             : Optional.of(ClientTable.encodeLongs(lastEvictedSeq)));
@@ -268,8 +266,7 @@ public final class EventLog {
     }
 
     private static Bytes blockPartKey(long start, int part) {
-        return Bytes.wrap(ByteBuffer.allocate(1 + Long.BYTES + Short.BYTES)
-                .put(BLOCK_PREFIX)
+        return SystemEntry.EVENT_BLOCK.key(ByteBuffer.allocate(Long.BYTES + Short.BYTES)
                 .putLong(start)
                 .putShort((short) part)
                 .array());
@@ -291,7 +288,7 @@ public final class EventLog {
         encodedBatches.removeBefore(encodedBatches.endPosition());
         long from = encodedBatches.endPosition();
         for (StateView.Entry entry : sortedLogEntries(entries)) {
-            if (entry.key().equals(EVICTED_SEQ_KEY)) {
+            if (SystemEntry.EVICTED_EVENTS.matches(entry.key())) {
                 lastEvictedSeq = entry.value().asReadOnlyBuffer().getLong();
             } else {
                 long start = entry.key().asReadOnlyBuffer().getLong(1);
@@ -320,7 +317,7 @@ public final class EventLog {
     private static List<StateView.Entry> sortedLogEntries(List<StateView.Entry> entries) {
         return entries.stream()
                 .filter(entry ->
-                        entry.key().get(0) == BLOCK_PREFIX || entry.key().equals(EVICTED_SEQ_KEY))
+                        SystemEntry.EVENT_BLOCK.matches(entry.key()) || SystemEntry.EVICTED_EVENTS.matches(entry.key()))
                 .sorted(Comparator.comparing(StateView.Entry::key))
                 .toList();
     }

@@ -28,10 +28,9 @@ import org.jspecify.annotations.Nullable;
  * </pre>
  */
 final class Grants {
-    private static final Bytes PREFIX = Bytes.utf8("OG");
 
     private final TreeMap<String, GrantStatus> byOrganization = new TreeMap<>();
-    private final StoredNumbers quotaClients = new StoredNumbers("OC");
+    private final StoredNumbers quotaClients = new StoredNumbers(SystemEntry.SHARED_QUOTA);
     private final TreeSet<String> changedOrganizations = new TreeSet<>();
     private @Nullable GrantedClients snapshot;
 
@@ -107,7 +106,7 @@ final class Grants {
 
     void drainChanges(Map<Bytes, Optional<Bytes>> changes) {
         changedOrganizations.forEach(
-                name -> changes.put(PREFIX.concat(Bytes.utf8(name)), of(name).map(GrantStatus::encode)));
+                name -> changes.put(SystemEntry.GRANT.key(Bytes.utf8(name)), of(name).map(GrantStatus::encode)));
         changedOrganizations.clear();
         quotaClients.drainChanges(changes);
     }
@@ -115,7 +114,7 @@ final class Grants {
     void load(List<StateView.Entry> entries) {
         removeIf(any -> true);
         entries.stream()
-                .filter(entry -> entry.key().startsWith(PREFIX))
+                .filter(entry -> SystemEntry.GRANT.matches(entry.key()))
                 .forEach(entry -> put(GrantStatus.read(new WireReader(entry.value()))));
         changedOrganizations.clear();
         quotaClients.load(entries);

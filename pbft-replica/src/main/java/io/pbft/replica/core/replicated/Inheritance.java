@@ -5,12 +5,10 @@ import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Digest;
 import io.pbft.crypto.PublicKey;
 import io.pbft.protocol.ClusterConfig;
-import io.pbft.protocol.ClusterSettings;
 import io.pbft.protocol.governance.Charter;
 import io.pbft.protocol.governance.EraConfig;
 import io.pbft.protocol.governance.Genesis;
 import io.pbft.protocol.governance.Organization;
-import io.pbft.protocol.membership.ClusterIds;
 import io.pbft.protocol.membership.Registration;
 import io.pbft.replica.core.Config;
 import io.pbft.replica.core.ExecutionParameters;
@@ -26,18 +24,11 @@ import java.util.TreeMap;
 
 /**
  * Derives the system entries with which a successor starts from those in a backup. An organization that does not
- * continue is treated as expelled. Sessions, events, proposals, plans and the ledger belong to the old cluster and are
- * dropped.
+ * continue is treated as expelled. {@link SystemEntry} declares which entries are copied, derived or dropped.
  *
  * <p>A genesis names the resulting root and auditors derive it again, so the result for a given backup must never change.
  */
 public final class Inheritance {
-    /** The prefixes of the entries that are copied unchanged: the agreed time, and set, pending and shared quotas. */
-    private static final List<String> COPIED_PREFIXES = List.of("T", "Q", "Y", "OC");
-
-    /** The prefixes of the entries that are copied if the organization in their key continues: grants and budgets. */
-    private static final List<String> ORGANIZATION_PREFIXES = List.of("OG", "U");
-
     private final Map<Bytes, Optional<Bytes>> entries = new TreeMap<>();
     private final Registry registry;
     private final EraConfig lastConfig;
@@ -51,6 +42,7 @@ public final class Inheritance {
      * @throws IllegalArgumentException if these founders may not continue the cluster
      */
     public Inheritance(ClusterConfig cluster, List<StateView.Entry> system, EraConfig founders) {
+        SystemEntry.requireKnown(system);
         // An adopted plan counts before its era starts, because an expelled organization must not approve anything.
         Optional<EraConfig> adopted = ReconfigurationState.storedPlans(system, 1).stream()
                 .map(plan -> EraConfig.of(plan.plan()))
@@ -77,8 +69,7 @@ public final class Inheritance {
     }
 
     private void copyEntries(Digest clusterId, List<StateView.Entry> system) {
-        StoredSettings settings = new StoredSettings(
-                ClusterSettings.initial(ClusterIds.disabledServices(clusterId)), Bytes.EMPTY, false, List.of());
+        StoredSettings settings = StoredSettings.initial(clusterId, List.of());
         for (StateView.Entry entry : system) {
             if (entry.key().equals(StoredSettings.KEY)) {
                 settings = StoredSettings.decode(entry.value());
@@ -91,13 +82,12 @@ public final class Inheritance {
     }
 
     private boolean isCopied(Bytes key) {
-        for (String prefix : ORGANIZATION_PREFIXES) {
-            if (key.startsWith(Bytes.utf8(prefix))) {
-                return stays(key.slice(prefix.length(), key.size()).toUtf8());
-            }
-        }
-        return COPIED_PREFIXES.stream().map(Bytes::utf8).anyMatch(key::startsWith)
-                || key.equals(ProposalExecutor.EXTENDED_CHARTER_KEY);
+        SystemEntry kind = SystemEntry.of(key);
+        return switch (kind.successor()) {
+            case COPIED, COPIED_ALSO_BY_RESTORE -> true;
+            case COPIED_IF_ORGANIZATION_CONTINUES -> stays(kind.suffix(key).toUtf8());
+            case DERIVED, DROPPED -> false;
+        };
     }
 
     /** The empty name stands for the consortium as a whole. */
@@ -124,7 +114,7 @@ public final class Inheritance {
     private void inheritExpulsions() {
         Map<String, Integer> counts = new TreeMap<>(registry.reconfiguration().expulsionCounts());
         leaving().forEach(name -> counts.merge(name, 1, Integer::sum));
-        StoredNumbers stored = new StoredNumbers("I");
+        StoredNumbers stored = new StoredNumbers(SystemEntry.INHERITED_EXPULSIONS);
         counts.forEach((name, count) -> stored.put(Bytes.utf8(name), count));
         stored.drainChanges(entries);
     }
@@ -155,7 +145,7 @@ public final class Inheritance {
         registry.registrations().all().stream()
                 .filter(client -> !client.isAdministrator())
                 .forEach(client -> used.remove(client.key().encoded()));
-        StoredNumbers stored = new StoredNumbers("Z");
+        StoredNumbers stored = new StoredNumbers(SystemEntry.RESERVED_KEY);
         used.forEach(key -> stored.put(key, 0));
         stored.drainChanges(entries);
     }

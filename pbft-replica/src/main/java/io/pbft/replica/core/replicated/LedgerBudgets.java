@@ -36,8 +36,8 @@ public final class LedgerBudgets {
 
     private final Registrations registrations;
     private final ReconfigurationState reconfiguration;
-    private final StoredNumbers budgets = new StoredNumbers("U");
-    private final StoredNumbers refilledMicros = new StoredNumbers("V");
+    private final StoredNumbers budgets = new StoredNumbers(SystemEntry.LEDGER_BUDGET);
+    private final StoredNumbers refilledMicros = new StoredNumbers(SystemEntry.LEDGER_BUDGET_USAGE);
 
     LedgerBudgets(Registrations registrations, ReconfigurationState reconfiguration) {
         this.registrations = registrations;

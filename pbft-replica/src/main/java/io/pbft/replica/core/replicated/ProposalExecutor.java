@@ -23,11 +23,6 @@ import org.jspecify.annotations.Nullable;
 
 /** Executes proposals in a cluster with a charter. See docs/explanation/governance.md for the rules. Not thread-safe. */
 final class ProposalExecutor {
-    /**
-     * The key of an empty entry that exists once a proposal has needed an extended charter. Release 0.4.0 would fetch such a
-     * state and ignore the new entries. It cannot parse this truncated key of the client table, so it halts instead.
-     */
-    static final Bytes EXTENDED_CHARTER_KEY = Bytes.wrap(new byte[] {ClientTable.EPOCH_FLOOR_PREFIX, 5});
 
     private final Digest clusterId;
     private final Registrations registrations;
@@ -36,10 +31,10 @@ final class ProposalExecutor {
     private final ClientActions clients;
 
     /** The expiry of each accepted proposal, by digest. After that time, the expiry alone prevents a replay. */
-    private final StoredNumbers accepted = new StoredNumbers("X");
+    private final StoredNumbers accepted = new StoredNumbers(SystemEntry.ACCEPTED_PROPOSAL);
 
     /** The expiry of each accepted proposal that was dropped while it waited, by digest. */
-    private final StoredNumbers dropped = new StoredNumbers("D");
+    private final StoredNumbers dropped = new StoredNumbers(SystemEntry.DROPPED_PROPOSAL);
 
     private boolean extendedSinceCheckpoint;
 
@@ -203,7 +198,7 @@ final class ProposalExecutor {
         accepted.drainChanges(changes);
         dropped.drainChanges(changes);
         if (extendedSinceCheckpoint) {
-            changes.put(EXTENDED_CHARTER_KEY, Optional.of(Bytes.EMPTY));
+            changes.put(SystemEntry.EXTENDED_CHARTER.key(), Optional.of(Bytes.EMPTY));
             extendedSinceCheckpoint = false;
         }
     }

@@ -56,9 +56,6 @@ import org.jspecify.annotations.Nullable;
  * <p>Not thread-safe.
  */
 public final class ReconfigurationState {
-    static final byte PLAN_PREFIX = 'P';
-
-    private static final byte WAITING_PLAN_KEY = 'W';
 
     private record AdoptedPlan(long adoptedSeq, long boundarySeq, Plan.Approved approvedPlan) {
         List<ReplicaInfo> replicas() {
@@ -93,9 +90,9 @@ public final class ReconfigurationState {
     private List<PublicKey> initialReplicaKeys;
 
     /** The keys of the founding organizations, because no plan describes era 0. */
-    private final StoredNumbers founderKeys = new StoredNumbers("Z");
+    private final StoredNumbers founderKeys = new StoredNumbers(SystemEntry.RESERVED_KEY);
 
-    private final StoredNumbers inheritedExpulsions = new StoredNumbers("I");
+    private final StoredNumbers inheritedExpulsions = new StoredNumbers(SystemEntry.INHERITED_EXPULSIONS);
 
     /** The eras whose plans were adopted or removed since the last checkpoint. */
     private final TreeSet<Long> changedEras = new TreeSet<>();
@@ -478,9 +475,9 @@ public final class ReconfigurationState {
                     waiting.readyLearners().stream().mapToLong(id -> 1L << id).sum();
             ByteBuffer value =
                     ByteBuffer.allocate(Long.BYTES + plan.size()).putLong(mask).put(plan.asReadOnlyBuffer());
-            changes.put(Bytes.wrap(new byte[] {WAITING_PLAN_KEY}), Optional.of(Bytes.wrap(value.array())));
+            changes.put(SystemEntry.WAITING_PLAN.key(), Optional.of(Bytes.wrap(value.array())));
         } else if (waitingPlanChanged && waitingPlanStored) {
-            changes.put(Bytes.wrap(new byte[] {WAITING_PLAN_KEY}), Optional.empty());
+            changes.put(SystemEntry.WAITING_PLAN.key(), Optional.empty());
         }
         waitingPlanStored = waiting != null;
         waitingPlanChanged = false;
@@ -498,10 +495,7 @@ public final class ReconfigurationState {
     }
 
     private static Bytes planKey(long era) {
-        return Bytes.wrap(ByteBuffer.allocate(1 + Long.BYTES)
-                .put(PLAN_PREFIX)
-                .putLong(era)
-                .array());
+        return SystemEntry.PLAN.key(ClientTable.encodeLongs(era));
     }
 
     /** Replaces all plans with the contents of a checkpoint. Unrelated entries are skipped. */
@@ -515,9 +509,9 @@ public final class ReconfigurationState {
         for (StateView.Entry entry : entries) {
             if (entry.key().equals(planKey(0))) {
                 initialReplicaKeys = decodeKeys(entry.value());
-            } else if (entry.key().get(0) == WAITING_PLAN_KEY) {
+            } else if (SystemEntry.WAITING_PLAN.matches(entry.key())) {
                 waitingPlan = decodeWaitingPlan(entry.value());
-            } else if (entry.key().get(0) == PLAN_PREFIX) {
+            } else if (SystemEntry.PLAN.matches(entry.key())) {
                 AdoptedPlan adopted = decodeAdoptedPlan(entry.value());
                 plansByEra.put(adopted.approvedPlan().plan().era(), adopted);
             }
@@ -530,7 +524,7 @@ public final class ReconfigurationState {
     static List<Plan.Approved> storedPlans(List<StateView.Entry> entries, long fromEra) {
         return entries.stream()
                 .filter(entry ->
-                        entry.key().get(0) == PLAN_PREFIX && entry.key().getLong(1) >= fromEra)
+                        SystemEntry.PLAN.matches(entry.key()) && entry.key().getLong(1) >= fromEra)
                 .map(entry -> decodeAdoptedPlan(entry.value()).approvedPlan())
                 .toList();
     }

@@ -22,8 +22,6 @@ import org.jspecify.annotations.Nullable;
 
 /** Stores the current registration of each client and administrator, indexed by ID and by key. Not thread-safe. */
 final class Registrations {
-    private static final byte REGISTRATION_PREFIX = 'C';
-    private static final byte GENESIS_PREFIX = 'B';
 
     private final ClientMap<Registration> byId = new ClientMap<>();
     private final TreeMap<Bytes, Integer> byKey = new TreeMap<>();
@@ -161,7 +159,7 @@ final class Registrations {
             changes.put(registrationEntryKey(id), Optional.of(encode(now)));
             Registration founder = initialRegistrations.get(id);
             if (founder != null) {
-                changes.put(entryKey(GENESIS_PREFIX, id), Optional.of(encode(founder)));
+                changes.put(entryKey(SystemEntry.INITIAL_REGISTRATION, id), Optional.of(encode(founder)));
             }
         }
         changedIds.clear();
@@ -174,12 +172,11 @@ final class Registrations {
     }
 
     static Bytes registrationEntryKey(int id) {
-        return entryKey(REGISTRATION_PREFIX, id);
+        return entryKey(SystemEntry.REGISTRATION, id);
     }
 
-    private static Bytes entryKey(byte kind, int id) {
-        return Bytes.wrap(
-                ByteBuffer.allocate(1 + Integer.BYTES).put(kind).putInt(id).array());
+    private static Bytes entryKey(SystemEntry kind, int id) {
+        return kind.key(ByteBuffer.allocate(Integer.BYTES).putInt(id).array());
     }
 
     /**
@@ -194,12 +191,10 @@ final class Registrations {
         changedIds.clear();
         activeClientCount = 0;
         for (StateView.Entry entry : entries) {
-            ByteBuffer key = entry.key().asReadOnlyBuffer();
-            byte kind = key.get();
-            if (kind == REGISTRATION_PREFIX) {
+            if (SystemEntry.REGISTRATION.matches(entry.key())) {
                 put(Registration.read(new WireReader(entry.value())));
-            } else if (kind == GENESIS_PREFIX) {
-                initialRegistrations.put(key.getInt(), Registration.read(new WireReader(entry.value())));
+            } else if (SystemEntry.INITIAL_REGISTRATION.matches(entry.key())) {
+                initialRegistrations.put(entry.key().getInt(1), Registration.read(new WireReader(entry.value())));
             }
         }
         initialRegistrations.values().forEach(founder -> addHistoricalKey(founder.key()));

@@ -3,14 +3,12 @@ package io.pbft.replica.core.replicated;
 import io.pbft.checkpoint.StateView;
 import io.pbft.crypto.Bytes;
 import io.pbft.replica.core.GenesisRegistry;
-import java.nio.ByteBuffer;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 
 /** Tracks the sequence number after which the {@link Registry} is active. Not thread-safe. */
 final class RegistryActivation {
-    private static final byte ACTIVATION_KEY = 'A';
 
     private final GenesisRegistry genesis;
     private final int window;
@@ -63,11 +61,7 @@ final class RegistryActivation {
 
     void drainChanges(Map<Bytes, Optional<Bytes>> changes) {
         if (activationChanged) {
-            changes.put(
-                    Bytes.wrap(new byte[] {ACTIVATION_KEY}),
-                    Optional.of(Bytes.wrap(ByteBuffer.allocate(Long.BYTES)
-                            .putLong(activeAfterSeq)
-                            .array())));
+            changes.put(SystemEntry.REGISTRY_ACTIVATION.key(), Optional.of(ClientTable.encodeLongs(activeAfterSeq)));
             activationChanged = false;
         }
     }
@@ -76,7 +70,7 @@ final class RegistryActivation {
         activationChanged = false;
         activeAfterSeq = genesis.activeAfterSeq();
         for (StateView.Entry entry : entries) {
-            if (entry.key().get(0) == ACTIVATION_KEY) {
+            if (SystemEntry.REGISTRY_ACTIVATION.matches(entry.key())) {
                 activeAfterSeq = entry.value().asReadOnlyBuffer().getLong();
             }
         }

@@ -29,8 +29,6 @@ final class RenewalHistory {
     /** Bounds the work of one renewal in a cluster that has a long history when pruning is activated. */
     private static final int PRUNED_PER_STEP_MAX = 4_096;
 
-    private static final Bytes PRUNING_ACTIVATED_KEY = Bytes.utf8("K");
-
     private final boolean prunesFromStart;
 
     /** The era of each stored renewal, by configuration number. */
@@ -70,7 +68,7 @@ final class RenewalHistory {
 
     void drainChanges(Map<Bytes, Optional<Bytes>> changes) {
         if (pruningFlagChanged) {
-            changes.put(PRUNING_ACTIVATED_KEY, Optional.of(Bytes.wrap(new byte[] {1})));
+            changes.put(SystemEntry.PRUNING_ACTIVATION.key(), Optional.of(Bytes.wrap(new byte[] {1})));
             pruningFlagChanged = false;
         }
     }
@@ -80,6 +78,6 @@ final class RenewalHistory {
         eraByConfiguration.clear();
         pruningFlagChanged = false;
         pruningEnabled = prunesFromStart
-                || entries.stream().anyMatch(entry -> entry.key().equals(PRUNING_ACTIVATED_KEY));
+                || entries.stream().anyMatch(entry -> SystemEntry.PRUNING_ACTIVATION.matches(entry.key()));
     }
 }

@@ -9,16 +9,16 @@ import java.util.Optional;
 import java.util.TreeMap;
 import java.util.function.LongPredicate;
 
-/** A small map from keys to numbers, which checkpoints store as system entries with one prefix. Not thread-safe. */
+/** A small map from keys to numbers, which checkpoints store as system entries of one kind. Not thread-safe. */
 final class StoredNumbers {
-    private final Bytes prefix;
+    private final SystemEntry kind;
     private final TreeMap<Bytes, Long> numbers = new TreeMap<>();
 
     /** The entries of the last checkpoint. */
     private Map<Bytes, Long> stored = new TreeMap<>();
 
-    StoredNumbers(String prefix) {
-        this.prefix = Bytes.utf8(prefix);
+    StoredNumbers(SystemEntry kind) {
+        this.kind = kind;
     }
 
     Map<Bytes, Long> entries() {
@@ -41,17 +41,17 @@ final class StoredNumbers {
         if (numbers.equals(stored)) {
             return;
         }
-        stored.keySet().forEach(key -> changes.put(prefix.concat(key), Optional.empty()));
-        numbers.forEach((key, number) -> changes.put(prefix.concat(key), Optional.of(ClientTable.encodeLongs(number))));
+        stored.keySet().forEach(key -> changes.put(kind.key(key), Optional.empty()));
+        numbers.forEach((key, number) -> changes.put(kind.key(key), Optional.of(ClientTable.encodeLongs(number))));
         stored = new TreeMap<>(numbers);
     }
 
     void load(List<StateView.Entry> entries) {
         numbers.clear();
         for (StateView.Entry entry : entries) {
-            if (entry.key().startsWith(prefix)) {
+            if (kind.matches(entry.key())) {
                 numbers.put(
-                        entry.key().slice(prefix.size(), entry.key().size()),
+                        kind.suffix(entry.key()),
                         entry.value().asReadOnlyBuffer().getLong());
             }
         }

@@ -1,8 +1,12 @@
 package io.pbft.replica.core.replicated;
 
 import io.pbft.crypto.Bytes;
+import io.pbft.crypto.Digest;
 import io.pbft.protocol.ClusterSettings;
 import io.pbft.protocol.Limits;
+import io.pbft.protocol.MalformedMessage;
+import io.pbft.protocol.membership.ClusterIds;
+import io.pbft.protocol.membership.FeatureLevel;
 import io.pbft.protocol.service.JarVersion;
 import io.pbft.protocol.wire.WireReader;
 import io.pbft.protocol.wire.WireWriter;
@@ -10,24 +14,37 @@ import java.util.List;
 import java.util.Optional;
 
 /**
- * The system entry with the cluster's settings. It exists only after administrators have changed them.
+ * The system entry with the cluster's settings. It exists only once the cluster has changed them, or has a pinned jar or a
+ * feature level.
  *
  * @param nextUnmeasuredKey while the state is being measured, the first key that the size does not include yet
  * @param layerChecksActivated whether administrators have activated the check for disabled services behind layers. It is
  *     encoded only if true, so the entry is unchanged until then, and release 0.4.0 halts on it afterwards
  * @param jars the pinned jar of each service that has or had one, in the order of the names. They are likewise encoded only if
  *     there are any
+ * @param featureLevel the cluster's {@link FeatureLevel}, which is encoded only above the base level. Release 0.5.0 skips
+ *     unknown entries, but it rejects additional bytes in this entry, so it cannot run or restore such a state
  */
 public record StoredSettings(
-        ClusterSettings settings, Bytes nextUnmeasuredKey, boolean layerChecksActivated, List<JarVersion> jars) {
-    /**
-     * The key of the entry. Releases before 0.4.0 skip unknown entries, so they would fetch this state and then ignore
-     * the settings. They cannot parse this key, which is a truncated key of the client table, so they halt instead.
-     */
-    public static final Bytes KEY = Bytes.wrap(new byte[] {ClientTable.EPOCH_FLOOR_PREFIX});
+        ClusterSettings settings,
+        Bytes nextUnmeasuredKey,
+        boolean layerChecksActivated,
+        List<JarVersion> jars,
+        int featureLevel) {
+    public static final Bytes KEY = SystemEntry.SETTINGS.key();
 
     public StoredSettings {
         jars = List.copyOf(jars);
+    }
+
+    /** Returns the settings of a cluster whose state has no such entry. */
+    public static StoredSettings initial(Digest clusterId, List<JarVersion> jars) {
+        return new StoredSettings(
+                ClusterSettings.initial(ClusterIds.disabledServices(clusterId)),
+                Bytes.EMPTY,
+                false,
+                jars,
+                FeatureLevel.BASE);
     }
 
     /** Returns the pinned jars in a checkpoint's entry for {@link #KEY}. */
@@ -35,15 +52,44 @@ public record StoredSettings(
         return entry.map(value -> decode(value).jars).orElse(List.of());
     }
 
+    /** Decodes a verified entry. If that fails, the entry is not corrupt, so a later release has written it. */
     public static StoredSettings decode(Bytes value) {
         WireReader in = new WireReader(value);
-        StoredSettings stored = new StoredSettings(
-                ClusterSettings.read(in),
-                in.bytes("cursor", Limits.KEY_BYTES_MAX),
-                in.remaining() > 0 && in.bool("layerChecks"),
-                in.remaining() > 0 ? JarVersion.readAll(in) : List.of());
-        in.requireEnd();
-        return stored;
+        try {
+            StoredSettings stored = new StoredSettings(
+                    ClusterSettings.read(in),
+                    in.bytes("cursor", Limits.KEY_BYTES_MAX),
+                    in.remaining() > 0 && in.bool("layerChecks"),
+                    in.remaining() > 0 ? JarVersion.readAll(in) : List.of(),
+                    in.remaining() > 0 ? in.u32("featureLevel", Integer.MAX_VALUE) : FeatureLevel.BASE);
+            FeatureLevel.requireSupported(stored.featureLevel);
+            in.requireEnd();
+            return stored;
+        } catch (MalformedMessage | IllegalArgumentException e) {
+            throw FeatureLevel.newerReleaseNeeded("its settings have an unknown format (" + e.getMessage() + ")");
+        }
+    }
+
+    public StoredSettings withSettings(ClusterSettings next) {
+        return new StoredSettings(next, nextUnmeasuredKey, layerChecksActivated, jars, featureLevel);
+    }
+
+    public StoredSettings withJars(List<JarVersion> next) {
+        return new StoredSettings(settings, nextUnmeasuredKey, layerChecksActivated, next, featureLevel);
+    }
+
+    public StoredSettings withLayerChecks() {
+        return new StoredSettings(settings, nextUnmeasuredKey, true, jars, featureLevel);
+    }
+
+    public StoredSettings withLevelAtLeast(int level) {
+        return new StoredSettings(
+                settings, nextUnmeasuredKey, layerChecksActivated, jars, Math.max(featureLevel, level));
+    }
+
+    /** Returns whether the level differs from that of a state without one. */
+    public boolean hasFeatureLevel() {
+        return featureLevel > FeatureLevel.BASE;
     }
 
     /** Returns these settings without a size, which the replicas then measure again if there is a limit. */
@@ -57,7 +103,8 @@ public record StoredSettings(
                         settings.revision(), settings.limitBytes(), stateBytes, measuring, settings.disabled()),
                 nextKey,
                 layerChecksActivated,
-                jars);
+                jars,
+                featureLevel);
     }
 
     /** Returns whether the size includes this key. */
@@ -69,11 +116,14 @@ public record StoredSettings(
         WireWriter out = new WireWriter();
         settings.put(out);
         out.bytes(nextUnmeasuredKey);
-        if (layerChecksActivated || !jars.isEmpty()) {
+        if (layerChecksActivated || !jars.isEmpty() || hasFeatureLevel()) {
             out.bool(layerChecksActivated);
         }
-        if (!jars.isEmpty()) {
+        if (!jars.isEmpty() || hasFeatureLevel()) {
             JarVersion.putAll(out, jars);
+        }
+        if (hasFeatureLevel()) {
+            out.u32(featureLevel);
         }
         return out.toBytes();
     }

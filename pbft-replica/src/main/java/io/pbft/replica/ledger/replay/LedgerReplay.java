@@ -1,5 +1,6 @@
 package io.pbft.replica.ledger.replay;
 
+import io.pbft.checkpoint.StateView;
 import io.pbft.checkpoint.durable.LmdbStateStore;
 import io.pbft.checkpoint.store.StateStore;
 import io.pbft.crypto.Digest;
@@ -8,12 +9,15 @@ import io.pbft.protocol.ClusterConfig;
 import io.pbft.protocol.ConfigException;
 import io.pbft.protocol.ledger.LedgerEntry;
 import io.pbft.protocol.ledger.LedgerHead;
+import io.pbft.protocol.membership.ClusterIds;
+import io.pbft.protocol.membership.FeatureLevel;
 import io.pbft.protocol.message.Batch;
 import io.pbft.protocol.message.CheckpointCertificate;
 import io.pbft.protocol.service.JarVersion;
 import io.pbft.replica.ReplayDriver;
 import io.pbft.replica.StateMachine;
 import io.pbft.replica.core.execution.LedgerCommitment;
+import io.pbft.replica.core.replicated.SystemEntry;
 import io.pbft.replica.ledger.HeadFrames;
 import io.pbft.replica.ledger.IndexRecord;
 import io.pbft.replica.ledger.LedgerBody;
@@ -119,6 +123,7 @@ public final class LedgerReplay implements AutoCloseable {
     /** Opens or creates the state in {@code directory}. */
     public LedgerReplay(
             LedgerSource source, ClusterConfig genesis, SignatureScheme scheme, StateMachine machine, Path directory) {
+        FeatureLevel.requireSupported(ClusterIds.generation(genesis.clusterId()));
         this.reader = new LedgerReader(source);
         this.genesis = genesis;
         this.era = genesis;
@@ -128,7 +133,14 @@ public final class LedgerReplay implements AutoCloseable {
             throw failure;
         });
         this.executedSeq = store.durableSeq();
-        this.nextEntry = LedgerCommitment.frontier(store.systemEntries()).size();
+        try {
+            List<StateView.Entry> system = store.systemEntries();
+            SystemEntry.requireKnown(system);
+            this.nextEntry = LedgerCommitment.frontier(system).size();
+        } catch (RuntimeException e) {
+            store.close();
+            throw e;
+        }
     }
 
     public long executedSeq() {

@@ -1,12 +1,14 @@
 package io.pbft.replica.ledger.replay;
 
 import io.pbft.checkpoint.State;
+import io.pbft.checkpoint.StateView;
 import io.pbft.checkpoint.durable.LmdbStateStore;
 import io.pbft.checkpoint.io.Directories;
 import io.pbft.checkpoint.store.StateStore;
 import io.pbft.checkpoint.tree.StateEntry;
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Digest;
+import io.pbft.replica.core.replicated.SystemEntry;
 import io.pbft.replica.server.disk.BackupFile;
 import java.io.BufferedInputStream;
 import java.io.DataInputStream;
@@ -86,6 +88,10 @@ public final class ReplayBackup {
         ReplayBackup loader = new ReplayBackup(directory);
         try (StateStore store = loader.store) {
             BackupFile.readEntries(in, header, (entries, bytes) -> {}, entry -> loader.add(entry, seq));
+            SystemEntry.requireKnown(loader.systemEntries.entrySet().stream()
+                    .map(entry ->
+                            new StateView.Entry(entry.getKey(), entry.getValue().orElseThrow()))
+                    .toList());
             edit.accept(store.state(), loader.systemEntries);
             loader.takeCheckpoint(seq, loader.systemEntries);
             return store.durableRoot();

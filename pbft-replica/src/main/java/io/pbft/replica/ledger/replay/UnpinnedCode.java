@@ -7,7 +7,7 @@ import io.pbft.protocol.BuiltInService;
 import io.pbft.protocol.MalformedMessage;
 import io.pbft.protocol.governance.Action;
 import io.pbft.protocol.membership.AdminOperation;
-import io.pbft.protocol.membership.LayerChecks;
+import io.pbft.protocol.membership.FeatureLevel;
 import io.pbft.protocol.service.JarVersion;
 import io.pbft.protocol.service.Service;
 import io.pbft.replica.StateMachine;
@@ -38,7 +38,7 @@ final class UnpinnedCode {
                 .flatMap(operation -> serviceOf(operation).stream())
                 .filter(name -> JarVersion.find(pinned, name).isEmpty());
         return Stream.concat(machine.versionedServices().stream().map(VersionedService::name), called)
-                .filter(name -> name.matches("[a-z0-9-]{1,32}") && !name.equals(LayerChecks.SERVICE))
+                .filter(name -> name.matches("[a-z0-9-]{1,32}") && !FeatureLevel.isActivationName(name))
                 .filter(name -> Stream.of(BuiltInService.values())
                         .noneMatch(own -> own.serviceName().equals(name)))
                 .distinct()

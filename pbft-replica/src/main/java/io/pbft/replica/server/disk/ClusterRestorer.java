@@ -24,6 +24,7 @@ import io.pbft.protocol.message.Signed;
 import io.pbft.replica.core.GenesisRegistry;
 import io.pbft.replica.core.execution.InitialSystemEntries;
 import io.pbft.replica.core.replicated.StoredSettings;
+import io.pbft.replica.core.replicated.SystemEntry;
 import io.pbft.replica.server.DirectoryMarkers;
 import io.pbft.replica.server.ReplicaFolder;
 import java.io.IOException;
@@ -37,6 +38,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
+import java.util.TreeMap;
 import java.util.concurrent.Executor;
 import java.util.concurrent.LinkedBlockingQueue;
 import org.jspecify.annotations.Nullable;
@@ -61,7 +63,7 @@ public final class ClusterRestorer implements AutoCloseable {
     private final ClusterConfig cluster;
     private final CallbackExecutor completions = new CallbackExecutor();
     private final LmdbStateStore store;
-    private Bytes agreedTime = Bytes.wrap(new byte[Long.BYTES]);
+    private final Map<Bytes, Optional<Bytes>> copiedEntries = new TreeMap<>();
     private @Nullable StoredSettings settings;
     private long checkpointCount;
     private long bytesSinceCheckpoint;
@@ -86,8 +88,8 @@ public final class ClusterRestorer implements AutoCloseable {
                 completions.await();
                 startCheckpoint(++checkpointCount, Map.of());
             }
-        } else if (InitialSystemEntries.isAgreedTimeKey(entry.key())) {
-            agreedTime = entry.value();
+        } else if (SystemEntry.of(entry.key()).successor() == SystemEntry.Successor.COPIED_ALSO_BY_RESTORE) {
+            copiedEntries.put(entry.key(), Optional.of(entry.value()));
         } else if (entry.key().equals(StoredSettings.KEY)) {
             // A restore may rewrite entries of a service, so the new cluster measures its state again.
             settings = StoredSettings.decode(entry.value()).withoutSize();
@@ -119,7 +121,9 @@ public final class ClusterRestorer implements AutoCloseable {
         long unused = Predecessor.firstUnusedSeq(System.currentTimeMillis());
         long begins = (Math.max(Math.max(former, checkpointCount + 1), unused) + interval - 1) / interval * interval;
         completions.await();
-        Map<Bytes, Optional<Bytes>> system = InitialSystemEntries.entries(GenesisRegistry.of(cluster), agreedTime);
+        Map<Bytes, Optional<Bytes>> system =
+                InitialSystemEntries.entries(GenesisRegistry.of(cluster), Bytes.wrap(new byte[Long.BYTES]));
+        system.putAll(copiedEntries);
         if (settings != null) {
             system.put(StoredSettings.KEY, Optional.of(settings.encode()));
         }

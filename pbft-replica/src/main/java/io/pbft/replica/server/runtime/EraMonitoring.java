@@ -84,7 +84,8 @@ final class EraMonitoring {
                 eraStorage.diskStatus(),
                 peerConfigs.differences(),
                 context.ledger.map(VoterLedger::status),
-                context.services.report(context.driver().jars()));
+                context.services.report(
+                        context.driver().jars(), context.driver().featureLevel()));
     }
 
     /** Requests a checkpoint, because a backup must include everything executed so far, even on an idle cluster. */

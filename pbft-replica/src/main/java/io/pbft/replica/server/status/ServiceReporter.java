@@ -2,6 +2,7 @@ package io.pbft.replica.server.status;
 
 import io.pbft.checkpoint.State;
 import io.pbft.protocol.BuiltInService;
+import io.pbft.protocol.membership.FeatureLevel;
 import io.pbft.protocol.membership.ServiceReport;
 import io.pbft.protocol.membership.ServiceReport.Entry;
 import io.pbft.protocol.service.JarVersion;
@@ -62,9 +63,12 @@ public final class ServiceReporter {
                 service.name(), version, builtIn ? ServiceReport.BUILT_IN : ServiceReport.RELEASES, digest.orElse(""));
     }
 
-    /** @param pinned the pinned jars that the state names */
-    public ServiceReport report(List<JarVersion> pinned) {
+    /** Reports the services, with the pinned jars and the feature level that the state names. */
+    public ServiceReport report(List<JarVersion> pinned, int featureLevel) {
         Map<String, Entry> active = new TreeMap<>();
+        if (featureLevel > FeatureLevel.BASE) {
+            active.put(FeatureLevel.SERVICE, new Entry(FeatureLevel.SERVICE, featureLevel, ServiceReport.BUILT_IN, ""));
+        }
         releases.forEach(service -> active.put(service.name(), service));
         pinned.forEach(jar -> active.put(jar.service(), Entry.of(jar)));
         List<Entry> jars = machine.pinnedServices().map(PinnedServices::availableJars).orElse(List.of()).stream()

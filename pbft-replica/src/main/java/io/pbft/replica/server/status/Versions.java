@@ -2,11 +2,9 @@ package io.pbft.replica.server.status;
 
 import com.fasterxml.jackson.annotation.JsonIgnoreProperties;
 import io.pbft.protocol.ClusterConfig;
-import io.pbft.protocol.governance.Charter;
-import io.pbft.protocol.membership.KeyRenewal;
+import io.pbft.protocol.membership.Feature;
+import io.pbft.protocol.membership.FeatureLevel;
 import io.pbft.protocol.membership.LayerChecks;
-import io.pbft.protocol.membership.RecoveryAgentIds;
-import io.pbft.protocol.membership.ReplicaSummary;
 import io.pbft.replica.core.CoreEvent;
 import io.pbft.replica.server.ReplicaStatus;
 import io.pbft.replica.server.config.ServiceIdentity;
@@ -27,7 +25,7 @@ import java.util.TreeMap;
  * @param service the name of the service, or an empty string if it has none
  * @param releases the versions of that service in the build
  * @param services the versions of every versioned service in the build, by name; {@code service} is empty if there are
- *     several. In an older cluster, it also lists the {@link LayerChecks}
+ *     several. It also lists the {@link FeatureLevel}, and in an older cluster the {@link LayerChecks}
  * @param features the optional administrative operations that the build can execute
  */
 @JsonIgnoreProperties(ignoreUnknown = true)
@@ -65,7 +63,8 @@ public record Versions(
         boolean hasStarted = status.lastExecuted() >= after
                 || status.events().getOrDefault(CoreEvent.ADMINISTRATORS_BEGAN.name(), 0L) > 0;
         Map<String, List<Integer>> services = new TreeMap<>(service.services());
-        if (LayerChecks.needActivation(cluster.clusterId())) {
+        services.putIfAbsent(FeatureLevel.SERVICE, FeatureLevel.SUPPORTED);
+        if (!Feature.LAYER_CHECKS.isInitialIn(cluster.clusterId())) {
             services.putIfAbsent(LayerChecks.SERVICE, LayerChecks.VERSIONS);
         }
         return new Versions(
@@ -75,11 +74,6 @@ public record Versions(
                 service.name(),
                 service.versions(),
                 services,
-                List.of(
-                        ReplicaSummary.TIMER_ADMIN_FEATURE,
-                        RecoveryAgentIds.FEATURE,
-                        KeyRenewal.PRUNING_FEATURE,
-                        Charter.FEATURE,
-                        Charter.EXTENDED_FEATURE));
+                Feature.reportedNames());
     }
 }

@@ -410,7 +410,7 @@ class ProposalExecutorTest {
         assertThatThrownBy(() -> addClient("x", "", 0)).isInstanceOf(IllegalArgumentException.class);
         assertThat(submit(new Action.AddClient(new ClientRecord(key("x"), "", "", Rights.OBSERVER), 0)))
                 .isEqualTo(Verdict.DONE);
-        assertThat(state).containsKey(ProposalExecutor.EXTENDED_CHARTER_KEY);
+        assertThat(state).containsKey(SystemEntry.EXTENDED_CHARTER.key());
     }
 
     @Test

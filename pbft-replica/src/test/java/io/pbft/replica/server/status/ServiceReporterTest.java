@@ -6,6 +6,7 @@ import io.pbft.checkpoint.State;
 import io.pbft.checkpoint.store.MemoryStateStore;
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Digest;
+import io.pbft.protocol.membership.FeatureLevel;
 import io.pbft.protocol.membership.ServiceReport.Entry;
 import io.pbft.protocol.service.JarVersion;
 import io.pbft.protocol.service.Service;
@@ -30,7 +31,7 @@ class ServiceReporterTest {
 
         reporter.readVersions(state);
 
-        assertThat(reporter.report(List.of(pinned)).active())
+        assertThat(reporter.report(List.of(pinned), FeatureLevel.BASE).active())
                 .containsExactly(Entry.of(pinned), new Entry("shop", 3, "releases", ""));
     }
 }

@@ -1,0 +1,110 @@
+package io.pbft.cli;
+
+import static io.pbft.cli.ClusterFixture.run;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import io.pbft.checkpoint.durable.LmdbStateStore;
+import io.pbft.checkpoint.store.StateStore;
+import io.pbft.checkpoint.tree.StateEntry;
+import io.pbft.crypto.Bytes;
+import io.pbft.crypto.Digest;
+import io.pbft.crypto.Ed25519;
+import io.pbft.protocol.ClusterConfig;
+import io.pbft.protocol.ConfigException;
+import io.pbft.protocol.membership.FeatureLevel;
+import io.pbft.replica.kv.KvStateMachine;
+import io.pbft.replica.ledger.replay.ReplayBackup;
+import io.pbft.replica.server.NewCluster;
+import io.pbft.replica.server.ReplicaFolder;
+import io.pbft.replica.server.ReplicaServer;
+import io.pbft.replica.server.disk.ClusterRestorer;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
+import java.util.stream.Stream;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.api.io.TempDir;
+
+/** Raises the feature level of real replicas, and gives them a state of a later release. */
+@Timeout(120)
+class FeatureActivationTest {
+    private static final Bytes UNKNOWN_KEY = Bytes.utf8("later");
+    private static final String NEWER_RELEASE = "this state needs a newer release";
+
+    private final List<ReplicaServer> servers = new ArrayList<>();
+
+    @TempDir
+    private Path dir;
+
+    @AfterEach
+    void stop() {
+        servers.forEach(ReplicaServer::close);
+    }
+
+    private void start(int replica) {
+        servers.add(ReplicaServer.fromDirectory(dir, replica, new KvStateMachine()));
+    }
+
+    private CommandRun activate(int level) {
+        return CommandRun.of("upgrade", "activate", "--dir", dir, "--service", "pbft-features=" + level);
+    }
+
+    @Test
+    void clusterOfRelease050ActivatesOnlyALevelThatAllReplicasReport() throws IOException {
+        String id = NewCluster.local(4).in(dir).clusterId().toHex();
+        Path file = dir.resolve("cluster.json");
+        Files.writeString(file, Files.readString(file).replace(id, id.substring(0, id.length() - 2) + "03"));
+        for (int replica = 0; replica < 4; replica++) {
+            ReplicaFolder.of(dir, replica).keepFirstCluster(ClusterConfig.read(file, new Ed25519()));
+            start(replica);
+        }
+        ClusterFixture.awaitEra(servers, 0);
+
+        assertThat(activate(FeatureLevel.NEWEST + 1).err()).contains("needs version", "Nothing was changed");
+        assertThat(activate(FeatureLevel.NEWEST).out()).contains("replaces version 3");
+
+        assertThat(activate(FeatureLevel.NEWEST).err()).contains("already active");
+        Eventually.holds(
+                "the status shows the level",
+                () -> run("upgrade", "status", "--dir", dir).contains("pbft-features"));
+    }
+
+    @Test
+    void replicaRejectsAnUnknownEntryAndKeepsItsState() throws IOException {
+        try (ClusterRestorer restorer =
+                new ClusterRestorer(dir, NewCluster.local(4).in(dir))) {
+            restorer.finish(0);
+        }
+        Path replica = ReplicaFolder.of(dir, 0).path();
+        long seq = ReplayBackup.durableSeq(replica) + 1;
+        CompletableFuture<Digest> durable = new CompletableFuture<>();
+        try (StateStore store = LmdbStateStore.open(replica, Runnable::run, durable::completeExceptionally)) {
+            store.takeCheckpoint(seq, Map.of(UNKNOWN_KEY, Optional.of(Bytes.EMPTY)), durable::complete);
+            durable.join();
+        }
+
+        assertThatThrownBy(() -> start(0)).isInstanceOf(ConfigException.class).hasMessageContaining(NEWER_RELEASE);
+
+        assertThat(ReplayBackup.durableSeq(replica)).isEqualTo(seq);
+        try (Stream<Path> files = Files.list(replica)) {
+            assertThat(files).noneMatch(file -> file.getFileName().toString().contains("aside"));
+        }
+    }
+
+    @Test
+    void restoreRejectsAnUnknownEntry() {
+        try (ClusterRestorer restorer =
+                new ClusterRestorer(dir, NewCluster.local(4).in(dir))) {
+            assertThatThrownBy(() -> restorer.addEntry(new StateEntry(true, UNKNOWN_KEY, Bytes.EMPTY)))
+                    .hasMessageContaining(NEWER_RELEASE);
+        }
+    }
+}

@@ -1,0 +1,76 @@
+package io.pbft.protocol.membership;
+
+import io.pbft.crypto.Digest;
+import io.pbft.protocol.governance.Charter;
+import java.util.List;
+import java.util.stream.Stream;
+
+/**
+ * Declares every change to replicated results or state, with the release that introduced it. A cluster starts with the
+ * features of the release that created it. A feature of a release after 0.5.0 otherwise becomes active when the cluster's
+ * {@link FeatureLevel} reaches the generation of that release.
+ *
+ * <p>The earlier features each have their own activation, which must stay because ledgers record it. Do not copy them.
+ */
+public enum Feature {
+    /** Administrators list and cancel timers. It is active from its first use. */
+    TIMER_ADMINISTRATION(Release.V0_3, "timer-administration"),
+
+    /** Recovery agents renew the replicas' keys. It is active from the first plan with an agent. */
+    PROACTIVE_RECOVERY(Release.V0_3, "proactive-recovery"),
+
+    /** The etcd and guest services exist. Version 2 of each service activates it. */
+    ETCD_AND_GUESTS(Release.V0_3),
+
+    /** Version 3 of the etcd and guest services, and version 2 of the ZooKeeper service. */
+    REVISED_BUILT_IN_SERVICES(Release.V0_4),
+
+    /** The size limit, quotas and disabled services. It is active from the first change of a setting. */
+    SETTINGS(Release.V0_4),
+
+    /** Replicas remove old renewals from the state. {@link ServiceChange#activatesPruning} or a charter activates it. */
+    RENEWAL_PRUNING(Release.V0_4, "renewal-pruning"),
+
+    /** Organizations govern the cluster. It is active from the plan that adopts a charter. */
+    CHARTER(Release.V0_4, Charter.FEATURE),
+
+    /** Grants, ledger budgets and ownerless auditors. It is active from the first proposal that uses one. */
+    EXTENDED_CHARTER(Release.V0_5, Charter.EXTENDED_FEATURE),
+
+    /** Bundles and timers cannot reach a disabled service. {@link LayerChecks} describes its activation. */
+    LAYER_CHECKS(Release.V0_5);
+
+    private final Release release;
+    private final String reportedName;
+
+    Feature(Release release) {
+        this(release, "");
+    }
+
+    /** @param reportedName the name that clients look for in a replica's status. A feature with a level needs none */
+    Feature(Release release, String reportedName) {
+        this.release = release;
+        this.reportedName = reportedName;
+    }
+
+    /** Returns the names that a replica of this build lists in its status. */
+    public static List<String> reportedNames() {
+        return Stream.of(values())
+                .map(feature -> feature.reportedName)
+                .filter(name -> !name.isEmpty())
+                .toList();
+    }
+
+    public boolean isReportedIn(List<String> reportedNames) {
+        return !reportedName.isEmpty() && reportedNames.contains(reportedName);
+    }
+
+    public Release release() {
+        return release;
+    }
+
+    /** Returns whether the release that created the cluster had this feature, so that it needs no activation. */
+    public boolean isInitialIn(Digest clusterId) {
+        return ClusterIds.generation(clusterId) >= release.generation();
+    }
+}

@@ -1,0 +1,24 @@
+package io.pbft.protocol.membership;
+
+/** The releases of pbft, each with the {@linkplain ClusterIds#generation generation} of the clusters that it creates. */
+public enum Release {
+    V0_1(0),
+    V0_2(0),
+    V0_3(1),
+    V0_4(2),
+    V0_5(3),
+    V0_6(4);
+
+    /** The release of this build. */
+    public static final Release CURRENT = values()[values().length - 1];
+
+    private final int generation;
+
+    Release(int generation) {
+        this.generation = generation;
+    }
+
+    public int generation() {
+        return generation;
+    }
+}
