@@ -80,6 +80,10 @@
                   <mapper><type>perm</type></mapper>
                 </data>
                 <data>
+                  <type>file</type><src>src/service/pbft-gateway.service</src><dst>/usr/lib/systemd/system/pbft-gateway.service</dst>
+                  <mapper><type>perm</type></mapper>
+                </data>
+                <data>
                   <type>file</type><src>src/service/pbft.env</src><dst>/etc/pbft/pbft.env</dst>
                   <conffile>true</conffile>
                   <mapper><type>perm</type></mapper>

@@ -371,11 +371,11 @@ def verify(config, content, eras=None):
 # An answer of the gateway.
 
 
-def parse_exactly(content):
+def parse_exactly(content, quoted_numbers=False):
     """Parses JSON so that values are equal only if they have the same digits and the same fields in the same order."""
 
     def number(digits):
-        return digits.encode()
+        return digits if quoted_numbers else digits.encode()
 
     return json.loads(content, parse_int=number, parse_float=number, object_pairs_hook=tuple)
 
@@ -396,7 +396,9 @@ def verify_answer(config, content):
         if contents["outcome"] != "EXECUTED":
             proven["error"] = result.decode(errors="replace")
         elif "result" in answer:
-            proven["result"] = parse_exactly(result.decode())  # json.loads would also read bytes as UTF-16 or UTF-32
+            proven["numbers"] = "string"
+            # json.loads would also read bytes as UTF-16 or UTF-32.
+            proven["result"] = parse_exactly(result.decode(), "numbers" in answer)
         elif "resultText" in answer:
             proven["resultText"] = result.decode()
         else:

@@ -53,6 +53,7 @@ class PackagesIT {
                 .anyMatch(line -> line.matches("-rwxr-xr-x root/root .* \\./usr/lib/pbft/bin/pbft"))
                 .anyMatch(line -> line.matches("-rw-r--r-- root/root .* \\./usr/lib/systemd/system/pbft@\\.service"))
                 .anyMatch(line -> line.endsWith(" ./usr/lib/systemd/system/pbft-recover@.service"))
+                .anyMatch(line -> line.endsWith(" ./usr/lib/systemd/system/pbft-gateway.service"))
                 .anyMatch(line -> line.endsWith(" ./usr/bin/pbft -> ../lib/pbft/bin/pbft"));
         assertThat(run(temporary, "dpkg-deb", "--field", deb, "Package", "Architecture")
                         .out())
@@ -67,7 +68,8 @@ class PackagesIT {
         assertThat(control.exit()).as(control.err()).isZero();
         Path root = temporary.resolve("root");
         Path wants = Files.createDirectories(root.resolve("etc/systemd/system/multi-user.target.wants"));
-        for (String unit : List.of("pbft@0.service", "pbft@12.service", "pbft-recover@0.service", "ssh.service")) {
+        for (String unit : List.of(
+                "pbft@0.service", "pbft@12.service", "pbft-recover@0.service", "pbft-gateway.service", "ssh.service")) {
             Files.createSymbolicLink(wants.resolve(unit), root.resolve("usr/lib/systemd/system/" + unit));
         }
         Path data = Files.createDirectories(root.resolve("var/lib/pbft/replica-0"));
@@ -75,7 +77,7 @@ class PackagesIT {
         assertThat(run(temporary, "env", "DPKG_ROOT=" + root, "sh", "control/postrm", "upgrade")
                         .exit())
                 .isZero();
-        assertThat(wants.toFile().list()).hasSize(4);
+        assertThat(wants.toFile().list()).hasSize(5);
         assertThat(run(temporary, "env", "DPKG_ROOT=" + root, "sh", "control/postrm", "purge")
                         .exit())
                 .isZero();

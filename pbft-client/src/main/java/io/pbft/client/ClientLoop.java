@@ -242,6 +242,12 @@ final class ClientLoop implements Network.Listener, Following.SubscriptionContro
         enqueue(new Event.LoopTask(() -> subscriptions.unsubscribe(following), () -> {}));
     }
 
+    CompletableFuture<Integer> connectedReplicas() {
+        CompletableFuture<Integer> count = new CompletableFuture<>();
+        enqueue(new Event.LoopTask(() -> count.complete(core.connectedReplicas()), () -> count.complete(0)));
+        return count;
+    }
+
     CompletableFuture<ClientReport> report() {
         CompletableFuture<ClientReport> report = new CompletableFuture<>();
         enqueue(new Event.ReportRequest(report));

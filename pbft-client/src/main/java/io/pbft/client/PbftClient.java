@@ -410,6 +410,11 @@ public final class PbftClient implements AutoCloseable {
         return loop.report();
     }
 
+    /** Internal. Returns the number of replicas that the client is connected to, which is 0 after closing. */
+    public CompletableFuture<Integer> connectedReplicas() {
+        return loop.connectedReplicas();
+    }
+
     /** Closes the client within {@link ClientConfig#closeTimeout()}. */
     @Override
     public void close() {

@@ -84,10 +84,10 @@ record Answer(Kind kind, String error, Optional<Reply> reply) {
         return reply.flatMap(Reply::receipt);
     }
 
-    ObjectNode toJson(boolean alwaysHex) {
+    ObjectNode toJson(Payloads.Style style) {
         ObjectNode document = Json.object().put("outcome", kind.outcome);
         if (kind == Kind.EXECUTED) {
-            Payloads.put(document, "result", reply.orElseThrow().result(), alwaysHex);
+            Payloads.put(document, "result", reply.orElseThrow().result(), style);
         } else {
             document.put("error", error);
         }

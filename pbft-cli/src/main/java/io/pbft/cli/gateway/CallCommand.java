@@ -79,7 +79,7 @@ public final class CallCommand implements Callable<Integer> {
         PrintWriter out = spec.commandLine().getOut();
         PrintWriter err = spec.commandLine().getErr();
         Encoding output = encoding.orElse(Encoding.TEXT);
-        ObjectNode document = answer.toJson(output != Encoding.TEXT);
+        ObjectNode document = answer.toJson(output == Encoding.TEXT ? Payloads.Style.JSON : Payloads.Style.HEX);
         int exitCode = answer.kind().exitCode;
         if (answer.receipt().isPresent()) {
             try {

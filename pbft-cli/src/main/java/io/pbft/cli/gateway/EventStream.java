@@ -1,7 +1,6 @@
 package io.pbft.cli.gateway;
 
 import com.fasterxml.jackson.databind.node.ObjectNode;
-import com.sun.net.httpserver.HttpExchange;
 import io.pbft.cli.support.Json;
 import io.pbft.client.EventsEndedException;
 import io.pbft.client.Follower;
@@ -14,32 +13,26 @@ import io.pbft.protocol.Emitted;
 import io.pbft.protocol.Place;
 import io.pbft.protocol.service.Format;
 import io.pbft.protocol.service.Service;
-import java.io.IOException;
-import java.nio.charset.StandardCharsets;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.List;
-import java.util.concurrent.ArrayBlockingQueue;
-import java.util.concurrent.BlockingQueue;
+import java.util.concurrent.Future;
 import java.util.concurrent.TimeUnit;
-import org.jspecify.annotations.Nullable;
 
 /**
- * Writes one subscription as server-sent events. The client's callbacks wait for the request's thread, so the events for
- * a slow reader stay at the replicas.
+ * Writes one subscription as server-sent events. The client's callbacks wait for each write, so the events for a slow
+ * reader stay at the replicas.
  */
 final class EventStream implements Follower<Emitted> {
     private static final long HEARTBEAT_NANOS = TimeUnit.SECONDS.toNanos(5);
 
-    /** A part of the response, or the reason for its end. */
-    private record Chunk(String text, @Nullable PbftException end) {}
+    private final Exchange exchange;
+    private final Payloads.Style style;
+    private volatile long lastHeartbeatNanos = System.nanoTime() - HEARTBEAT_NANOS;
 
-    private final BlockingQueue<Chunk> chunks = new ArrayBlockingQueue<>(1);
-    private final boolean alwaysHex;
-    private long lastHeartbeatNanos = System.nanoTime() - HEARTBEAT_NANOS;
-
-    EventStream(boolean alwaysHex) {
-        this.alwaysHex = alwaysHex;
+    EventStream(Exchange exchange, Payloads.Style style) {
+        this.exchange = exchange;
+        this.style = style;
     }
 
     Following subscribe(PbftClient client, String service, Bytes prefix, Place after) {
@@ -48,41 +41,28 @@ final class EventStream implements Follower<Emitted> {
     }
 
     /**
-     * Writes the response, and ends the subscription when the reader disconnects. The status is sent only after the
-     * replicas have accepted or refused the subscription.
-     *
-     * @param onProgress runs after each write
+     * Ends the subscription when the exchange finishes. The status is sent only after the replicas have accepted or refused
+     * the subscription. Runs on the event loop.
      */
-    void serve(Following following, HttpExchange exchange, Duration timeout, Runnable onProgress)
-            throws IOException, InterruptedException {
-        try {
-            Chunk chunk = chunks.poll(timeout.toNanos(), TimeUnit.NANOSECONDS);
-            if (chunk == null) {
-                throw new RequestException(503, "too few replicas answered the subscription. Retry later");
-            }
-            if (chunk.end() != null) {
-                Routes.send(exchange, status(chunk.end()), describe(chunk.end()));
-                return;
-            }
-            exchange.getResponseHeaders().set("Content-Type", "text/event-stream");
-            exchange.sendResponseHeaders(200, 0);
-            while (chunk == null || chunk.end() == null) {
-                write(exchange, chunk == null ? ": waiting for the cluster\n\n" : chunk.text());
-                onProgress.run();
-                chunk = chunks.poll(2 * HEARTBEAT_NANOS, TimeUnit.NANOSECONDS);
-            }
-            String type = status(chunk.end()) == 410 ? "gap" : "end";
-            write(exchange, "event: " + type + "\ndata: " + Payloads.toLine(describe(chunk.end())) + "\n\n");
-        } finally {
+    void serve(Following following, Duration timeout) {
+        exchange.expectStream();
+        Runnable refuse = () ->
+                exchange.refuse(new RequestException(503, "too few replicas answered the subscription. Retry later"));
+        Future<?> refusal = exchange.eventLoop().schedule(refuse, timeout.toNanos(), TimeUnit.NANOSECONDS);
+        Future<?> comments = exchange.eventLoop()
+                .scheduleWithFixedDelay(this::commentIfSilent, HEARTBEAT_NANOS, HEARTBEAT_NANOS, TimeUnit.NANOSECONDS);
+        var unused = exchange.finished.thenRun(() -> {
+            refusal.cancel(false);
+            comments.cancel(false);
             following.close();
-            // At most one callback is still running, and it must not block on a full queue.
-            chunks.clear();
-        }
+        });
     }
 
-    private static void write(HttpExchange exchange, String text) throws IOException {
-        exchange.getResponseBody().write(text.getBytes(StandardCharsets.UTF_8));
-        exchange.getResponseBody().flush();
+    /** Keeps the connection open during an outage of the cluster. */
+    private void commentIfSilent() {
+        if (exchange.status.isDone() && System.nanoTime() - lastHeartbeatNanos >= 2 * HEARTBEAT_NANOS) {
+            var unused = exchange.sendEvents(": waiting for the cluster\n\n", false);
+        }
     }
 
     private static int status(PbftException end) {
@@ -97,7 +77,8 @@ final class EventStream implements Follower<Emitted> {
     }
 
     private static ObjectNode describe(PbftException end) {
-        ObjectNode document = new Answer(Answer.Kind.REJECTED, String.valueOf(end.getMessage())).toJson(false);
+        ObjectNode document =
+                new Answer(Answer.Kind.REJECTED, String.valueOf(end.getMessage())).toJson(Payloads.Style.JSON);
         if (end instanceof EventsEndedException ended && ended.reason() == EventsEndedException.Reason.GONE) {
             document.put("resumeAfter", ended.place().toString());
         }
@@ -113,32 +94,31 @@ final class EventStream implements Follower<Emitted> {
                     .put("timeMillis", event.timeMillis())
                     .put("client", event.client());
             Json.putTextOrHex(document, "key", event.key());
-            Payloads.put(document, "body", event.body(), alwaysHex);
+            Payloads.put(document, "body", event.body(), style);
             text.append("id: " + event.place() + "\ndata: " + Payloads.toLine(document) + "\n\n");
         }
-        offer(new Chunk(text.toString(), null));
+        exchange.sendEvents(text.toString(), false).join();
     }
 
-    /** An ID without data advances the reader's position, so that a quiet stream can resume after others' events expire. */
+    /**
+     * Advances the reader's position, so that a quiet stream can resume after others' events expire. Some libraries drop
+     * an ID that has no data field. The field is empty and the event has a type, so that readers of messages ignore it.
+     */
     @Override
     public void onQuiet(Place place, Instant asOf) {
         if (System.nanoTime() - lastHeartbeatNanos >= HEARTBEAT_NANOS) {
             lastHeartbeatNanos = System.nanoTime();
-            offer(new Chunk("id: " + place + "\n\n", null));
+            exchange.sendEvents("id: " + place + "\nevent: position\ndata:\n\n", false)
+                    .join();
         }
     }
 
     @Override
     public void onEnd(PbftException cause) {
-        offer(new Chunk("", cause));
-    }
-
-    private void offer(Chunk chunk) {
-        try {
-            chunks.put(chunk);
-        } catch (InterruptedException e) {
-            Thread.currentThread().interrupt();
-            throw new IllegalStateException("interrupted while delivering events", e);
-        }
+        // The document takes effect only if the stream has not started, and the event only if it has.
+        exchange.send(status(cause), describe(cause));
+        String type = status(cause) == 410 ? "gap" : "end";
+        exchange.sendEvents("event: " + type + "\ndata: " + Payloads.toLine(describe(cause)) + "\n\n", true)
+                .join();
     }
 }

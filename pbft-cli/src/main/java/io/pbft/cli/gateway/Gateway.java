@@ -1,20 +1,35 @@
 package io.pbft.cli.gateway;
 
-import com.sun.net.httpserver.HttpServer;
-import com.sun.net.httpserver.HttpsConfigurator;
-import com.sun.net.httpserver.HttpsServer;
+import io.netty.bootstrap.ServerBootstrap;
+import io.netty.channel.ChannelFuture;
+import io.netty.channel.ChannelInitializer;
+import io.netty.channel.ChannelOption;
+import io.netty.channel.EventLoopGroup;
+import io.netty.channel.MultiThreadIoEventLoopGroup;
+import io.netty.channel.group.ChannelGroup;
+import io.netty.channel.group.DefaultChannelGroup;
+import io.netty.channel.nio.NioIoHandler;
+import io.netty.channel.socket.SocketChannel;
+import io.netty.channel.socket.nio.NioServerSocketChannel;
+import io.netty.handler.codec.http.HttpDecoderConfig;
+import io.netty.handler.codec.http.HttpServerCodec;
+import io.netty.handler.ssl.SslHandler;
 import io.pbft.cli.cluster.KnownEras;
 import io.pbft.client.ClientConfig;
 import io.pbft.protocol.Predecessor;
-import io.pbft.replica.server.admin.RequestThreads;
 import java.io.IOException;
+import java.net.InetSocketAddress;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
+import java.util.concurrent.SynchronousQueue;
 import java.util.concurrent.ThreadFactory;
+import java.util.concurrent.ThreadPoolExecutor;
+import java.util.concurrent.TimeUnit;
+import javax.net.ssl.SSLContext;
 
 /** Starts and stops the parts of an HTTP gateway. */
 final class Gateway implements AutoCloseable {
@@ -23,6 +38,7 @@ final class Gateway implements AutoCloseable {
     /** The index needs about 140 bytes for a key, so it fills just over a quarter of the heap. */
     private static final int HEAP_BYTES_PER_KEY = 512;
 
+    private static final int HEADER_BYTES_MAX = 32 << 10;
     private static final Duration CLOSE_TIMEOUT = Duration.ofSeconds(1);
 
     /**
@@ -30,7 +46,7 @@ final class Gateway implements AutoCloseable {
      *
      * @param configFile the {@code cluster.json}, next to which the configurations of earlier eras may be stored
      * @param data a directory that the caller has locked
-     * @param requestTimeout the limit for a whole HTTP request, and for each write to an event stream
+     * @param requestTimeout the limit for a whole HTTP request, for each write to an event stream, and for an idle connection
      */
     record Settings(
             Path configFile,
@@ -39,14 +55,21 @@ final class Gateway implements AutoCloseable {
             Optional<KeyInheritance.Choice> earlierKeys,
             Duration requestTimeout) {}
 
-    /** These threads only deliver events, and each stream may block one. */
-    private final ExecutorService callbacks = Executors.newCachedThreadPool(threads("gateway-events"));
+    /** These threads deliver events and compute TLS handshakes. Each connection occupies at most one for either. */
+    private final ExecutorService callbacks = Executors.newCachedThreadPool(threads("gateway-callbacks"));
 
+    /** A worker waits for the cluster, and may outlast the connection of its request. */
+    private final ExecutorService workers = new ThreadPoolExecutor(
+            0, 2 * CONNECTIONS_MAX, 1, TimeUnit.MINUTES, new SynchronousQueue<>(), threads("gateway-request"));
+
+    /** With a single thread, a stream's slot is free before its reader's next request is routed. */
+    private final EventLoopGroup loop;
+
+    private final ChannelGroup connections;
     private final KeyedOperations operations;
     private final EraProofs eras;
-    private final RequestThreads requestThreads;
     private final Routes routes;
-    private final HttpServer server;
+    private final int port;
 
     /** @throws IOException if the address cannot be bound */
     Gateway(ClientConfig cluster, Access access, Settings settings) throws IOException {
@@ -66,36 +89,45 @@ final class Gateway implements AutoCloseable {
                 settings.keyRetention(),
                 keysMax,
                 System::currentTimeMillis);
-        try {
-            server = bind(access);
-        } catch (IOException e) {
-            operations.close();
-            throw e;
-        }
         eras = new EraProofs(config, operations.client(), settings.configFile(), settings.data());
-        // A connection's next request can start just before the thread of its previous request has finished.
-        requestThreads = new RequestThreads(2 * CONNECTIONS_MAX, settings.requestTimeout());
-        routes = new Routes(access, operations, eras, config.deadline(), requestThreads::restartTimeout);
-        server.setExecutor(requestThreads);
-        server.createContext("/", routes);
-        server.start();
-    }
-
-    /** Sets the limits that the JDK's server reads from system properties when the process first uses it. */
-    static void configureJdkServer() {
-        System.setProperty("sun.net.httpserver.nodelay", "true");
-        System.setProperty("sun.net.httpserver.maxReqHeaderSize", "32768");
-        System.setProperty("sun.net.httpserver.maxIdleConnections", Integer.toString(CONNECTIONS_MAX));
-        System.setProperty("jdk.httpserver.maxConnections", Integer.toString(CONNECTIONS_MAX));
-    }
-
-    private static HttpServer bind(Access access) throws IOException {
-        if (access.tls().isEmpty()) {
-            return HttpServer.create(access.address(), CONNECTIONS_MAX);
+        Monitoring monitoring = new Monitoring(operations);
+        routes = new Routes(access, operations, eras, monitoring, workers, config.deadline());
+        loop = new MultiThreadIoEventLoopGroup(1, threads("gateway-net"), NioIoHandler.newFactory());
+        connections = new DefaultChannelGroup(loop.next());
+        monitoring.addGauge("connections", connections::size, "Open HTTP connections");
+        ChannelFuture bound = new ServerBootstrap()
+                .group(loop)
+                .channel(NioServerSocketChannel.class)
+                .childOption(ChannelOption.ALLOW_HALF_CLOSURE, true)
+                .childHandler(new ChannelInitializer<SocketChannel>() {
+                    @Override
+                    protected void initChannel(SocketChannel channel) {
+                        accept(channel, access, settings.requestTimeout());
+                    }
+                })
+                .bind(access.address())
+                .awaitUninterruptibly();
+        if (!bound.isSuccess()) {
+            close();
+            throw new IOException(bound.cause().getMessage(), bound.cause());
         }
-        HttpsServer server = HttpsServer.create(access.address(), CONNECTIONS_MAX);
-        server.setHttpsConfigurator(new HttpsConfigurator(access.tls().get()));
-        return server;
+        port = ((InetSocketAddress) bound.channel().localAddress()).getPort();
+    }
+
+    private void accept(SocketChannel channel, Access access, Duration timeout) {
+        if (connections.size() >= CONNECTIONS_MAX) {
+            var unused = channel.close();
+            return;
+        }
+        connections.add(channel);
+        access.tls().map(SSLContext::createSSLEngine).ifPresent(engine -> {
+            engine.setUseClientMode(false);
+            channel.pipeline().addLast(new SslHandler(engine, callbacks));
+        });
+        HttpDecoderConfig limits = new HttpDecoderConfig()
+                .setMaxInitialLineLength(HEADER_BYTES_MAX)
+                .setMaxHeaderSize(HEADER_BYTES_MAX);
+        channel.pipeline().addLast(new HttpServerCodec(limits), new Connection(channel, routes::accept, timeout));
     }
 
     static ThreadFactory threads(String name) {
@@ -107,11 +139,11 @@ final class Gateway implements AutoCloseable {
     }
 
     int port() {
-        return server.getAddress().getPort();
+        return port;
     }
 
     boolean isIdle() {
-        return routes.isIdle();
+        return routes.idle().isDone();
     }
 
     /** Returns a future that fails if the gateway can no longer store keys, or its client has stopped. */
@@ -123,8 +155,12 @@ final class Gateway implements AutoCloseable {
     @Override
     public void close() {
         operations.close();
-        server.stop(isIdle() ? 0 : 1);
-        requestThreads.close();
+        routes.idle()
+                .completeOnTimeout(null, CLOSE_TIMEOUT.toMillis(), TimeUnit.MILLISECONDS)
+                .join();
+        loop.shutdownGracefully(0, CLOSE_TIMEOUT.toMillis(), TimeUnit.MILLISECONDS)
+                .awaitUninterruptibly();
+        workers.shutdown();
         eras.close();
         callbacks.shutdown();
     }

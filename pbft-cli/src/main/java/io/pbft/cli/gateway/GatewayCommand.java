@@ -27,6 +27,8 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.attribute.PosixFilePermissions;
 import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
 import java.util.Locale;
 import java.util.Optional;
 import java.util.concurrent.Callable;
@@ -82,6 +84,12 @@ public final class GatewayCommand implements Callable<Integer> {
     private Optional<Path> tokenFile = Optional.empty();
 
     @Option(
+            names = "--allow-host",
+            paramLabel = "NAME",
+            description = "Also accept this name in the Host header, for a proxy that forwards it. May be repeated.")
+    private List<String> allowedHosts = new ArrayList<>();
+
+    @Option(
             names = "--data",
             paramLabel = "DIR",
             description = "Store the idempotency keys in DIR (default: D/client-J/gateway). If it is lost, retries"
@@ -132,7 +140,6 @@ public final class GatewayCommand implements Callable<Integer> {
                                 && !(Files.exists(standard) && Files.isSameFile(standard, settings.data()))
                         ? lock(standard)
                         : null) {
-            Gateway.configureJdkServer();
             CompletableFuture<Integer> end = new CompletableFuture<>();
             return ShutdownSignal.runWithStopHook(
                     () -> serve(config, access, settings, end), () -> end.complete(Exit.OK));
@@ -190,9 +197,16 @@ public final class GatewayCommand implements Callable<Integer> {
     }
 
     private Access access() {
+        for (String host : allowedHosts) {
+            if (!host.matches("[\\w.-]+|\\[[\\p{XDigit}:.]+]")) {
+                throw CliException.usage(
+                        "--allow-host: expected a name without a scheme, port or wildcard, found \"" + host + "\"");
+            }
+        }
         InetSocketAddress typed = HostPort.parse("--listen", listen, DEFAULT_PORT);
         try {
-            return new Access(new InetSocketAddress(typed.getHostString(), typed.getPort()), tls(), token());
+            return new Access(
+                    new InetSocketAddress(typed.getHostString(), typed.getPort()), tls(), token(), allowedHosts);
         } catch (IllegalArgumentException e) {
             throw CliException.usage("--listen: " + e.getMessage(), e);
         }

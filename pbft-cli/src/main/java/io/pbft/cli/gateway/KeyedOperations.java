@@ -308,6 +308,18 @@ final class KeyedOperations implements AutoCloseable {
         return client;
     }
 
+    synchronized int keyCount() {
+        return outcomes.size() + pending.size();
+    }
+
+    synchronized int pendingCount() {
+        return pending.size();
+    }
+
+    int keysMax() {
+        return keysMax;
+    }
+
     /** Returns a future that fails if the log cannot be written or a client has stopped. */
     CompletableFuture<Void> failure() {
         return log.failure();
@@ -316,18 +328,25 @@ final class KeyedOperations implements AutoCloseable {
     /**
      * Returns the outcome of the key's operation, and submits the operation if the key is new.
      *
+     * @param spellings the forms of one key. A new key is stored in the first, and a lookup prefers it, because release
+     *     0.5.0 may have stored each form as a separate key
      * @throws RequestException if the key belongs to a different operation, or no further key can be stored
      */
-    CompletableFuture<Answer> submit(String key, Bytes operation) {
-        Pending wanted = new Pending(Digest.of(Bytes.utf8(key)), Digest.of(operation));
+    CompletableFuture<Answer> submit(List<String> spellings, Bytes operation) {
+        List<Digest> keys = spellings.stream().map(Bytes::utf8).map(Digest::of).toList();
+        Pending wanted = new Pending(keys.get(0), Digest.of(operation));
         Long position;
         synchronized (this) {
-            Pending running = pending.get(wanted.key);
+            Digest key = keys.stream()
+                    .filter(known -> pending.containsKey(known) || outcomes.containsKey(known))
+                    .findFirst()
+                    .orElse(wanted.key);
+            Pending running = pending.get(key);
             if (running != null) {
                 requireSame(running.operation, wanted);
                 return running.answer;
             }
-            position = outcomes.get(wanted.key);
+            position = outcomes.get(key);
             if (position == null) {
                 requireCapacity();
                 pending.put(wanted.key, wanted);
@@ -357,7 +376,7 @@ final class KeyedOperations implements AutoCloseable {
         for (Iterator<Long> oldest = outcomes.values().iterator(); oldest.hasNext() && oldest.next() < start; ) {
             oldest.remove();
         }
-        if (outcomes.size() + pending.size() >= keysMax) {
+        if (keyCount() >= keysMax) {
             throw new RequestException(
                     503,
                     "the gateway stores its limit of " + keysMax + " idempotency keys. Retry when old keys have"

@@ -18,8 +18,16 @@ import java.util.Optional;
 import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 
-/** Converts between JSON and the bytes of a service. JSON is validated but never rewritten, so numbers keep their digits. */
+/** Converts between JSON and the bytes of a service. JSON is never parsed into values, so numbers keep their digits. */
 final class Payloads {
+    /** The form in which a caller wants results and event bodies. */
+    enum Style {
+        JSON,
+        /** JSON with each number in a string, for parsers that would round it. */
+        QUOTED_NUMBERS,
+        HEX
+    }
+
     private static final Bytes BYTE_ORDER_MARK = Bytes.fromHex("efbbbf");
     private static final Pattern INVISIBLE = Pattern.compile("[\\p{Cc}\\p{Cf}\\p{Zl}\\p{Zp}]");
     private static final JsonFactory PARSERS = JsonFactory.builder()
@@ -32,6 +40,14 @@ final class Payloads {
 
     /** Jackson accepts some characters beyond ASCII as hexadecimal digits. */
     private static final Pattern INVALID_ESCAPE = Pattern.compile("\\\\u(?!\\p{XDigit}{4})");
+
+    private static final String STRING = "\"(?:[^\"\\\\]++|\\\\.)*+\"";
+    private static final String NUMBER = "-?(?:0|[1-9][0-9]*+)(?:\\.[0-9]++)?(?:[eE][-+]?[0-9]++)?";
+
+    // These patterns also match whole strings, so that a search in valid JSON never starts inside one.
+    private static final Pattern PLAIN_NUMBERS = Pattern.compile(STRING + "|(" + NUMBER + ")");
+    private static final Pattern WRAPPED_NUMBERS = Pattern.compile(
+            "\\{\\s*+\"\\$number\"\\s*+:\\s*+\"(" + NUMBER + ")\"\\s*+}|(\"\\$number\"\\s*+:)|" + STRING);
 
     private Payloads() {}
 
@@ -60,6 +76,21 @@ final class Payloads {
         return json;
     }
 
+    /**
+     * Replaces each object such as <code>{"$number":"1.10"}</code> in valid JSON with its number.
+     *
+     * @throws IllegalArgumentException if a field {@code $number} has any other form
+     */
+    static Bytes unwrapNumbers(Bytes json) {
+        return Bytes.utf8(WRAPPED_NUMBERS.matcher(json.toUtf8()).replaceAll(found -> {
+            if (found.group(2) != null) {
+                throw new IllegalArgumentException(
+                        "$number must be the only field of its object, and a string that contains a JSON number");
+            }
+            return found.group(1) == null ? "$0" : "$1";
+        }));
+    }
+
     private static Optional<String> syntaxError(String text) {
         if (INVALID_ESCAPE.matcher(text.replace("\\\\", "_")).find()) {
             return Optional.of("a Unicode escape needs four hexadecimal digits");
@@ -82,13 +113,17 @@ final class Payloads {
     }
 
     /** Stores bytes under {@code name} if they are JSON, else as {@code nameText} or {@code nameHex}. */
-    static void put(ObjectNode document, String name, Bytes bytes, boolean alwaysHex) {
-        Optional<String> text = alwaysHex ? Optional.empty() : Json.tryDecodeUtf8(bytes);
+    static void put(ObjectNode document, String name, Bytes bytes, Style style) {
+        Optional<String> text = style == Style.HEX ? Optional.empty() : Json.tryDecodeUtf8(bytes);
         if (text.isEmpty()) {
             document.put(name + "Hex", bytes.toHex());
         } else if (isEmbeddable(text.get())) {
             // Valid JSON has these characters only between tokens. A line break would end an event of a stream.
             String line = text.get().replace('\n', ' ').replace('\r', ' ').replace('\t', ' ');
+            if (style == Style.QUOTED_NUMBERS) {
+                line = PLAIN_NUMBERS.matcher(line).replaceAll(found -> found.group(1) == null ? "$0" : "\"$1\"");
+                document.put("numbers", "string");
+            }
             document.putRawValue(name, new RawValue(line));
         } else {
             document.put(name + "Text", text.get());

@@ -1,14 +1,10 @@
 package io.pbft.cli.gateway;
 
 import com.fasterxml.jackson.databind.node.ObjectNode;
-import com.sun.net.httpserver.Headers;
-import com.sun.net.httpserver.HttpExchange;
-import com.sun.net.httpserver.HttpHandler;
 import io.pbft.client.Receipt;
 import io.pbft.crypto.Bytes;
 import io.pbft.protocol.Place;
-import java.io.IOException;
-import java.io.InterruptedIOException;
+import java.net.URI;
 import java.net.URLDecoder;
 import java.nio.charset.StandardCharsets;
 import java.time.Duration;
@@ -18,20 +14,26 @@ import java.util.Locale;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
+import java.util.Set;
 import java.util.TreeSet;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ExecutionException;
-import java.util.concurrent.Semaphore;
+import java.util.concurrent.Executor;
+import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
-import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.Supplier;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** Serves the gateway's routes, each request on its own thread. {@code docs/reference/http-routes.md} specifies them. */
-final class Routes implements HttpHandler {
+/**
+ * Serves the gateway's routes, which {@code docs/reference/http-routes.md} specifies. The event loop checks the head of a
+ * request, and a worker thread waits for the cluster.
+ */
+final class Routes {
     private static final Logger LOG = LoggerFactory.getLogger(Routes.class);
 
     /** A replica holds 64 event queries of a client, and a subscription can have two. */
@@ -41,104 +43,141 @@ final class Routes implements HttpHandler {
     private static final long DEADLINE_MARGIN_MILLIS = 500;
 
     private static final Pattern PATH = Pattern.compile("/v1(?:/services/([^/]+))?/(operations|queries|events)");
-    private static final Pattern KEY = Pattern.compile("[ -~]{1,255}");
-    private static final String JSON = "application/json";
     private static final String BINARY = "application/octet-stream";
+
+    private interface Step {
+        void run() throws InterruptedException, ExecutionException;
+    }
 
     private final Access access;
     private final KeyedOperations operations;
     private final EraProofs eras;
+    private final Monitoring monitoring;
+    private final Executor workers;
     private final Duration timeout;
-    private final Runnable onProgress;
-    private final Semaphore streams = new Semaphore(STREAMS_MAX);
-    private final AtomicInteger activeRequests = new AtomicInteger();
+    private final Set<Exchange> active = ConcurrentHashMap.newKeySet();
+    private final Set<Exchange> streams = ConcurrentHashMap.newKeySet();
 
-    /** @param onProgress restarts the timeout of the calling thread's request */
-    Routes(Access access, KeyedOperations operations, EraProofs eras, Duration timeout, Runnable onProgress) {
+    Routes(
+            Access access,
+            KeyedOperations operations,
+            EraProofs eras,
+            Monitoring monitoring,
+            Executor workers,
+            Duration timeout) {
         this.access = access;
         this.operations = operations;
         this.eras = eras;
+        this.monitoring = monitoring;
+        this.workers = workers;
         this.timeout = timeout;
-        this.onProgress = onProgress;
+        monitoring.addGauge("streams", streams::size, "Open event streams");
     }
 
-    boolean isIdle() {
-        return activeRequests.get() == 0;
+    /** Returns a future that completes when the current requests have finished. */
+    CompletableFuture<Void> idle() {
+        return CompletableFuture.allOf(
+                active.stream().map(exchange -> exchange.finished).toArray(CompletableFuture<?>[]::new));
     }
 
-    /** An I/O error must leave this method, because the server otherwise never releases the connection's slot. */
-    @Override
-    public void handle(HttpExchange exchange) throws IOException {
-        Headers headers = exchange.getResponseHeaders();
-        headers.set("Cache-Control", "no-store");
-        headers.set("X-Content-Type-Options", "nosniff");
-        headers.set("Cross-Origin-Resource-Policy", "same-origin");
-        activeRequests.incrementAndGet();
+    @SuppressWarnings("FutureReturnValueIgnored") // These actions cannot fail.
+    void accept(Exchange exchange) {
+        active.add(exchange);
+        exchange.status.thenAccept(monitoring::countResponse);
+        exchange.finished.thenRun(() -> {
+            active.remove(exchange);
+            streams.remove(exchange);
+        });
+        run(exchange, () -> route(exchange));
+    }
+
+    private static void run(Exchange exchange, Step step) {
         try {
-            access.check(exchange.getRequestHeaders());
-            route(exchange);
+            step.run();
         } catch (RequestException e) {
-            if (e.status == 401) {
-                headers.set("WWW-Authenticate", "Bearer");
-            }
-            send(exchange, e.status, new Answer(Answer.Kind.REJECTED, String.valueOf(e.getMessage())).toJson(false));
-        } catch (InterruptedException e) {
-            throw new InterruptedIOException("the request was aborted");
-        } catch (ExecutionException | RuntimeException e) {
+            exchange.refuse(e);
+        } catch (InterruptedException | ExecutionException | RuntimeException e) {
             LOG.error("Cannot answer a request", e);
-            send(exchange, 500, new Answer(Answer.Kind.LOST, "internal error; see the gateway's log").toJson(false));
-        } finally {
-            activeRequests.decrementAndGet();
+            exchange.send(
+                    500,
+                    new Answer(Answer.Kind.LOST, "internal error; see the gateway's log").toJson(Payloads.Style.JSON));
         }
-        // Closing the exchange would also discard an unread body, but would hide an error.
-        exchange.getRequestBody().close();
-        exchange.close();
     }
 
-    private void route(HttpExchange exchange) throws IOException, InterruptedException, ExecutionException {
-        Matcher path = PATH.matcher(exchange.getRequestURI().getRawPath());
+    private void runOnWorker(Exchange exchange, Step step) {
+        try {
+            workers.execute(() -> run(exchange, step));
+        } catch (RejectedExecutionException e) {
+            exchange.refuse(new RequestException(503, "the gateway is overloaded or stopping. Retry later"));
+        }
+    }
+
+    private void route(Exchange exchange) {
+        exchange.start();
+        URI target = parse(400, () -> URI.create(exchange.request.uri()));
+        String rawPath = Objects.toString(target.getRawPath(), "");
+        boolean healthCheck = Monitoring.HEALTH_CHECKS.contains(rawPath);
+        if (healthCheck) {
+            // A load balancer has no token and chooses its own Host header. It learns only whether the gateway works.
+            Access.refuseWebPages(exchange.request.headers());
+        } else {
+            access.check(exchange.request.headers());
+        }
+        if (healthCheck || rawPath.equals(Monitoring.METRICS)) {
+            requireMethod(exchange, "GET", "HEAD");
+            runOnWorker(exchange, () -> monitoring.serve(exchange, rawPath));
+            return;
+        }
+        Matcher path = PATH.matcher(rawPath);
         if (!path.matches()) {
             throw new RequestException(
                     404, "expected the path /v1/services/NAME/ followed by operations, queries or events");
         }
         String service = Objects.toString(path.group(1), "");
         Bytes prefix = parse(404, () -> Payloads.prefix(service));
-        String method = path.group(2).equals("events") ? "GET" : "POST";
-        if (!exchange.getRequestMethod().equals(method)) {
-            exchange.getResponseHeaders().set("Allow", method);
-            throw new RequestException(405, "this route requires " + method);
-        }
-        if (method.equals("GET")) {
-            stream(exchange, service);
+        if (path.group(2).equals("events")) {
+            requireMethod(exchange, "GET");
+            stream(exchange, target, service);
         } else {
-            call(exchange, prefix, path.group(2).equals("queries"));
+            requireMethod(exchange, "POST");
+            call(exchange, target, prefix, path.group(2).equals("queries"));
         }
     }
 
-    private void call(HttpExchange exchange, Bytes prefix, boolean query)
-            throws IOException, InterruptedException, ExecutionException {
-        Map<String, String> parameters =
-                parameters(exchange, Map.of("receipt", "true|false", "fromEra", "[0-9]{1,9}", "encoding", "hex"));
+    private static void requireMethod(Exchange exchange, String... methods) {
+        if (!List.of(methods).contains(exchange.request.method().name())) {
+            exchange.responseHeaders().set("Allow", String.join(", ", methods));
+            throw new RequestException(405, "this route requires " + methods[0]);
+        }
+    }
+
+    private void call(Exchange exchange, URI target, Bytes prefix, boolean query) {
+        Map<String, String> parameters = parameters(
+                target,
+                Map.of("receipt", "true|false", "fromEra", "[0-9]{1,9}", "encoding", "hex", "numbers", "string"));
         boolean withReceipt = "true".equals(parameters.get("receipt"));
         boolean ordered = !query || withReceipt;
-        List<String> keys = ordered ? exchange.getRequestHeaders().get("Idempotency-Key") : null;
-        if (keys != null && (keys.size() != 1 || !KEY.matcher(keys.get(0)).matches())) {
-            throw new RequestException(400, "expected one Idempotency-Key of 1 to 255 printable ASCII characters");
-        }
-        Bytes operation = prefix.concat(readBody(exchange, Payloads.bytesMax(prefix)));
-        Answer answer = keys == null
-                ? Answer.await(operations.client(), operation, ordered)
-                : awaitKeyed(keys.get(0), operation);
-        ObjectNode document = answer.toJson(parameters.containsKey("encoding"));
-        Optional<Receipt> receipt = answer.receipt();
-        if (withReceipt && receipt.isPresent()) {
-            document.put("receipt", receipt.get().encode().toByteArray());
-            eras.addTo(document, Long.parseLong(parameters.getOrDefault("fromEra", "0")), receipt.get());
-        }
-        send(exchange, answer.kind().status, document);
+        List<String> keyHeaders = exchange.request.headers().getAll("Idempotency-Key");
+        List<String> key = ordered && !keyHeaders.isEmpty() ? IdempotencyKeys.spellings(keyHeaders) : List.of();
+        boolean json = isJson(exchange);
+        exchange.readBody(
+                Payloads.bytesMax(prefix),
+                body -> runOnWorker(exchange, () -> {
+                    Bytes operation = prefix.concat(json ? parseJson(body, parameters.containsKey("numbers")) : body);
+                    Answer answer = key.isEmpty()
+                            ? Answer.await(operations.client(), operation, ordered)
+                            : awaitKeyed(key, operation);
+                    ObjectNode document = answer.toJson(style(parameters));
+                    Optional<Receipt> receipt = answer.receipt();
+                    if (withReceipt && receipt.isPresent()) {
+                        document.put("receipt", receipt.get().encode().toByteArray());
+                        eras.addTo(document, Long.parseLong(parameters.getOrDefault("fromEra", "0")), receipt.get());
+                    }
+                    exchange.send(answer.kind().status, document);
+                }));
     }
 
-    private Answer awaitKeyed(String key, Bytes operation) throws InterruptedException, ExecutionException {
+    private Answer awaitKeyed(List<String> key, Bytes operation) throws InterruptedException, ExecutionException {
         try {
             return operations
                     .submit(key, operation)
@@ -150,41 +189,41 @@ final class Routes implements HttpHandler {
     }
 
     /** A web page cannot send either content type without the server's consent. */
-    private static Bytes readBody(HttpExchange exchange, int bytesMax) throws IOException {
-        String header = Objects.toString(exchange.getRequestHeaders().getFirst("Content-Type"), "");
-        String type = header.split(";", 2)[0].strip().toLowerCase(Locale.ROOT);
-        if (!type.equals(JSON) && !type.equals(BINARY)) {
-            throw new RequestException(415, "set Content-Type to " + JSON + ", or to " + BINARY + " for other formats");
+    private static boolean isJson(Exchange exchange) {
+        String type = exchange.header("Content-Type").split(";", 2)[0].strip().toLowerCase(Locale.ROOT);
+        if (!type.equals(Exchange.JSON) && !type.equals(BINARY)) {
+            throw new RequestException(
+                    415, "set Content-Type to " + Exchange.JSON + ", or to " + BINARY + " for other formats");
         }
-        Bytes body = Bytes.wrap(exchange.getRequestBody().readNBytes(bytesMax + 1));
-        if (body.size() > bytesMax) {
-            exchange.getResponseHeaders().set("Connection", "close");
-            throw new RequestException(413, "the body has more than " + bytesMax + " bytes");
-        }
-        return type.equals(JSON) ? parse(400, () -> Payloads.requireJson(body)) : body;
+        return type.equals(Exchange.JSON);
     }
 
-    private void stream(HttpExchange exchange, String service) throws IOException, InterruptedException {
+    private static Bytes parseJson(Bytes body, boolean wrappedNumbers) {
+        Bytes json = parse(400, () -> Payloads.requireJson(body));
+        return wrappedNumbers ? parse(400, () -> Payloads.unwrapNumbers(json)) : json;
+    }
+
+    private static Payloads.Style style(Map<String, String> parameters) {
+        if (parameters.containsKey("encoding")) {
+            return Payloads.Style.HEX;
+        }
+        return parameters.containsKey("numbers") ? Payloads.Style.QUOTED_NUMBERS : Payloads.Style.JSON;
+    }
+
+    private void stream(Exchange exchange, URI target, String service) {
         Map<String, String> parameters =
-                parameters(exchange, Map.of("after", ".*", "prefix", "(?s).*", "encoding", "hex"));
-        String resumed = Objects.toString(exchange.getRequestHeaders().getFirst("Last-Event-ID"), "");
+                parameters(target, Map.of("after", ".*", "prefix", "(?s).*", "encoding", "hex", "numbers", "string"));
+        String resumed = exchange.header("Last-Event-ID");
         Place after =
                 parse(400, () -> Place.parse(resumed.isEmpty() ? parameters.getOrDefault("after", "now") : resumed));
         Bytes prefix = Bytes.wrap(parameters.getOrDefault("prefix", "").getBytes(StandardCharsets.ISO_8859_1));
-        if (!streams.tryAcquire()) {
+        if (streams.size() >= STREAMS_MAX) {
             throw new RequestException(
                     503, "the gateway already serves its limit of " + STREAMS_MAX + " event streams");
         }
-        try {
-            EventStream stream = new EventStream(parameters.containsKey("encoding"));
-            stream.serve(
-                    parse(400, () -> stream.subscribe(operations.client(), service, prefix, after)),
-                    exchange,
-                    timeout,
-                    onProgress);
-        } finally {
-            streams.release();
-        }
+        streams.add(exchange);
+        EventStream stream = new EventStream(exchange, style(parameters));
+        stream.serve(parse(400, () -> stream.subscribe(operations.client(), service, prefix, after)), timeout);
     }
 
     /**
@@ -192,10 +231,9 @@ final class Routes implements HttpHandler {
      *
      * @param allowed a pattern for the value of each parameter that the route has
      */
-    private static Map<String, String> parameters(HttpExchange exchange, Map<String, String> allowed) {
+    private static Map<String, String> parameters(URI target, Map<String, String> allowed) {
         Map<String, String> found = new HashMap<>();
-        for (String pair :
-                Objects.toString(exchange.getRequestURI().getRawQuery(), "").split("&", -1)) {
+        for (String pair : Objects.toString(target.getRawQuery(), "").split("&", -1)) {
             if (pair.isEmpty()) {
                 continue;
             }
@@ -219,19 +257,6 @@ final class Routes implements HttpHandler {
             return parser.get();
         } catch (IllegalArgumentException e) {
             throw new RequestException(status, String.valueOf(e.getMessage()));
-        }
-    }
-
-    static void send(HttpExchange exchange, int status, ObjectNode document) throws IOException {
-        byte[] body = (Payloads.toLine(document) + "\n").getBytes(StandardCharsets.UTF_8);
-        exchange.getResponseHeaders().set("Content-Type", JSON);
-        if (exchange.getRequestMethod().equals("HEAD")) {
-            exchange.getRequestBody().close();
-            exchange.sendResponseHeaders(status, -1);
-        } else {
-            exchange.sendResponseHeaders(status, body.length);
-            exchange.getResponseBody().write(body);
-            exchange.getResponseBody().flush();
         }
     }
 }

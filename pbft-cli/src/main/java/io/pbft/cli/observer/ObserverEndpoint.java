@@ -273,6 +273,9 @@ final class ObserverEndpoint implements AutoCloseable {
     private static void sendError(HttpExchange exchange, int status, @Nullable String reason) throws IOException {
         if (exchange.getResponseCode() < 0) {
             send(exchange, status, "text/plain; charset=utf-8", (reason + "\n").getBytes(StandardCharsets.UTF_8));
+            if (!exchange.getRequestMethod().equals("HEAD")) {
+                AdminEndpoint.discardBody(exchange);
+            }
         }
     }
 

@@ -18,6 +18,7 @@ import io.pbft.protocol.Place;
 import java.io.BufferedReader;
 import java.io.IOException;
 import java.io.InputStreamReader;
+import java.io.UncheckedIOException;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
 import java.net.Socket;
@@ -84,7 +85,7 @@ class GatewayTest {
         stop();
         gateway = new Gateway(
                 config,
-                new Access(LOOPBACK, Optional.empty(), token),
+                new Access(LOOPBACK, Optional.empty(), token, List.of("shop.example")),
                 new Gateway.Settings(
                         cluster.shop.resolve("cluster.json"),
                         data,
@@ -161,6 +162,146 @@ class GatewayTest {
         }
     }
 
+    /** Sends bytes, closes the sending half of the connection, and returns all responses. */
+    private String exchange(String requests) throws IOException {
+        try (Socket socket = new Socket(LOOPBACK.getAddress(), gateway.port())) {
+            socket.getOutputStream().write(requests.getBytes(StandardCharsets.US_ASCII));
+            socket.shutdownOutput();
+            return new String(socket.getInputStream().readAllBytes(), StandardCharsets.UTF_8);
+        }
+    }
+
+    private String get(String path, String header) {
+        try {
+            return exchange("GET " + path + " HTTP/1.1\r\n" + header + "\r\n\r\n");
+        } catch (IOException e) {
+            throw new UncheckedIOException(e);
+        }
+    }
+
+    private static String rawPost(String route, String framing, String body) {
+        return "POST /v1/services/" + route + " HTTP/1.1\r\nHost: localhost\r\nContent-Type: " + BINARY + "\r\n"
+                + framing + "\r\n\r\n" + body;
+    }
+
+    @Test
+    void pipelinedRequestsAreAnsweredInOrder() throws IOException {
+        start(PATIENT);
+        assertThat(exchange(rawPost("echo/operations", "Content-Length: 1\r\nExpect: 100-continue", "1")
+                        + "HEAD /health/live HTTP/1.1\r\n\r\n"
+                        + rawPost("echo/absent", "Content-Length: 1", "2")
+                        + rawPost("echo/queries", "Transfer-Encoding: chunked", "1\r\n3\r\n1\r\n4\r\n0\r\n\r\n")))
+                .containsSubsequence(
+                        "100 Continue", "\"result\":1,", "200 OK", "\r\n\r\nHTTP/1.1 404", "\"result\":34,")
+                .doesNotContain("live\n");
+    }
+
+    @Test
+    void truncatedAndMalformedRequestsExecuteNothing() throws IOException {
+        start(PATIENT);
+        String valid = rawPost("count/operations", "Content-Length: 3", "cut");
+        assertThat(exchange(rawPost("count/operations", "Content-Length: 4", "cut")))
+                .isEmpty();
+        assertThat(exchange(rawPost("count/operations", "Transfer-Encoding: chunked", "3\r\ncut\r\n")))
+                .isEmpty();
+        for (String malformed : List.of(
+                "nonsense\r\n\r\n",
+                rawPost("count/operations", "Transfer-Encoding: chunked", "3\r\ncut\r\nzz\r\n"),
+                rawPost("count/operations", "Transfer-Encoding: gzip", ""),
+                rawPost("count/operations", "Content-Length: -3", "cut"),
+                rawPost("count/operations", "Content-Length: 3\r\nLarge: " + "x".repeat(100_000), "cut"))) {
+            assertThat(exchange(malformed + valid)).startsWith("HTTP/1.1 400").containsOnlyOnce("\"outcome\"");
+        }
+        assertThat(get("/v1/events?after=%zz", "Host: localhost")).startsWith("HTTP/1.1 400");
+        assertThat(exchange(valid)).contains("\"result\":1,");
+    }
+
+    @Test
+    void readinessAndMetricsFollowTheClusterAndTheRequests(@TempDir Path stopped) throws IOException {
+        start(PATIENT);
+        Eventually.holds(
+                "the gateway is ready", () -> get("/health/ready", "Host: any").startsWith("HTTP/1.1 200"));
+        post("echo/operations", "false", KEY, "a");
+        assertThat(get("/metrics", "Host: localhost"))
+                .contains(
+                        "pbft_gateway_responses_total{status=\"422\"} 1.0",
+                        "pbft_gateway_keys 1.0",
+                        "pbft_gateway_pending_keys 0.0");
+
+        ClusterFixture.create(stopped, 1);
+        data = stopped;
+        start(ClientConfig.fromDirectory(stopped, 0).withDeadline(IMPATIENT), PATIENT, Optional.empty());
+        assertThat(get("/health/ready", "Host: any")).startsWith("HTTP/1.1 503");
+        assertThat(get("/health/live", "Host: any")).startsWith("HTTP/1.1 200");
+        assertThat(statusOfStream("Host: localhost")).isEqualTo("503");
+    }
+
+    @Test
+    void closedStreamFreesItsSlotForTheNextRequest() throws IOException {
+        start(PATIENT);
+        long seq = json(post("echo/operations", "1")).get("seq").asLong();
+        // The replicas must release their slots too, and each has twice as many as the gateway.
+        for (int round = 0; round < 4; round++) {
+            List<Socket> readers = new ArrayList<>();
+            try {
+                while (readers.size() < Routes.STREAMS_MAX) {
+                    readers.add(open("GET /v1/services/echo/events?after=" + (seq - 1), "Host: localhost"));
+                }
+                for (Socket reader : readers) {
+                    assertThat(status(reader)).as("round " + round).isEqualTo("200");
+                }
+                assertThat(statusOfStream("Host: localhost")).isEqualTo("503");
+            } finally {
+                for (Socket reader : readers) {
+                    reader.close();
+                }
+            }
+        }
+    }
+
+    @Test
+    void quotedAndBareKeyAreTheSameKey() throws IOException {
+        // Release 0.5.0 stored each form as it arrived, and may have executed both.
+        try (KeyedOperations keys =
+                new KeyedOperations(cluster.client(), FIRST_CLUSTER, data, PATIENT, 10, System::currentTimeMillis)) {
+            keys.submit(List.of("\"old\""), counted("101")).join();
+            keys.submit(List.of("\"both\""), counted("102")).join();
+            keys.submit(List.of("both"), counted("102")).join();
+        }
+        start(cluster.client().withDeadline(PATIENT), PATIENT, Optional.empty());
+        assertThat(post("count/operations", "102", KEY, "\"both\"")).contains("\"result\":1,");
+        assertThat(post("count/operations", "102", KEY, "both")).contains("\"result\":2,");
+        String longest = "k".repeat(255);
+        int body = 101;
+        for (List<String> forms : List.of(
+                List.of("old", "\"old\""),
+                List.of("\"a\"", "a"),
+                List.of("a\"b\\", "\"a\\\"b\\\\\""),
+                List.of("\"\\\"a\\\"\""),
+                List.of("\"" + longest + "\"", longest))) {
+            for (String form : forms) {
+                assertThat(post("count/operations", "" + body, KEY, form))
+                        .as(form)
+                        .contains("\"result\":1,");
+            }
+            body += 2;
+        }
+    }
+
+    @Test
+    void quotedNumbersAppearInEventsAndVerifyAgainstTheReceipt() throws IOException {
+        start(PATIENT);
+        Stream<String> live = events("?numbers=string");
+        String answer = post("echo/operations?numbers=string&receipt=true", "[{\"$number\":\"1.10\"},\"2\"]");
+        assertThat(answer).contains("\"result\":[\"1.10\",\"2\"]");
+        assertThat(verifyAnswer(answer)).contains(Bytes.utf8("[1.10,\"2\"]").toHex());
+        assertThat(verifyAnswer(answer.replace("\"numbers\":\"string\",", ""))).startsWith("not valid");
+        assertThat(firstEvents(live, 1).get(0).get("body")).hasToString("[\"1.10\",\"2\"]");
+        assertThat(post("echo/operations?numbers=string", "{\"$number\":\"1,2\"}"))
+                .startsWith("400 ");
+        assertThat(post("echo/queries", "{\"$number\":\"1\"}")).contains("\"result\":{\"$number\":\"1\"}");
+    }
+
     @Test
     void webPagesAndCallersWithoutTheTokenAreRefused() throws IOException {
         start(cluster.client(), PATIENT, Optional.of(Digest.of(Bytes.utf8("secret"))));
@@ -169,6 +310,14 @@ class GatewayTest {
         assertThat(statusOfStream("Host: localhost")).isEqualTo("401");
         assertThat(statusOfStream("Host: localhost", token + "s")).isEqualTo("401");
         assertThat(statusOfStream("Host: rebound.example", token)).isEqualTo("403");
+        assertThat(statusOfStream("Host: Shop.example:443", token)).isEqualTo("410");
+        assertThat(statusOfStream("Host: shop.example")).isEqualTo("401");
+        assertThat(statusOfStream("Host: shop.example.rebound.example", token)).isEqualTo("403");
+        assertThat(get("/metrics", "Host: localhost"))
+                .startsWith("HTTP/1.1 401")
+                .contains("WWW-Authenticate: Bearer");
+        assertThat(get("/health/live", "Host: 10.0.0.5")).startsWith("HTTP/1.1 200");
+        assertThat(get("/health/live", "Origin: null")).startsWith("HTTP/1.1 403");
         assertThat(statusOfStream("Host: localhost", token, "Origin: null")).isEqualTo("403");
         assertThat(statusOfStream("Host: localhost", token, "Sec-Fetch-Site: same-site"))
                 .isEqualTo("403");
@@ -178,7 +327,7 @@ class GatewayTest {
 
         InetSocketAddress everywhere = new InetSocketAddress(0);
         assertThatIllegalArgumentException()
-                .isThrownBy(() -> new Access(everywhere, Optional.empty(), Optional.of(Digest.ZERO)));
+                .isThrownBy(() -> new Access(everywhere, Optional.empty(), Optional.of(Digest.ZERO), List.of()));
     }
 
     @Test
@@ -249,8 +398,8 @@ class GatewayTest {
         ClientConfig config = ClientConfig.fromDirectory(stopped, 0).withDeadline(Duration.ofMillis(20));
         // Over HTTP, a pause of the JVM could end the request before the deadline is noticed.
         try (KeyedOperations keys = new KeyedOperations(config, FIRST_CLUSTER, data, PATIENT, 10, () -> 0)) {
-            assertThat(keys.submit("a", counted("1")).join().kind()).isEqualTo(Answer.Kind.REJECTED);
-            assertThat(keys.submit("a", counted("2")).join().kind()).isEqualTo(Answer.Kind.REJECTED);
+            assertThat(keys.submit(List.of("a"), counted("1")).join().kind()).isEqualTo(Answer.Kind.REJECTED);
+            assertThat(keys.submit(List.of("a"), counted("2")).join().kind()).isEqualTo(Answer.Kind.REJECTED);
         }
         assertThat(CommandRun.of("call", "--dir", stopped, "--timeout", "0.02", "1")
                         .exit())
@@ -263,14 +412,14 @@ class GatewayTest {
         Bytes operation = Payloads.prefix("count").concat(Bytes.utf8("\"expiring\""));
         try (KeyedOperations keys =
                 new KeyedOperations(cluster.client(), FIRST_CLUSTER, data, Duration.ofMinutes(8), 2, clock::get)) {
-            Answer first = keys.submit("a", operation).join();
+            Answer first = keys.submit(List.of("a"), operation).join();
             clock.addAndGet(Duration.ofMinutes(2).toMillis());
-            Answer second = keys.submit("b", operation).join();
-            assertThatThrownBy(() -> keys.submit("c", operation)).hasMessageContaining("limit of 2");
-            assertThat(keys.submit("a", operation).join()).isEqualTo(first);
+            Answer second = keys.submit(List.of("b"), operation).join();
+            assertThatThrownBy(() -> keys.submit(List.of("c"), operation)).hasMessageContaining("limit of 2");
+            assertThat(keys.submit(List.of("a"), operation).join()).isEqualTo(first);
 
             clock.addAndGet(Duration.ofMinutes(9).toMillis());
-            assertThat(keys.submit("c", operation).join().kind()).isEqualTo(Answer.Kind.EXECUTED);
+            assertThat(keys.submit(List.of("c"), operation).join().kind()).isEqualTo(Answer.Kind.EXECUTED);
             assertThat(second.reply().orElseThrow().result()).isEqualTo(Bytes.utf8("2"));
         }
     }
@@ -283,7 +432,7 @@ class GatewayTest {
         try (KeyedOperations keys =
                 new KeyedOperations(cluster.client(), FIRST_CLUSTER, directory, PATIENT, 10, () -> 0)) {
             for (String name : names) {
-                Answer answer = keys.submit(name, counted(name)).join();
+                Answer answer = keys.submit(List.of(name), counted(name)).join();
                 assertThat(answer.kind()).as(name).isEqualTo(Answer.Kind.EXECUTED);
                 assertThat(keys.client()
                                 .call(counted("[" + name + "]"))
@@ -315,7 +464,7 @@ class GatewayTest {
                 remaining.set(writes);
                 // The operations share a request, because they wait for the connection.
                 List<CompletableFuture<Answer>> answers = names.stream()
-                        .map(name -> keys.submit(name, counted(name)))
+                        .map(name -> keys.submit(List.of(name), counted(name)))
                         .toList();
                 CompletableFuture.anyOf(crashed, answers.get(2)).join();
             }
@@ -337,7 +486,7 @@ class GatewayTest {
             failure = keys.failure();
             keys.client().call(counted("[stopped]"));
             cluster.gate = new CompletableFuture<>();
-            CompletableFuture<Answer> answer = keys.submit("stopped", counted("stopped"));
+            CompletableFuture<Answer> answer = keys.submit(List.of("stopped"), counted("stopped"));
             CompletableFuture<?> unused = keys.client().submit(counted("expires"), Duration.ofMillis(1));
             assertThat(answer.join().kind()).isEqualTo(Answer.Kind.TIMED_OUT);
         } finally {
@@ -416,7 +565,7 @@ class GatewayTest {
             Iterator<String> end = new BufferedReader(
                             new InputStreamReader(paused.getInputStream(), StandardCharsets.UTF_8))
                     .lines()
-                    .dropWhile(line -> !line.startsWith("event: ") && !line.endsWith("true}"))
+                    .dropWhile(line -> !line.matches("event: (gap|end)") && !line.endsWith("true}"))
                     .iterator();
             assertThat(end.next()).isEqualTo("event: gap");
             String resumeAfter = json(end.next()).get("resumeAfter").asText();

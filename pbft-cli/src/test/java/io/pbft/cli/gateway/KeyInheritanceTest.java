@@ -66,7 +66,10 @@ class KeyInheritanceTest {
         gateway = new Gateway(
                 client.withDeadline(Duration.ofSeconds(100)),
                 new Access(
-                        new InetSocketAddress(InetAddress.getLoopbackAddress(), 0), Optional.empty(), Optional.empty()),
+                        new InetSocketAddress(InetAddress.getLoopbackAddress(), 0),
+                        Optional.empty(),
+                        Optional.empty(),
+                        List.of()),
                 new Gateway.Settings(directory.resolve("cluster.json"), keys, DAY, choice, DAY));
     }
 

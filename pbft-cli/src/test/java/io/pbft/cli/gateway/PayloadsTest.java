@@ -17,7 +17,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 class PayloadsTest {
     private static String embed(Bytes result) {
         ObjectNode document = Json.object();
-        Payloads.put(document, "result", result, false);
+        Payloads.put(document, "result", result, Payloads.Style.JSON);
         return Payloads.toLine(document);
     }
 
@@ -25,6 +25,22 @@ class PayloadsTest {
     void numbersKeepEveryDigit() {
         String numbers = "[0.10000000000000000000001,1e400,-0.0," + "9".repeat(2_000) + "]";
         assertThat(embed(Bytes.utf8(numbers))).isEqualTo("{\"result\":" + numbers + "}");
+    }
+
+    @Test
+    void onlyNumbersOutsideOfStringsAreQuotedAndUnwrapped() {
+        String text = "\"$1 \\\" 2 {\\\"$number\\\":\\\"3\\\"} " + "\\\\".repeat(100_000) + "\"";
+        String plain = "{\"4\":[-0.10e+5,true," + text + ",0]}";
+        ObjectNode document = Json.object();
+        Payloads.put(document, "result", Bytes.utf8(plain), Payloads.Style.QUOTED_NUMBERS);
+        assertThat(Payloads.toLine(document))
+                .isEqualTo("{\"numbers\":\"string\",\"result\":{\"4\":[\"-0.10e+5\",true," + text + ",\"0\"]}}");
+        String wrapped = "{\"4\":[{ \"$number\" :\n\"-0.10e+5\" },true," + text + ",0]}";
+        assertThat(Payloads.unwrapNumbers(Bytes.utf8(wrapped))).isEqualTo(Bytes.utf8(plain));
+        for (String invalid : new String[] {"1", "\"01\"", "\"NaN\"", "\"1\",\"a\":2"}) {
+            assertThatIllegalArgumentException()
+                    .isThrownBy(() -> Payloads.unwrapNumbers(Bytes.utf8("{\"$number\":" + invalid + "}")));
+        }
     }
 
     @ParameterizedTest

@@ -9,6 +9,7 @@ import io.pbft.protocol.ClusterConfig;
 import io.pbft.replica.kv.KvStateMachine;
 import io.pbft.replica.ledger.LedgerDirectory;
 import io.pbft.replica.ledger.MemoryLedgerFiles;
+import io.pbft.replica.ledger.proof.ProofFile;
 import io.pbft.replica.ledger.replay.LedgerReplay;
 import java.io.IOException;
 import java.io.UncheckedIOException;
@@ -73,6 +74,17 @@ class ObserverEndpointTest {
         } catch (IOException e) {
             throw new UncheckedIOException(e);
         }
+    }
+
+    @Test
+    void refusalOfALargeBodyArrivesAndKeepsTheConnection() throws IOException {
+        int bytes = 2 * ProofFile.CONTENT_BYTES_MAX;
+        Socket socket = startUpload(bytes);
+        String next = "xPOST /status HTTP/1.1\r\nHost: 127.0.0.1\r\nConnection: close\r\nContent-Length: " + bytes
+                + "\r\n\r\n";
+        socket.getOutputStream().write((next + "x".repeat(bytes)).getBytes(StandardCharsets.UTF_8));
+        assertThat(new String(socket.getInputStream().readAllBytes(), StandardCharsets.UTF_8))
+                .containsSubsequence("HTTP/1.1 413", "HTTP/1.1 405");
     }
 
     @Test

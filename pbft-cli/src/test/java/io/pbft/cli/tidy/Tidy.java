@@ -147,7 +147,12 @@ final class Tidy {
             outside(
                     "netty",
                     "only the transport and the front ends use Netty",
-                    List.of("io.pbft.transport", "io.pbft.etcd.server", "io.pbft.guest.front", "io.pbft.zookeeper"),
+                    List.of(
+                            "io.pbft.transport",
+                            "io.pbft.etcd.server",
+                            "io.pbft.guest.front",
+                            "io.pbft.zookeeper",
+                            "io.pbft.cli.gateway"),
                     "\\bio\\.netty\\b[\\w.]*"),
             outside(
                     "lmdb",

@@ -231,6 +231,10 @@ public final class ClientCore {
                 Collections.unmodifiableMap(new EnumMap<>(ignoredCounts)));
     }
 
+    public int connectedReplicas() {
+        return replicas.connectedIds().size();
+    }
+
     // ---- application calls ----
 
     private boolean admitCall(long ticket, Bytes operation, Effects out) {

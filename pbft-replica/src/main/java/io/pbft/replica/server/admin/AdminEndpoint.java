@@ -14,6 +14,7 @@ import io.pbft.replica.server.doctor.ClusterHealth;
 import io.pbft.replica.server.status.HealthReport;
 import java.io.IOException;
 import java.io.InputStream;
+import java.io.OutputStream;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
 import java.nio.channels.UnresolvedAddressException;
@@ -144,7 +145,14 @@ public final class AdminEndpoint implements AutoCloseable {
                 "/health/ready",
                 () -> healthResponse(sources.healthReport().get().notReady(), "ready"));
         addRoute(server, loopback, "/ui", () -> ok("text/html; charset=utf-8", readStatusPage()));
-        if (!loopback) {
+        if (loopback) {
+            server.createContext("/", exchange -> {
+                try (exchange) {
+                    discardBody(exchange);
+                    exchange.sendResponseHeaders(404, -1);
+                }
+            });
+        } else {
             addRoute(server, false, "/", () -> ok("text/html; charset=utf-8", readStatusPage()));
         }
         server.start();
@@ -211,6 +219,7 @@ public final class AdminEndpoint implements AutoCloseable {
     private static void handleRequest(HttpExchange exchange, boolean loopback, String path, ResponseBuilder body)
             throws IOException {
         try (exchange) {
+            discardBody(exchange);
             if (loopback
                     && !isLoopbackHost(
                             String.valueOf(exchange.getRequestHeaders().getFirst("Host")))) {
@@ -224,6 +233,14 @@ public final class AdminEndpoint implements AutoCloseable {
                 send(exchange, render(path, body));
             }
         }
+    }
+
+    /**
+     * Reads the rest of a request, for at most the request's timeout. The JDK's server would otherwise close the connection
+     * unannounced, and the resulting reset can destroy the response.
+     */
+    public static void discardBody(HttpExchange exchange) throws IOException {
+        exchange.getRequestBody().transferTo(OutputStream.nullOutputStream());
     }
 
     /** Returns whether a Host header names a loopback host, which it does not after DNS rebinding. */

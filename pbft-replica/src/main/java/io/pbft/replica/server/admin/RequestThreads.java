@@ -26,8 +26,6 @@ public final class RequestThreads implements Executor, AutoCloseable {
     /** Aborted threads normally end immediately. This bounds those that cannot, for example on a hung disk. */
     private static final int ABORTED_THREADS_MAX = 128;
 
-    private static final ThreadLocal<Request> CURRENT = new ThreadLocal<>();
-
     private final int concurrencyMax;
     private final Duration timeout;
     private final ScheduledThreadPoolExecutor timer =
@@ -69,23 +67,16 @@ public final class RequestThreads implements Executor, AutoCloseable {
     }
 
     private void run(Request request, Runnable work) {
-        CURRENT.set(request);
         try {
-            restartTimeout();
+            startTimeout(request);
             work.run();
         } finally {
-            CURRENT.remove();
             onFinished(request);
         }
     }
 
-    /** Gives the calling thread's request its full timeout again. A streaming response calls this while it progresses. */
-    public synchronized void restartTimeout() {
-        Request request = CURRENT.get();
+    private synchronized void startTimeout(Request request) {
         request.thread = Thread.currentThread();
-        if (request.deadline != null) {
-            request.deadline.cancel(false);
-        }
         if (activeRequests.contains(request)) {
             request.deadline = timer.schedule(() -> abort(request), timeout.toNanos(), TimeUnit.NANOSECONDS);
         } else {

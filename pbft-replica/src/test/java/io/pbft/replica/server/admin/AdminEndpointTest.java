@@ -90,6 +90,15 @@ class AdminEndpointTest {
     }
 
     @Test
+    void refusalOfALargeBodyArrivesAndKeepsTheConnection() throws IOException {
+        String rest = " HTTP/1.1\r\nHost: localhost\r\nContent-Length: 1000000\r\n\r\n" + "x".repeat(1_000_000);
+        Socket socket = send("POST /status" + rest + "POST /absent" + rest
+                + "GET /health/live HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n\r\n");
+        assertThat(new String(socket.getInputStream().readAllBytes(), StandardCharsets.UTF_8))
+                .containsSubsequence("HTTP/1.1 405", "HTTP/1.1 404", "HTTP/1.1 200");
+    }
+
+    @Test
     void failingSourceReturns500() throws IOException {
         assertThat(request("GET", "/cluster")).startsWith("HTTP/1.1 500");
     }

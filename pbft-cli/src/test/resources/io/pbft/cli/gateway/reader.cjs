@@ -1,0 +1,10 @@
+// Follows the echo service from now on, and prints the body of its first event.
+const { EventSource } = require('eventsource');
+
+const source = new EventSource(`http://127.0.0.1:${process.argv[2]}/v1/services/echo/events`);
+let connections = 0;
+source.onopen = () => console.error(`open ${++connections}`);
+source.onmessage = (message) => {
+    console.log(JSON.stringify(JSON.parse(message.data).body));
+    source.close();
+};
