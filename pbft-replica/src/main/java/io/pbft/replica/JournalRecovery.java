@@ -274,7 +274,8 @@ public final class JournalRecovery {
         return StorageFailure.damaged(
                 Part.JOURNAL,
                 "the journal " + journalLocation + " is damaged: " + subject + ": " + reason
-                        + "; its promises may be lost, so this replica must not vote from it. Check the disk's health,"
-                        + " then start it once with --rejoin, while the others work");
+                        + "; its promises may be lost, so this replica must not vote from it. If you have downgraded"
+                        + " pbft, the journal may be intact, so first install the newer release again. Otherwise check"
+                        + " the disk's health, then start the replica once with --rejoin, while its peers are healthy");
     }
 }

@@ -154,6 +154,7 @@ class JournalRecoveryTest {
                 .isInstanceOf(StorageFailure.class)
                 .hasMessageContaining("in this test")
                 .hasMessageContaining(why)
+                .hasMessageContaining("install the newer release again")
                 .hasMessageContaining("--rejoin");
     }
 }

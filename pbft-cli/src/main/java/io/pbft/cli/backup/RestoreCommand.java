@@ -1,6 +1,7 @@
 package io.pbft.cli.backup;
 
 import com.fasterxml.jackson.databind.node.ObjectNode;
+import io.pbft.checkpoint.StateView;
 import io.pbft.cli.cluster.ClusterDirOption;
 import io.pbft.cli.cluster.ClusterDirectory;
 import io.pbft.cli.cluster.InitCommand;
@@ -13,6 +14,7 @@ import io.pbft.cli.support.InputFile;
 import io.pbft.cli.support.Json;
 import io.pbft.protocol.ClusterConfig;
 import io.pbft.protocol.membership.ClusterIds;
+import io.pbft.replica.core.replicated.SystemEntry;
 import io.pbft.replica.server.DurableFile;
 import io.pbft.replica.server.disk.BackupFile;
 import io.pbft.replica.server.disk.ClusterRestorer;
@@ -27,6 +29,8 @@ import java.nio.channels.FileChannel;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
+import java.util.ArrayList;
+import java.util.List;
 import java.util.Optional;
 import java.util.OptionalLong;
 import java.util.concurrent.Callable;
@@ -106,9 +110,7 @@ public final class RestoreCommand implements Callable<Integer> {
             // The backup is read twice, so that nothing is created before all of it has been verified.
             try (FileChannel copy =
                     input.isRegularFile() ? FileChannel.open(file) : copyToTempFile(in, clusterDir.path())) {
-                ClusterConfig source = readAndVerify(copy, known, "checked", entry -> {})
-                        .header()
-                        .cluster();
+                ClusterConfig source = check(copy, known);
                 RestoreResult[] restored = new RestoreResult[1];
                 ClusterConfig cluster = clusterDir.create(
                         planned.withDisabledServices(ClusterIds.disabledServices(source.clusterId())),
@@ -134,6 +136,21 @@ public final class RestoreCommand implements Callable<Integer> {
             throw input.readError(e);
         }
         return Exit.OK;
+    }
+
+    /** Verifies that the backup is intact and that this release can run its state, and returns its cluster. */
+    private ClusterConfig check(FileChannel backup, Optional<KnownEras> known) throws IOException {
+        List<StateView.Entry> system = new ArrayList<>();
+        BackupCheck.VerifiedBackup verified = readAndVerify(backup, known, "checked", entry -> {
+            // The other known entries need no check, and the cached replies among them can be large.
+            if (entry.system()
+                    && (SystemEntry.SETTINGS.matches(entry.key())
+                            || SystemEntry.find(entry.key()).isEmpty())) {
+                system.add(new StateView.Entry(entry.key(), entry.value()));
+            }
+        });
+        SystemEntry.requireKnown(system);
+        return verified.header().cluster();
     }
 
     private void reportDroppedCharter(ClusterDirectory clusterDir) {

@@ -16,6 +16,7 @@ import io.pbft.protocol.governance.ClientRecord;
 import io.pbft.protocol.governance.EraConfig;
 import io.pbft.protocol.governance.Organization;
 import io.pbft.protocol.governance.Proposal;
+import io.pbft.protocol.membership.FeatureLevel;
 import io.pbft.protocol.membership.ParameterValues;
 import io.pbft.protocol.membership.RecoveryPolicy;
 import io.pbft.protocol.wire.Addresses;
@@ -227,7 +228,13 @@ final class ProposalReview {
                     activate.fromVersion(),
                     activate.toVersion());
             text.warn("An activation cannot be undone. A replica that lacks the version halts.");
-            text.warn("Unless the service is built in, this proposal does not name its code. A pinned jar would.");
+            if (!activate.service().equals(FeatureLevel.SERVICE)) {
+                text.warn("Unless the service is built in, this proposal does not name its code. A pinned jar would.");
+            } else if (activate.toVersion() > FeatureLevel.NEWEST) {
+                text.warn("This release supports feature levels only up to " + FeatureLevel.NEWEST
+                        + ". Do not approve unless the replicas run a release with level " + activate.toVersion()
+                        + ", because the cluster would otherwise halt until such a release exists.");
+            }
         } else if (action instanceof Action.ChangeJar change) {
             describeJar(change);
         } else if (action instanceof Action.ChangeSettings change) {

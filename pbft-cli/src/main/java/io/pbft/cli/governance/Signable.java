@@ -15,7 +15,6 @@ import io.pbft.protocol.governance.Genesis;
 import io.pbft.protocol.governance.Organization;
 import io.pbft.protocol.governance.Proposal;
 import io.pbft.protocol.membership.Change.Approval;
-import io.pbft.protocol.membership.ClusterIds;
 import io.pbft.protocol.membership.Feature;
 import io.pbft.protocol.membership.FeatureLevel;
 import io.pbft.protocol.membership.LayerChecks;
@@ -28,6 +27,7 @@ import java.time.Instant;
 import java.util.List;
 import java.util.Optional;
 import java.util.function.Function;
+import java.util.stream.Stream;
 
 /**
  * A descriptor, genesis or proposal, in the form in which a person reviews it and an approval key signs it.
@@ -134,7 +134,8 @@ record Signable(
                     + " Build the genesis with this release, or activate " + LayerChecks.SERVICE + "="
                     + LayerChecks.CHECKED_VERSION + " later.");
         }
-        if (ClusterIds.generation(genesis.clusterId()) < FeatureLevel.NEWEST) {
+        int level = FeatureLevel.initial(genesis.clusterId());
+        if (Stream.of(Feature.values()).anyMatch(feature -> feature.release().generation() > level)) {
             text.warn("The cluster ID is that of an earlier release, so the newest features may be inactive."
                     + " Build the genesis with this release, or activate " + FeatureLevel.SERVICE + "="
                     + FeatureLevel.NEWEST + " later.");

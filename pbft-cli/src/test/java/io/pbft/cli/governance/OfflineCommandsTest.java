@@ -366,6 +366,14 @@ class OfflineCommandsTest {
                 .contains(Action.class.getPermittedSubclasses());
     }
 
+    /** The commands neither propose nor submit such a level, but another organization may use its own program. */
+    @Test
+    void reviewWarnsAboutAnUnknownFeatureLevel() {
+        assertThat(review(new Action.ActivateService("pbft-features", 3, 40))).contains("Do not approve unless");
+        assertThat(review(new Action.ActivateService("pbft-features", 3, 4)))
+                .doesNotContain("Do not approve unless", "A pinned jar would");
+    }
+
     @Test
     void reviewTakesPresentValuesFromTheLastConfiguration() {
         JsonNode last = Json.parse("""
