@@ -9,6 +9,8 @@ import java.util.Set;
 import java.util.TreeSet;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
 
 /**
  * Reduces machine-readable output to the facts that a script can depend on, one line per fact. Adding a field, metric or label
@@ -25,6 +27,17 @@ final class OutputFacts {
     private static final Pattern LABEL = Pattern.compile("(\\w+)=\"([^\"]*)\"");
 
     private OutputFacts() {}
+
+    /** Returns the facts of an HTTP response's body. An event stream does not end, so only its first event is read. */
+    static Set<String> ofBody(String contentType, Stream<String> lines) throws IOException {
+        if (contentType.startsWith("text/event-stream")) {
+            String data =
+                    lines.filter(line -> line.startsWith("data:")).findFirst().orElseThrow();
+            return ofJson(data.substring("data:".length()));
+        }
+        String body = lines.collect(Collectors.joining("\n"));
+        return contentType.startsWith("application/json") ? ofJson(body) : ofMetrics(body);
+    }
 
     /** Returns the path and type of each field in a sequence of JSON documents, with the value of booleans and words. */
     static Set<String> ofJson(String documents) throws IOException {

@@ -1,17 +1,23 @@
 package io.pbft.cli.released;
 
 import io.pbft.cli.CommandRun;
+import io.pbft.cli.Eventually;
 import io.pbft.cli.run.BuiltInServices;
+import io.pbft.cli.service.ServiceFiles;
 import io.pbft.crypto.Ed25519;
 import io.pbft.protocol.ClusterConfig;
 import io.pbft.replica.server.ReplicaServer;
 import io.pbft.replica.server.ServerOptions;
 import io.pbft.replica.server.net.FreePorts;
+import io.pbft.replica.service.Services;
 import java.io.IOException;
-import java.io.InputStream;
 import java.net.HttpURLConnection;
 import java.net.URI;
-import java.nio.charset.StandardCharsets;
+import java.net.http.HttpClient;
+import java.net.http.HttpRequest;
+import java.net.http.HttpRequest.BodyPublishers;
+import java.net.http.HttpResponse;
+import java.net.http.HttpResponse.BodyHandlers;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -21,25 +27,40 @@ import java.util.Set;
 import java.util.TreeSet;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
+import java.util.stream.Stream;
 
 /**
  * Runs the steps of an {@code output-RELEASE.txt} file against four replicas in this process. In such a file, a line that starts
  * with {@code $} is a step, and the lines below it are the {@link OutputFacts} that the release produced.
  *
- * <p>A step is a {@code pbft} command line, {@code GET URL}, {@code POST URL FILE}, {@code copy FILE FILE}, or {@code start} or
- * {@code stop} followed by {@code replicas} or {@code observer}. If a command line ends with {@code > FILE}, only its exit code
- * is a fact. A URL without a host refers to replica 0. {@code {T}} stands for a temporary directory, {@code {PORT}} for a free
- * port, {@code {PORT0}} for the port of replica 0, and {@code {OBSERVER}} for the observer's URL.
+ * <p>A step is one of the following:
+ *
+ * <ul>
+ *   <li>A {@code pbft} command line. If it ends with {@code > FILE}, only its exit code is a fact.
+ *   <li>{@code GET URL} or {@code POST URL BODY}, followed by headers such as {@code Authorization:Bearer+TOKEN}, in which a plus
+ *       sign is a space. The body is the content of a file if it is an absolute path. A URL without a host refers to replica 0.
+ *   <li>{@code copy FILE FILE}, {@code write FILE TEXT} or {@code unpack RESOURCE}.
+ *   <li>{@code start replicas}, {@code start observer OPTION...}, {@code start gateway DIR OPTION...} or the matching
+ *       {@code stop}. The replicas hold the pinned jars in {@code {T}/jars}.
+ * </ul>
+ *
+ * <p>{@code {T}} stands for a temporary directory, {@code {PORT}} for a free port, {@code {PORT0}} for the port of replica 0, and
+ * {@code {OBSERVER}} and {@code {GATEWAY}} for the URLs of those servers.
  */
 final class OutputScenario implements AutoCloseable {
     private static final int REPLICAS = 4;
     private static final int DEFAULT_PORT = 7_000;
     private static final long TIMEOUT_SECONDS = 60;
+    static final HttpClient HTTP = HttpClient.newBuilder()
+            .version(HttpClient.Version.HTTP_1_1)
+            .proxy(HttpClient.Builder.NO_PROXY)
+            .build();
 
     private final Path temp;
     private final List<Integer> ports = FreePorts.reserveOn("127.0.0.1", REPLICAS + 1);
     private final List<ReplicaServer> servers = new ArrayList<>();
     private final ObserverProcess observer = new ObserverProcess();
+    private final GatewayProcess gateway = new GatewayProcess();
 
     record Step(String command, List<String> facts) {}
 
@@ -48,7 +69,7 @@ final class OutputScenario implements AutoCloseable {
     }
 
     /** Rewrites the file that the first argument names with this build's facts. The second argument is an empty directory. */
-    public static void main(String[] args) throws IOException {
+    public static void main(String[] args) throws IOException, InterruptedException {
         Path file = Path.of(args[0]);
         List<String> lines = new ArrayList<>();
         try (OutputScenario scenario = new OutputScenario(Path.of(args[1]))) {
@@ -68,17 +89,22 @@ final class OutputScenario implements AutoCloseable {
                 .toList();
     }
 
-    Set<String> run(String step) throws IOException {
-        Path ledger = temp.resolve("c/replica-0/ledger");
-        switch (step) {
-            case "start replicas" -> start();
-            case "stop replicas" -> close();
-            case "start observer" ->
-                observer.start(temp.resolve("observer"), ledger.resolve("genesis.json"), "--from", ledger);
-            case "stop observer" -> observer.close();
+    Set<String> run(String step) throws IOException, InterruptedException {
+        List<String> words = Arrays.stream(step.split(" ")).map(this::expand).toList();
+        if (!words.get(0).equals("stop")) {
+            awaitIdle();
+        }
+        switch (words.get(0)) {
+            case "start" -> start(words.get(1), words.subList(2, words.size()));
+            case "stop" -> stop(words.get(1));
+            case "copy" -> Files.copy(Path.of(words.get(1)), Path.of(words.get(2)));
+            case "write" -> Files.writeString(Path.of(words.get(1)), words.get(2));
+            case "unpack" -> ReleasedArchive.unpack(words.get(1), temp);
+            case "GET", "POST" -> {
+                return request(words);
+            }
             default -> {
-                awaitIdle();
-                return run(Arrays.stream(step.split(" ")).map(this::expand).toList());
+                return command(words);
             }
         }
         return Set.of();
@@ -87,22 +113,12 @@ final class OutputScenario implements AutoCloseable {
     private String expand(String word) {
         String expanded = word.replace("{T}", temp.toString())
                 .replace("{PORT}", "" + ports.get(REPLICAS))
-                .replace("{OBSERVER}", observer.url());
+                .replace("{OBSERVER}", observer.url())
+                .replace("{GATEWAY}", gateway.url());
         for (int id = 0; id < REPLICAS; id++) {
             expanded = expanded.replace("{PORT" + id + "}", "" + ports.get(id));
         }
         return expanded;
-    }
-
-    private Set<String> run(List<String> words) throws IOException {
-        return switch (words.get(0)) {
-            case "GET", "POST" -> request(words);
-            case "copy" -> {
-                Files.copy(Path.of(words.get(1)), Path.of(words.get(2)));
-                yield Set.of();
-            }
-            default -> command(words);
-        };
     }
 
     private static Set<String> command(List<String> words) throws IOException {
@@ -117,42 +133,75 @@ final class OutputScenario implements AutoCloseable {
         return facts;
     }
 
-    private Set<String> request(List<String> words) throws IOException {
-        HttpURLConnection connection = open(servers.get(0), words.get(1));
-        if (words.get(0).equals("POST")) {
-            connection.setDoOutput(true);
-            Files.copy(Path.of(words.get(2)), connection.getOutputStream());
+    private Set<String> request(List<String> words) throws IOException, InterruptedException {
+        String url = words.get(1);
+        HttpRequest.Builder request =
+                HttpRequest.newBuilder(url.startsWith("/") ? route(servers.get(0), url) : URI.create(url));
+        boolean post = words.get(0).equals("POST");
+        if (post) {
+            String body = words.get(2);
+            request.POST(body.startsWith("/") ? BodyPublishers.ofFile(Path.of(body)) : BodyPublishers.ofString(body));
         }
-        try (InputStream in = connection.getInputStream()) {
-            String body = new String(in.readAllBytes(), StandardCharsets.UTF_8);
-            String type = connection.getContentType();
-            Set<String> facts = new TreeSet<>(Set.of("HTTP " + connection.getResponseCode() + " " + type));
-            facts.addAll(type.startsWith("application/json") ? OutputFacts.ofJson(body) : OutputFacts.ofMetrics(body));
+        for (String header : words.subList(post ? 3 : 2, words.size())) {
+            String[] parts = header.split(":", 2);
+            request.header(parts[0], parts[1].replace('+', ' '));
+        }
+        HttpResponse<Stream<String>> response = HTTP.send(request.build(), BodyHandlers.ofLines());
+        try (Stream<String> lines = response.body()) {
+            String type = response.headers().firstValue("Content-Type").orElse("");
+            Set<String> facts = new TreeSet<>(OutputFacts.ofBody(type, lines));
+            facts.add("HTTP " + response.statusCode() + " " + type);
             return facts;
-        } finally {
-            connection.disconnect();
         }
     }
 
-    private static HttpURLConnection open(ReplicaServer server, String route) throws IOException {
-        return (HttpURLConnection) URI.create("http://127.0.0.1:" + server.adminPort())
-                .resolve(route)
-                .toURL()
-                .openConnection();
+    private static URI route(ReplicaServer server, String path) {
+        return URI.create("http://127.0.0.1:" + server.adminPort() + path);
     }
 
-    private void start() throws IOException {
+    private void start(String server, List<String> words) throws IOException {
+        switch (server) {
+            case "replicas" -> startReplicas();
+            case "observer" -> {
+                Path ledger = temp.resolve("c/replica-0/ledger");
+                Object[] options = Stream.concat(Stream.of("--from", ledger), words.stream())
+                        .toArray();
+                observer.start(temp.resolve("observer"), ledger.resolve("genesis.json"), options);
+                long checkpoint = servers.get(0).status().stableCheckpoint();
+                Eventually.holds(
+                        "the observer reaches the last checkpoint",
+                        () -> observer.get("/status").path("replayedSeq").asLong() >= checkpoint);
+            }
+            case "gateway" ->
+                gateway.start(Path.of(words.get(0)), words.stream().skip(1).toArray());
+            default -> throw new IllegalArgumentException("cannot start " + server);
+        }
+    }
+
+    private void stop(String server) {
+        switch (server) {
+            case "replicas" -> close();
+            case "observer" -> observer.close();
+            case "gateway" -> gateway.close();
+            default -> throw new IllegalArgumentException("cannot stop " + server);
+        }
+    }
+
+    private void startReplicas() throws IOException {
         Path dir = temp.resolve("c");
         ReleasedArchive.movePorts(dir, DEFAULT_PORT, ports);
         ClusterConfig cluster = ClusterConfig.read(dir.resolve("cluster.json"), new Ed25519());
+        List<Path> jars = List.of(Files.createDirectories(temp.resolve("jars")));
         for (int id = 0; id < REPLICAS; id++) {
-            servers.add(ReplicaServer.start(
-                    cluster, id, dir.resolve("replica-" + id), BuiltInServices.of(cluster), ServerOptions.DEFAULT));
+            Services services =
+                    BuiltInServices.of(cluster).withJars(ServiceFiles.of(jars).store());
+            servers.add(
+                    ReplicaServer.start(cluster, id, dir.resolve("replica-" + id), services, ServerOptions.DEFAULT));
         }
     }
 
     /** Waits until all replicas are ready, connected and equally far, so that their reports are predictable. */
-    private void awaitIdle() throws IOException {
+    private void awaitIdle() throws IOException, InterruptedException {
         long deadline = System.nanoTime() + TimeUnit.SECONDS.toNanos(TIMEOUT_SECONDS);
         while (!isIdle()) {
             if (System.nanoTime() - deadline > 0) {
@@ -162,12 +211,11 @@ final class OutputScenario implements AutoCloseable {
         }
     }
 
-    private boolean isIdle() throws IOException {
+    private boolean isIdle() throws IOException, InterruptedException {
         for (ReplicaServer server : servers) {
-            HttpURLConnection ready = open(server, "/health/ready");
-            int code = ready.getResponseCode();
-            ready.disconnect();
-            if (code == HttpURLConnection.HTTP_UNAVAILABLE
+            HttpRequest ready =
+                    HttpRequest.newBuilder(route(server, "/health/ready")).build();
+            if (HTTP.send(ready, BodyHandlers.discarding()).statusCode() == HttpURLConnection.HTTP_UNAVAILABLE
                     || server.status().connectedReplicas().size() < REPLICAS - 1
                     || server.status().era() != servers.get(0).status().era()
                     || server.status().lastExecuted() != servers.get(0).status().lastExecuted()) {
@@ -179,6 +227,7 @@ final class OutputScenario implements AutoCloseable {
 
     @Override
     public void close() {
+        gateway.close();
         observer.close();
         servers.forEach(ReplicaServer::close);
         servers.clear();

@@ -12,10 +12,16 @@ import io.pbft.cli.support.Exit;
 import io.pbft.cli.support.Json;
 import io.pbft.client.ClientConfig;
 import io.pbft.client.PbftClient;
+import io.pbft.client.ReadMode;
 import io.pbft.crypto.Bytes;
 import io.pbft.protocol.service.Service;
 import io.pbft.replica.server.net.FreePorts;
 import java.net.InetSocketAddress;
+import java.net.URI;
+import java.net.http.HttpRequest;
+import java.net.http.HttpRequest.BodyPublishers;
+import java.net.http.HttpResponse;
+import java.net.http.HttpResponse.BodyHandlers;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.time.Instant;
@@ -32,7 +38,10 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 
-/** Restarts the killed clusters that {@link ReleasedLedgerTest} describes. They keep their ports, which are signed. */
+/**
+ * Restarts the killed clusters that {@link ReleasedLedgerTest} and {@link ReleasedRegistryTest} describe. They keep their ports,
+ * which are signed.
+ */
 @Tag("slow")
 @Timeout(600)
 class ReleasedClustersIT {
@@ -49,7 +58,8 @@ class ReleasedClustersIT {
     /** Waits for a concurrent build on this machine to release the ports. */
     @BeforeAll
     static void reservePorts() {
-        IntStream.concat(IntStream.range(28_500, 28_504), IntStream.range(28_600, 28_604))
+        IntStream.of(28_500, 28_600, 28_700)
+                .flatMap(first -> IntStream.range(first, first + 4))
                 .forEach(port -> Eventually.holds(
                         "port " + port + " is free",
                         () -> FreePorts.reserve(new InetSocketAddress("127.0.0.1", port))));
@@ -134,6 +144,74 @@ class ReleasedClustersIT {
             // The last transfer of 7 is only in the journals.
             Bytes balance = Service.prefix("bank").concat(Bytes.utf8("{\"type\":\"Balance\",\"account\":\"bob\"}"));
             assertThat(client.call(balance).result().toUtf8()).isEqualTo("107");
+        }
+    }
+
+    @Test
+    void registryAndItsGatewayContinueTheirHistory() throws Exception {
+        ReleasedArchive.unpack("/version-5.zip", temp);
+        Path jars = temp.resolve("jars");
+        for (int id = 0; id < FOUNDERS.size(); id++) {
+            replicas.add(PbftProcess.start(
+                    "replica", "--dir", temp.resolve(FOUNDERS.get(id)), "--id", id, "--service", jars));
+        }
+        awaitReplicas();
+        Path shop = temp.resolve("shop");
+        assertAssets(shop);
+        assertGatewayRemembersItsKey(shop);
+        JsonNode config = Json.parse(run("config", "--dir", temp.resolve("delta"), "--json"));
+        assertThat(config.at("/registered/0/owner").asText()).isEqualTo("acme");
+        JsonNode grant = config.at("/grants/0");
+        assertThat(grant.path("organization").asText()).isEqualTo("acme");
+        assertThat(grant.path("clients")).hasToString("[0]");
+        assertThat(grant.path("services")).hasToString("[\"registry\"]");
+        assertThat(grant.path("prefixes")).hasToString("[\"asset/\"]");
+        assertThat(grant.path("quotaBytes").asLong()).isEqualTo(10 << 20);
+        assertThat(config.path("ledgerBudgets").findValuesAsText("bytesPerDay")).contains("1073741824");
+
+        run("call", "--dir", shop, "--service", "registry", "{\"type\":\"Register\",\"id\":\"upgraded\"}");
+        // A backup makes the replicas certify a new head.
+        String backup = run("backup", temp.resolve("new.backup"), "--dir", temp.resolve("acme"), "--id", 0, "--json");
+        long seq = Json.parse(backup).required("seq").asLong();
+        Path ledger = temp.resolve("acme/replica-0/ledger");
+        Path genesis = temp.resolve("genesis.json");
+        Path head = temp.resolve("audit.head");
+        Eventually.holds("the resumed audit reaches the new head", () -> {
+            String audit = run("ledger", "verify", ledger, "--genesis", genesis, "--resume", head, "--json");
+            return Json.parse(audit).required("seq").asLong() >= seq;
+        });
+        run("ledger", "replay", ledger, "--genesis", genesis, "--service", jars, "--work-dir", temp);
+    }
+
+    private static void assertAssets(Path shop) {
+        try (PbftClient client = PbftClient.connect(ClientConfig.fromDirectory(shop, 0))) {
+            assertThat(asset(client, "delta5"))
+                    .isEqualTo("{\"id\":\"delta5\",\"owner\":\"acme\",\"lender\":\"cedar\"}");
+            assertThat(asset(client, "last-before-kill")).isEqualTo("{\"id\":\"last-before-kill\",\"owner\":\"acme\"}");
+            for (int i = 1; i <= 300; i++) {
+                assertThat(asset(client, "delta5-" + i))
+                        .isEqualTo("{\"id\":\"delta5-%s\",\"owner\":\"%s\"}", i, i == 17 ? "birch" : "acme");
+            }
+        }
+    }
+
+    private static String asset(PbftClient client, String id) {
+        Bytes get = Service.prefix("registry").concat(Bytes.utf8("{\"type\":\"Get\",\"id\":\"" + id + "\"}"));
+        return client.query(get, ReadMode.FAST).result().toUtf8();
+    }
+
+    /** A second execution would fail, because the shop's organization no longer owns the asset. */
+    private static void assertGatewayRemembersItsKey(Path shop) throws Exception {
+        try (GatewayProcess gateway = new GatewayProcess()) {
+            gateway.start(shop, "--key-retention", "36500d");
+            HttpRequest retry = HttpRequest.newBuilder(URI.create(gateway.url() + "/v1/services/registry/operations"))
+                    .headers("Content-Type", "application/json", "Idempotency-Key", "order-17")
+                    .POST(BodyPublishers.ofString("{\"type\":\"Transfer\",\"id\":\"delta5-17\",\"to\":\"birch\"}"))
+                    .build();
+            HttpResponse<String> answer = OutputScenario.HTTP.send(retry, BodyHandlers.ofString());
+            assertThat(answer.statusCode()).as(answer.body()).isEqualTo(200);
+            assertThat(Json.parse(answer.body()).path("result"))
+                    .hasToString("{\"id\":\"delta5-17\",\"owner\":\"birch\"}");
         }
     }
 
