@@ -1,0 +1,207 @@
+package io.pbft.compatibility.trial;
+
+import static io.pbft.compatibility.trial.UpgradeProcesses.BASE_PORT;
+import static io.pbft.compatibility.trial.UpgradeProcesses.REPLICAS;
+import static io.pbft.compatibility.trial.UpgradeProcesses.require;
+
+import java.io.IOException;
+import java.io.InputStream;
+import java.net.URI;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.FileSystem;
+import java.nio.file.FileSystems;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.concurrent.TimeUnit;
+import java.util.function.Predicate;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
+import java.util.stream.Stream;
+
+/**
+ * Upgrades a consortium under load, one replica at a time. The release founds it with a ledger and a pinned jar. The
+ * organizations set a budget while the builds are mixed, and then activate the next jar. Finally, both builds audit the ledger.
+ */
+final class ConsortiumUpgrade {
+    /** Contains both versions of the registry example, as release 0.5.0 built them. */
+    private static final Path ARCHIVE = Path.of("pbft-cli/src/test/resources/version-5.zip");
+
+    /** Each organization runs the replica whose ID is its index. */
+    private static final List<String> FOUNDERS = List.of("acme", "birch", "cedar", "delta");
+
+    /** Replica 1 becomes the primary when replica 0 stops, so each build leads backups of the other build. */
+    private static final List<Integer> UPGRADE_ORDER = List.of(1, 0, 2, 3);
+
+    private static final long WAIT_SECONDS_MAX = 120;
+
+    private final UpgradeProcesses processes;
+    private final String released;
+    private final String today;
+
+    ConsortiumUpgrade(UpgradeProcesses processes) {
+        this.processes = processes;
+        this.released = processes.released;
+        this.today = processes.today;
+    }
+
+    void run() throws Exception {
+        found();
+        submit(released, propose("grant", "client grant acme --service kv --service registry --quota 1GiB"));
+        pbft(released, "client add --dir @acme --name released");
+        pbft(released, "client add --dir @acme --name today");
+        String budget = propose("budget", "ledger budget 1GiB");
+        String activation = propose("activation", "service activate @jars/registry-2.jar");
+        processes.startLoad(file("acme"), "registry");
+        step("four released replicas");
+        for (int id : UPGRADE_ORDER) {
+            processes.upgrade(id);
+            if (id == 0) {
+                // With two replicas of each build, every quorum needs both builds.
+                submit(released, budget);
+            }
+            step("replica " + id + " replaced");
+        }
+        submit(today, activation);
+        step("next jar activated");
+        processes.endLoad(file("acme"), 0);
+        pbft(today, "call --dir @acme --client 0 --service registry"
+                + " {\"type\":\"Pledge\",\"id\":\"load-0-0-1\",\"lender\":\"birch\"}");
+        audit(awaitCommonState());
+    }
+
+    private void found() throws Exception {
+        Files.createDirectory(file("jars"));
+        try (FileSystem archive = FileSystems.newFileSystem(ARCHIVE)) {
+            for (String jar : List.of("jars/registry-1.jar", "jars/registry-2.jar")) {
+                Files.copy(archive.getPath(jar), file(jar));
+            }
+        }
+        for (int id = 0; id < REPLICAS; id++) {
+            String org = FOUNDERS.get(id);
+            String address = "127.0.0.1:" + (BASE_PORT + id);
+            save(org + ".org", "org create --dir @" + org + " --name " + org + " --replica " + address);
+        }
+        save("genesis", "genesis build --threshold 3 --parameter ledger=1 --service @jars/registry-1.jar"
+                + " @acme.org @birch.org @cedar.org @delta.org");
+        String approvals = approve("genesis", "genesis", FOUNDERS);
+        for (String org : FOUNDERS) {
+            pbft(released, "genesis install --dir @" + org + " @genesis" + approvals);
+        }
+        Files.copy(file("acme/cluster.json"), file("genesis.json"));
+        for (int id = 0; id < REPLICAS; id++) {
+            processes.startReplica(id, released, file(FOUNDERS.get(id)), "--service=" + file("jars"));
+        }
+        processes.awaitReplicas();
+    }
+
+    /** Proposes and approves a change with the released build, and returns the files to submit. */
+    private String propose(String name, String change) throws Exception {
+        pbft(released, change + " --dir @acme --propose @" + name);
+        return "@" + name + approve("proposal", name, FOUNDERS.subList(0, 3));
+    }
+
+    private void submit(String version, String files) throws Exception {
+        System.out.println(pbft(version, "proposal submit --dir @acme " + files));
+    }
+
+    /** Returns the files of the approvals as arguments, with a leading space. */
+    private String approve(String command, String subject, List<String> approvers) throws Exception {
+        StringBuilder files = new StringBuilder();
+        for (String org : approvers) {
+            save(subject + "." + org, command + " approve --dir @" + org + " @" + subject);
+            files.append(" @").append(subject).append('.').append(org);
+        }
+        return files.toString();
+    }
+
+    /** Lets the clients work until every replica has compared the resulting state with a stable checkpoint. */
+    private void step(String what) throws Exception {
+        processes.step(what);
+        long executed = number(status(0), "lastExecuted");
+        await("reach a checkpoint after " + executed, all -> all.stream()
+                .allMatch(status -> number(status, "stableCheckpoint") >= executed));
+    }
+
+    /** Returns the sequence number at which all replicas have the same state and a complete ledger. */
+    private long awaitCommonState() throws Exception {
+        // A backup makes the replicas certify a head that covers the last operation.
+        long seq = number(pbft(today, "backup @last.backup --dir @acme --id 0 --json"), "seq");
+        await("agree on the state at " + seq, all -> all.stream()
+                .allMatch(status -> number(status, "stableCheckpoint") >= seq
+                        && number(status, "missingEntries") == 0
+                        && field(status, "stateRoot").equals(field(all.get(0), "stateRoot"))));
+        System.out.println("The states agree at sequence number " + seq + ".");
+        return seq;
+    }
+
+    /**
+     * Each build verifies one replica's ledger and replays a different one. The released build's replay shows that the upgraded
+     * replicas have computed that release's results.
+     */
+    private void audit(long seq) throws Exception {
+        for (int id = 0; id < REPLICAS; id++) {
+            String ledger = " @" + FOUNDERS.get(id) + "/replica-" + id + "/ledger --genesis @genesis.json --json";
+            String version = id % 2 == 0 ? today : released;
+            String command = id < 2 ? "ledger verify" : "ledger replay --service @jars --work-dir @.";
+            String result = pbft(version, command + ledger);
+            require(
+                    field(result, "verdict").equals("valid") && number(result, "seq") >= seq,
+                    "the ledger of replica " + id + " does not cover sequence number " + seq + ": " + result);
+            System.out.println(result);
+        }
+        System.out.println("The ledger verifies and replays with both builds.");
+    }
+
+    /** Waits for a condition on the statuses. A diverged replica would repair itself, so its counter must be checked too. */
+    private void await(String goal, Predicate<List<String>> condition) throws Exception {
+        long end = System.nanoTime() + TimeUnit.SECONDS.toNanos(WAIT_SECONDS_MAX);
+        while (true) {
+            List<String> all = new ArrayList<>();
+            for (int id = 0; id < REPLICAS; id++) {
+                all.add(status(id));
+                require(number(all.get(id), "CHECKPOINT_DIVERGED") == 0, "replica " + id + " diverged: see its log");
+            }
+            if (condition.test(all)) {
+                return;
+            }
+            require(System.nanoTime() < end, "the replicas do not " + goal + ": " + all);
+            Thread.sleep(100);
+        }
+    }
+
+    private String status(int id) throws IOException {
+        URI route = URI.create(processes.endpoint(id).orElseThrow() + "/status");
+        try (InputStream in = route.toURL().openStream()) {
+            return new String(in.readAllBytes(), StandardCharsets.UTF_8);
+        }
+    }
+
+    private static long number(String json, String name) {
+        return Long.parseLong(field(json, name));
+    }
+
+    private static String field(String json, String name) {
+        Matcher value = Pattern.compile("\"" + name + "\": ?\"?(\\w+)").matcher(json);
+        require(value.find(), "the field " + name + " is missing in " + json);
+        return value.group(1);
+    }
+
+    private void save(String name, String line) throws Exception {
+        Files.writeString(file(name), pbft(released, line));
+    }
+
+    /** Runs a command line in which {@code @NAME} is a file in the trial's directory. */
+    private String pbft(String version, String line) throws Exception {
+        return processes.command(
+                version,
+                Stream.of(line.split(" "))
+                        .map(word -> word.startsWith("@") ? file(word.substring(1)).toString() : word)
+                        .toArray(String[]::new));
+    }
+
+    private Path file(String name) {
+        return processes.work.resolve(name);
+    }
+}
