@@ -154,9 +154,6 @@ final class HttpLedgerSource implements LedgerSource {
 
         private String receivedVersion = "";
 
-        /** The position after the range, or after the file if the server has rejected the range. */
-        private long end;
-
         private HttpCredential credential = HttpCredential.NONE;
         private boolean isForbidden;
         private int attempts;
@@ -168,7 +165,6 @@ final class HttpLedgerSource implements LedgerSource {
             this.uri = base.resolve(file);
             this.offset = offset;
             this.length = length;
-            this.end = offset + length;
         }
 
         int countedBytes() {
@@ -193,13 +189,13 @@ final class HttpLedgerSource implements LedgerSource {
             attempts++;
             credential = credentials.get();
             URI address = credential.address(uri);
-            String range = "bytes=" + position() + "-" + (end - 1);
+            String range = "bytes=" + position() + "-" + (offset + length - 1);
             HttpRequest.Builder request = HttpRequest.newBuilder(address)
                     .header("Range", range)
                     .header("Accept-Encoding", "identity")
                     .header("Cache-Control", "no-cache, no-transform");
             credential.headers(address, range, Instant.now()).forEach(request::header);
-            RangeResponse response = new RangeResponse(position(), (int) (end - position()), credential);
+            RangeResponse response = new RangeResponse(position(), length - received.size(), credential);
             CompletableFuture<HttpResponse<Void>> exchange = client.sendAsync(request.build(), response);
             // The client's own request timeout ends with the headers, so it would not detect a stalled body.
             failOnError(exchange.copy()
@@ -223,8 +219,7 @@ final class HttpLedgerSource implements LedgerSource {
             } else if (response.hasContent()) {
                 onContent(response);
             } else if (status == 416 && response.fileSize() > position()) {
-                // The file has just grown, or the server rejects a range that extends beyond the file.
-                end = Math.min(end, response.fileSize());
+                // The range starts within the file, so this status must not look like its end.
                 retry(response.describe(), Duration.ZERO);
             } else if (status == 404 || status == 416) {
                 complete(received);
@@ -241,19 +236,17 @@ final class HttpLedgerSource implements LedgerSource {
         }
 
         private void onContent(RangeResponse response) {
-            // Parts of two heads would look forged. The larger files mostly grow, and change their version with each
-            // entry.
+            // Parts of two heads would look forged. Larger files grow, so their version changes with each entry.
             if (!received.isEmpty()
                     && received.size() <= HeadFrames.BYTES_MAX
                     && !receivedVersion.equals(response.fileVersion())) {
                 received = Bytes.EMPTY;
-                end = offset + length;
                 retry("the file changed between two parts", Duration.ZERO);
                 return;
             }
             received = received.isEmpty() ? response.body() : received.concat(response.body());
             receivedVersion = response.fileVersion();
-            if (position() == end || !response.isPartial()) {
+            if (received.size() == length || !response.isPartial()) {
                 complete(received);
             } else if (response.body().isEmpty()) {
                 retry("the server sent no byte of the requested range", Duration.ZERO);
@@ -283,7 +276,7 @@ final class HttpLedgerSource implements LedgerSource {
             } else {
                 hasStalled |= timedOut;
             }
-            if (position() == end) {
+            if (received.size() == length) {
                 complete(received);
             } else {
                 retry(reason, Duration.ZERO);

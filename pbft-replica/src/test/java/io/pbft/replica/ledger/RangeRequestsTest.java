@@ -42,6 +42,8 @@ class RangeRequestsTest {
                 String[] range = exchange.getRequestHeaders().getFirst("Range").split("[=-]", -1);
                 Response response = responder.respond(Integer.parseInt(range[1]), Integer.parseInt(range[2]) + 1);
                 response.headers().forEach(exchange.getResponseHeaders()::add);
+                // On a reused connection, each response would wait for a delayed acknowledgment.
+                exchange.getResponseHeaders().add("Connection", "close");
                 // The chunked coding leaves Content-Range as the only indication of the length.
                 exchange.sendResponseHeaders(response.status(), 0);
                 exchange.getResponseBody().write(Bytes.utf8(response.body()).toByteArray());
@@ -130,7 +132,8 @@ class RangeRequestsTest {
 
     @Test
     void rejectedRangeWithinTheFileIsNotItsEnd() {
-        assertReadsTheFile((from, to) -> to > SIZE ? unsatisfiable() : part(from, to));
+        responder = (from, to) -> requests.size() == 1 ? unsatisfiable() : part(from, to);
+        assertThat(read(30, 20)).isEqualTo(FILE.substring(30));
     }
 
     @Test
