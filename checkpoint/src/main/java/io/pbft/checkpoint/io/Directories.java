@@ -8,6 +8,7 @@ import java.nio.file.FileVisitResult;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.SimpleFileVisitor;
+import java.nio.file.StandardOpenOption;
 import java.nio.file.attribute.BasicFileAttributes;
 import java.util.List;
 import java.util.TreeMap;
@@ -51,9 +52,14 @@ public final class Directories {
         }
     }
 
-    /** Calls fsync on a directory, so that file creations, renames and deletions in it are durable. */
+    /**
+     * Calls fsync on a directory, so that file creations, renames and deletions in it are durable. Unlike
+     * {@link DurableFiles#syncDirectory}, it fails if that is impossible, because a replica must not vote on such storage.
+     */
     public static void fsync(Path dir) throws IOException {
-        DurableFiles.syncDirectory(dir);
+        try (UninterruptibleFile opened = UninterruptibleFile.open(dir, StandardOpenOption.READ)) {
+            opened.force(true);
+        }
     }
 
     /** Returns a name whose number is higher than those of all existing copies. */

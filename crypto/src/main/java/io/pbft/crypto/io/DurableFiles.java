@@ -3,7 +3,6 @@ package io.pbft.crypto.io;
 import java.io.BufferedOutputStream;
 import java.io.IOException;
 import java.io.OutputStream;
-import java.nio.channels.AsynchronousFileChannel;
 import java.nio.channels.Channels;
 import java.nio.channels.ClosedByInterruptException;
 import java.nio.channels.FileChannel;
@@ -12,6 +11,7 @@ import java.nio.file.DirectoryIteratorException;
 import java.nio.file.DirectoryStream;
 import java.nio.file.FileAlreadyExistsException;
 import java.nio.file.FileSystemException;
+import java.nio.file.FileSystems;
 import java.nio.file.Files;
 import java.nio.file.LinkOption;
 import java.nio.file.Path;
@@ -45,6 +45,10 @@ public final class DurableFiles {
 
     private DurableFiles() {}
 
+    private interface Action {
+        void run() throws IOException;
+    }
+
     /** Produces the content of a file. */
     public interface Content {
         /** Writes to a buffered stream, which must stay open. */
@@ -53,7 +57,7 @@ public final class DurableFiles {
 
     /** Creates or replaces {@code file} atomically. A symbolic link is replaced, not followed. */
     public static void replace(Path file, byte[] content, FileAttribute<?>... attributes) throws IOException {
-        writeUninterruptibly(file, content, true, attributes);
+        uninterruptibly(() -> write(file, out -> out.write(content), true, attributes));
     }
 
     /** Creates or replaces {@code file} atomically. If {@code content} fails, the file is unchanged. */
@@ -63,7 +67,7 @@ public final class DurableFiles {
 
     /** Creates {@code file} atomically, or throws {@link FileAlreadyExistsException}. */
     public static void create(Path file, byte[] content, FileAttribute<?>... attributes) throws IOException {
-        writeUninterruptibly(file, content, false, attributes);
+        uninterruptibly(() -> write(file, out -> out.write(content), false, attributes));
     }
 
     /** Creates {@code file} atomically, or throws {@link FileAlreadyExistsException} after writing the content. */
@@ -72,12 +76,12 @@ public final class DurableFiles {
     }
 
     /**
-     * Writes durably but not atomically. This suits an output path that a user chose, because it may be a link or a
-     * pipe, and an existing file keeps its owner and permissions.
+     * Writes durably but not atomically. This suits an output path that a user chose, because it may be a link, a
+     * pipe or an entry of a ZIP file, and an existing file keeps its owner and permissions.
      */
     public static void overwrite(Path file, byte[] content) throws IOException {
         Files.write(file, content);
-        if (Files.isRegularFile(file)) {
+        if (file.getFileSystem().equals(FileSystems.getDefault()) && Files.isRegularFile(file)) {
             force(file, StandardOpenOption.WRITE);
             syncDirectory(parent(file.toRealPath()));
         }
@@ -118,26 +122,31 @@ public final class DurableFiles {
         syncDirectory(parent(directory));
     }
 
-    /** Makes the creations, renames and deletions in a directory durable. */
+    /** Makes the creations, renames and deletions in a directory durable, unless the system has no way to do so. */
     public static void syncDirectory(Path directory) throws IOException {
         try {
             force(directory, StandardOpenOption.READ);
         } catch (AccessDeniedException e) {
             // There is no way to sync a directory on Windows, or a directory that this user may write but not read.
+        } catch (IOException e) {
+            // Some network and shared file systems fail with EINVAL, which Java reports only in the message.
+            if (!String.valueOf(e.getMessage()).contains("Invalid argument")) {
+                throw e;
+            }
         }
     }
 
-    private static void writeUninterruptibly(Path file, byte[] content, boolean replace, FileAttribute<?>[] attributes)
-            throws IOException {
+    /** Starts {@code action} again if an interrupt closes its channel. */
+    private static void uninterruptibly(Action action) throws IOException {
         boolean interrupted = false;
         try {
             while (true) {
                 interrupted |= Thread.interrupted();
                 try {
-                    write(file, out -> out.write(content), replace, attributes);
+                    action.run();
                     return;
                 } catch (ClosedByInterruptException e) {
-                    // The target is still unchanged, so the write starts again.
+                    // A write has not changed its target yet, and an fsync can be repeated.
                 }
             }
         } finally {
@@ -209,11 +218,12 @@ public final class DurableFiles {
         }
     }
 
-    /** Uses an asynchronous channel, because its fsync is synchronous too and an interrupt does not close it. */
     private static void force(Path path, StandardOpenOption mode) throws IOException {
-        try (AsynchronousFileChannel channel = AsynchronousFileChannel.open(path, mode)) {
-            channel.force(true);
-        }
+        uninterruptibly(() -> {
+            try (FileChannel channel = FileChannel.open(path, mode)) {
+                channel.force(true);
+            }
+        });
     }
 
     private static Path parent(Path path) {

@@ -6,14 +6,20 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import java.io.IOException;
 import java.nio.file.FileAlreadyExistsException;
+import java.nio.file.FileSystem;
+import java.nio.file.FileSystems;
 import java.nio.file.Files;
+import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.nio.file.attribute.FileTime;
 import java.nio.file.attribute.PosixFilePermissions;
 import java.util.List;
+import java.util.Map;
 import java.util.UUID;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.condition.EnabledOnOs;
+import org.junit.jupiter.api.condition.OS;
 import org.junit.jupiter.api.io.TempDir;
 
 class DurableFilesTest {
@@ -87,6 +93,24 @@ class DurableFilesTest {
         DurableFiles.replace(link, new byte[0]);
         assertThat(target).hasContent("new");
         assertThat(link).isEmptyFile();
+    }
+
+    /** {@code ClusterConfig.write} and {@code KeyFiles.writePublic} accept a path of any file system. */
+    @Test
+    void overwriteAcceptsAnEntryOfAZipFile() throws IOException {
+        try (FileSystem zip = FileSystems.newFileSystem(directory.resolve("files.zip"), Map.of("create", "true"))) {
+            DurableFiles.overwrite(zip.getPath("file"), NEW);
+            assertThat(Files.readString(zip.getPath("file"))).isEqualTo("new");
+        }
+    }
+
+    /** Like some network file systems, procfs fails the fsync of a directory with EINVAL. */
+    @Test
+    @EnabledOnOs(OS.LINUX)
+    void fileSystemWithoutDirectorySyncIsAccepted() throws IOException {
+        DurableFiles.syncDirectory(Path.of("/proc/self"));
+        assertThatThrownBy(() -> DurableFiles.syncDirectory(directory.resolve("missing")))
+                .isInstanceOf(NoSuchFileException.class);
     }
 
     @Test

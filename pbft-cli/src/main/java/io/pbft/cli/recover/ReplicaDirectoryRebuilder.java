@@ -83,7 +83,9 @@ record ReplicaDirectoryRebuilder(Path path, int id, long prunedEntries) {
         forEach(
                 path,
                 "{" + CONFIG_FILE_NAME + "*,replica-*,.*}",
-                entry -> DurableFiles.rename(entry, quarantine.resolve(entry.getFileName())));
+                entry -> Files.move(entry, quarantine.resolve(entry.getFileName())));
+        // An fsync for each entry would let an intruder delay the recovery for hours.
+        DurableFiles.syncDirectory(quarantine);
         ReplicaFolder replica = replica();
         DurableFiles.createPrivateDirectory(replica.path());
         proofs.copyTo(replica.path(), cluster.era().number());

@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.assertj.core.api.Assertions.catchThrowable;
 
+import io.pbft.cli.Fsyncs;
 import io.pbft.cli.cluster.ClusterDirectory;
 import io.pbft.client.discovery.EraDiscovery;
 import io.pbft.crypto.Bytes;
@@ -49,6 +50,7 @@ import java.util.function.Supplier;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -190,6 +192,21 @@ class RecoveryAgentTest {
         try (Stream<Path> files = Files.walk(data)) {
             assertThat(files).noneMatch(file -> file.endsWith("votes"));
         }
+    }
+
+    @Test
+    @Tag("slow")
+    void plantedFilesDoNotAddFsyncsToARecovery() throws Exception {
+        create(4);
+        Path data = temporary.resolve("data");
+        for (int i = 0; i < 50; i++) {
+            Files.createFile(data.resolve(".planted-" + i));
+        }
+
+        List<Path> synced = Fsyncs.during(() -> agent().recoverNow());
+
+        assertRecovered();
+        assertThat(synced).filteredOn(data::equals).hasSizeBetween(1, 9);
     }
 
     /** That era signed the boundary checkpoint, so a backup of the checkpoint needs its configuration. */
