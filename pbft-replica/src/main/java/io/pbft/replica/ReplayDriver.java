@@ -25,6 +25,7 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.function.Consumer;
 import java.util.function.Predicate;
 
 /**
@@ -38,6 +39,7 @@ public final class ReplayDriver {
     private final ActiveSettings settings;
     private final OperationRunner operationRunner;
     private final Effects effects = new Effects();
+    private Consumer<OperationFailure> onFailure = failure -> {};
     private int checkpointsInFlight;
 
     /** The facts about one outcome that the ledger does not record. */
@@ -66,7 +68,7 @@ public final class ReplayDriver {
         this.state = new ReplicaState(config, recovered);
         this.execution = new Execution(state, new Replies(state));
         this.settings = new ActiveSettings(store, genesis.clusterId(), era.era().genesisJars());
-        this.operationRunner = new OperationRunner(stateMachine, store, settings, failure -> {});
+        this.operationRunner = new OperationRunner(stateMachine, store, settings, failure -> onFailure.accept(failure));
         execution.resetToCheckpoint(recovered.stateSeq(), recovered.stateRoot(), recovered.system());
     }
 
@@ -154,6 +156,11 @@ public final class ReplayDriver {
     /** @param waiter returns true once a missing jar may have arrived, or false to let {@link #execute} throw the error */
     public void setJarWaiter(Predicate<MissingJarError> waiter) {
         operationRunner.setJarWaiter(waiter);
+    }
+
+    /** Reports each operation that throws an exception from now on. */
+    public void setFailureListener(Consumer<OperationFailure> listener) {
+        onFailure = listener;
     }
 
     public int checkpointsInFlight() {

@@ -125,6 +125,8 @@ public final class ReplicaDriver {
     /** The sequence number of the current state. It is set by the first execution or query. */
     private volatile long executedSeq;
 
+    private volatile long highestCommitSentSeq;
+
     private long agreedTimeMillis;
 
     private final Deque<Input> pendingInputs = new ArrayDeque<>();
@@ -160,6 +162,7 @@ public final class ReplicaDriver {
             TransferThrottle throttle,
             long readBytes) {
         this.core = core;
+        this.highestCommitSentSeq = core.highestCommitSentSeq();
         this.dependencies = dependencies;
         this.promiseSealer =
                 new PromiseSealer(config.self(), dependencies.sealer().in(config.era()));
@@ -248,6 +251,11 @@ public final class ReplicaDriver {
     /** Returns the sequence number of the latest execution or query, or 0 before the first. Thread-safe. */
     public long executedSeq() {
         return executedSeq;
+    }
+
+    /** See {@link Core#highestCommitSentSeq}. Thread-safe, and current even while the driver's thread is stuck. */
+    public long highestCommitSentSeq() {
+        return highestCommitSentSeq;
     }
 
     /** See {@link Core#waiting}. Must be called on the driver's thread, or after that thread has ended. */
@@ -428,6 +436,7 @@ public final class ReplicaDriver {
 
     private void journalPromise(Promise promise) {
         if (promise instanceof Promise.SendCommit commit) {
+            highestCommitSentSeq = core.highestCommitSentSeq();
             obsoleteVotes.onPrepared(commit.commit());
             dependencies.listener().onStageEntered(commit.commit().seq(), Stage.JOURNAL);
             journalVote(promise, commit.commit());

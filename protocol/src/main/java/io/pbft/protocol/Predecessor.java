@@ -3,6 +3,7 @@ package io.pbft.protocol;
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Digest;
 import io.pbft.protocol.codec.Codec;
+import io.pbft.protocol.governance.RecoveredBatches;
 import io.pbft.protocol.membership.Change.Approval;
 import io.pbft.protocol.message.CheckpointCertificate;
 import io.pbft.protocol.wire.WireWriter;
@@ -17,13 +18,15 @@ import java.util.List;
  * @param initialRoot the root of the derived state
  * @param approvals the founders' signatures on the genesis, which its installation adds for auditors. They are the only
  *     field that the fingerprint omits
+ * @param recovered the batches that the old journals held after the checkpoint
  */
 public record Predecessor(
         Digest clusterId,
         CheckpointCertificate checkpoint,
         long foundedMillis,
         Digest initialRoot,
-        List<Approval> approvals) {
+        List<Approval> approvals,
+        RecoveredBatches recovered) {
     /** 2025-01-01T00:00:00Z. */
     private static final long SEQ_ORIGIN_MILLIS = 1_735_689_600_000L;
 
@@ -35,6 +38,21 @@ public record Predecessor(
         if (checkpoint.proof().isEmpty() || checkpoint.seq() < 1 || foundedMillis < 0) {
             throw new IllegalArgumentException("expected a signed checkpoint and a time after 1970");
         }
+    }
+
+    /** Creates a predecessor that ends at its checkpoint. */
+    public Predecessor(
+            Digest clusterId,
+            CheckpointCertificate checkpoint,
+            long foundedMillis,
+            Digest initialRoot,
+            List<Approval> approvals) {
+        this(clusterId, checkpoint, foundedMillis, initialRoot, approvals, RecoveredBatches.NONE);
+    }
+
+    /** Returns the last sequence number of the old cluster whose effects the successor has. */
+    public long lastSeq() {
+        return recovered.lastSeq(checkpoint.seq());
     }
 
     /**
@@ -49,11 +67,11 @@ public record Predecessor(
     /** Returns the checkpoint at which the successor starts. */
     public CheckpointCertificate base() {
         return new CheckpointCertificate(
-                Math.max(checkpoint.seq() + 1, firstUnusedSeq(foundedMillis)), initialRoot, List.of());
+                Math.max(lastSeq() + 1, firstUnusedSeq(foundedMillis)), initialRoot, List.of());
     }
 
     public Predecessor withApprovals(List<Approval> other) {
-        return new Predecessor(clusterId, checkpoint, foundedMillis, initialRoot, other);
+        return new Predecessor(clusterId, checkpoint, foundedMillis, initialRoot, other, recovered);
     }
 
     /** Appends the fields that the fingerprint covers. */
@@ -62,6 +80,10 @@ public record Predecessor(
         out.bytes(Bytes.wrap(Codec.encode(checkpoint)));
         out.i64(foundedMillis);
         out.digest(initialRoot);
+        // Otherwise the fingerprint is that of release 0.5.0.
+        if (!recovered.equals(RecoveredBatches.NONE)) {
+            recovered.put(out);
+        }
     }
 
     /** Describes the point in the old cluster's history at which the successor continues. */
@@ -72,6 +94,12 @@ public record Predecessor(
                         .ledger()
                         .map(head -> ", with the ledger size " + head.size() + " and root "
                                 + head.root().toHex())
-                        .orElse(", without a ledger");
+                        .orElse(", without a ledger")
+                + (recovered.executed().isEmpty()
+                        ? ""
+                        : ", followed by " + RecoveredBatches.describe(recovered.executed()) + " from its journals")
+                + (recovered.omitted().isEmpty()
+                        ? ""
+                        : ", leaving out " + RecoveredBatches.describe(recovered.omitted()));
     }
 }

@@ -187,6 +187,29 @@ public final class SegmentJournal implements Journal {
         }
     }
 
+    /**
+     * Reads the intact entries of a journal that a replica may be using, without a lock.
+     *
+     * @param onLoss receives each problem that may have destroyed votes. A concurrent write can look like one
+     * @throws StorageFailure if the journal cannot be read or has an unsupported format
+     */
+    public static List<JournalEntry> readWithoutLock(Path replica, Consumer<String> onLoss) {
+        for (int attempt = 1; ; attempt++) {
+            try {
+                JournalScan.Result found =
+                        JournalScan.read(directory(replica), JournalMarkFile.readWithoutLock(replica));
+                found.problems().stream()
+                        .filter(problem -> !problem.harmless())
+                        .forEach(problem -> onLoss.accept(problem.message()));
+                return found.entries();
+            } catch (StorageFailure failure) {
+                if (attempt == SCAN_ATTEMPTS_MAX || !(failure.getCause() instanceof NoSuchFileException)) {
+                    throw failure;
+                }
+            }
+        }
+    }
+
     public static Path directory(Path replica) {
         return replica.resolve("journal");
     }

@@ -1,5 +1,6 @@
 package io.pbft.cli.backup;
 
+import com.fasterxml.jackson.databind.node.ArrayNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.pbft.cli.cluster.KnownEras;
 import io.pbft.cli.support.CliException;
@@ -8,6 +9,7 @@ import io.pbft.cli.support.Json;
 import io.pbft.cli.support.ProgressReporter;
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.NativeProvider;
+import io.pbft.protocol.governance.RecoveredBatches;
 import io.pbft.replica.PlainText;
 import io.pbft.replica.server.disk.BackupFile;
 import java.io.BufferedInputStream;
@@ -15,6 +17,7 @@ import java.io.DataInputStream;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.PrintWriter;
+import java.nio.file.Path;
 import java.time.Instant;
 import java.util.List;
 import java.util.Locale;
@@ -51,34 +54,44 @@ public final class BackupCheck {
     }
 
     /** The summary of a fully verified backup. */
-    record VerifiedBackup(BackupFile.Header header, BackupFile.EntrySummary totals) {}
-
-    /**
-     * Reads and verifies a backup to its end.
-     *
-     * @param known the trusted cluster; if empty, the configuration inside the backup is used
-     * @param sink receives the entries
-     * @throws BackupFile.InvalidBackupException if the input is not a backup or does not match its certificate
-     */
-    static VerifiedBackup readAndVerify(
-            InputStream input, Optional<KnownEras> known, PrintWriter err, String activity, BackupFile.EntrySink sink)
-            throws IOException {
-        NativeProvider.register();
-        DataInputStream in = new DataInputStream(input);
-        BackupFile.Header head = BackupFile.readHeader(in);
-        known.ifPresentOrElse(
-                eras -> BackupTrust.requireTrusted(head, eras),
-                () -> BackupFile.requireCertified(head, head.cluster()));
-        return new VerifiedBackup(
-                head, BackupFile.readEntries(in, head, new ProgressReporter(err, activity, head.entryCount()), sink));
+    record VerifiedBackup(JournalPlan journal, BackupFile.EntrySummary totals, List<String> warnings) {
+        BackupFile.Header header() {
+            return journal.header();
+        }
     }
 
+    /** Reads and verifies backups, and executes their journals in a temporary directory below {@code workParent}. */
+    record Reader(Optional<KnownEras> known, JournalOptions options, Path workParent, PrintWriter err) {
+        /**
+         * Passes the entries of the resulting state to {@code sink}.
+         *
+         * @throws BackupFile.InvalidBackupException if the input is not a backup or does not match its certificates
+         */
+        VerifiedBackup read(InputStream input, String activity, BackupFile.EntrySink sink) throws IOException {
+            NativeProvider.register();
+            DataInputStream in = new DataInputStream(input);
+            BackupFile.Header head = BackupFile.readHeader(in);
+            JournalPlan plan = JournalPlan.verify(head, known, options);
+            JournalReplay replay = new JournalReplay(plan, options, err);
+            ProgressReporter progress = new ProgressReporter(err, activity, head.entryCount());
+            BackupFile.EntrySummary[] totals = new BackupFile.EntrySummary[1];
+            replay.run(entries -> totals[0] = BackupFile.readEntries(in, head, progress, entries), workParent, sink);
+            return new VerifiedBackup(plan, totals[0], replay.warnings());
+        }
+    }
+
+    /** Verifies the signatures of the journal without executing it, so that no jars are needed. */
     static VerificationResult verify(InputStream in, Optional<KnownEras> known, PrintWriter err) throws IOException {
         ObjectNode document = Json.object();
         document.put("kind", "backup");
         VerifiedBackup whole;
         try {
-            whole = readAndVerify(in, known, err, "checked", entry -> {});
+            NativeProvider.register();
+            DataInputStream data = new DataInputStream(in);
+            BackupFile.Header head = BackupFile.readHeader(data);
+            JournalPlan plan = JournalPlan.verify(head, known, new JournalOptions());
+            ProgressReporter progress = new ProgressReporter(err, "checked", head.entryCount());
+            whole = new VerifiedBackup(plan, BackupFile.readEntries(data, head, progress, entry -> {}), List.of());
         } catch (BackupFile.InvalidBackupException e) {
             document.put("valid", false);
             document.put("reason", e.getMessage());
@@ -102,10 +115,13 @@ public final class BackupCheck {
     }
 
     static String describeContent(BackupFile.Header head, BackupFile.EntrySummary passed) {
+        List<RecoveredBatches.Summary> journal =
+                JournalPlan.summaries(head.journal().batches());
         return "It contains the state of checkpoint " + head.checkpoint().seq() + ", at the agreed time "
                 + Instant.ofEpochMilli(passed.timeMillis())
                 + String.format(Locale.ROOT, ": %,d entries, ", passed.entries())
-                + PlainText.formatMegabytes(passed.bytes()) + ".";
+                + PlainText.formatMegabytes(passed.bytes()) + "."
+                + (journal.isEmpty() ? "" : " Its journal adds " + RecoveredBatches.describe(journal) + ".");
     }
 
     static void addSummaryToJson(ObjectNode document, BackupFile.Header head, BackupFile.EntrySummary passed) {
@@ -115,5 +131,15 @@ public final class BackupCheck {
         document.put("entries", passed.entries());
         document.put("bytes", passed.bytes());
         BackupTrust.signers(head).forEach(document.putArray("replicas")::add);
+        addBatchesToJson(
+                document, "journal", JournalPlan.summaries(head.journal().batches()));
+    }
+
+    public static void addBatchesToJson(ObjectNode document, String field, List<RecoveredBatches.Summary> batches) {
+        ArrayNode array = document.putArray(field);
+        batches.forEach(batch -> array.addObject()
+                .put("seq", batch.seq())
+                .put("digest", batch.digest().toHex())
+                .put("operations", batch.operations()));
     }
 }

@@ -11,6 +11,7 @@ import io.pbft.cli.support.Json;
 import io.pbft.cli.support.ProgressReporter;
 import io.pbft.cli.support.StandardOutput;
 import io.pbft.crypto.NativeProvider;
+import io.pbft.crypto.io.DurableFiles;
 import io.pbft.protocol.ClusterConfig;
 import io.pbft.replica.server.ReplicaFolder;
 import io.pbft.replica.server.disk.BackupFile;
@@ -19,14 +20,9 @@ import java.io.BufferedOutputStream;
 import java.io.IOException;
 import java.io.OutputStream;
 import java.io.PrintWriter;
-import java.nio.channels.Channels;
-import java.nio.channels.FileChannel;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.nio.file.StandardOpenOption;
-import java.nio.file.attribute.PosixFilePermissions;
 import java.util.OptionalInt;
-import java.util.Set;
 import java.util.concurrent.Callable;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
@@ -41,10 +37,11 @@ import picocli.CommandLine.Spec;
         name = "backup",
         description = {
             "Write a consistent backup of the whole state while the cluster runs.",
-            "The backup includes all that its replica executed before the command started, and is verified"
+            "The backup includes every write that was acknowledged before the command started, and is verified"
                     + " against the signatures of a quorum as it is written. Run this on a replica's machine,"
                     + " as the replica's user.",
-            "If the replica is stopped, the backup ends at its last certified checkpoint and may lack recent writes."
+            "If the replica is stopped or stuck, or no quorum confirms that it is up to date, the command warns and"
+                    + " adds the replica's journal to its last certified checkpoint. Then back up every replica."
         },
         footer = {
             "Examples:",
@@ -151,25 +148,14 @@ public final class BackupCommand implements Callable<Integer> {
      * Writes a file that only its owner can read. The file gets its final name once it is complete and synced to disk.
      */
     private BackupFile.EntrySummary writeToFile(BackupWriter writing) {
-        Path unfinished = file.resolveSibling(file.getFileName() + ".unfinished");
-        var owner = PosixFilePermissions.asFileAttribute(PosixFilePermissions.fromString("rw-------"));
+        BackupFile.EntrySummary[] written = new BackupFile.EntrySummary[1];
         try {
-            Files.deleteIfExists(unfinished);
-            BackupFile.EntrySummary passed;
-            try (FileChannel channel = FileChannel.open(
-                    unfinished, Set.of(StandardOpenOption.CREATE_NEW, StandardOpenOption.WRITE), owner)) {
-                passed = writing.writeTo(Channels.newOutputStream(channel));
-                channel.force(true);
-            }
-            Files.move(unfinished, file);
-            try (FileChannel directory = FileChannel.open(file.toAbsolutePath().resolveSibling(""))) {
-                directory.force(true);
-            }
-            return passed;
+            DurableFiles.create(file, out -> written[0] = writing.writeTo(out), DurableFiles.OWNER_ONLY);
+            return written[0];
         } catch (IOException e) {
             throw CliException.usage(
                     "cannot write " + file + ": " + Failures.describeFileError(e)
-                            + ". Check the directory's permissions and free space. You can delete " + unfinished,
+                            + ". Check the directory's permissions and free space",
                     e);
         }
     }

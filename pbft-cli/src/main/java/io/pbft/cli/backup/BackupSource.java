@@ -3,31 +3,39 @@ package io.pbft.cli.backup;
 import io.pbft.checkpoint.StorageFailure;
 import io.pbft.checkpoint.durable.StateSnapshot;
 import io.pbft.checkpoint.journal.JournalEntry;
+import io.pbft.checkpoint.journal.SegmentJournal;
 import io.pbft.cli.cluster.ClusterDirectory;
 import io.pbft.cli.cluster.LocalAdminClient;
 import io.pbft.cli.cluster.StatusResult;
 import io.pbft.cli.support.CliException;
 import io.pbft.protocol.ClusterConfig;
+import io.pbft.protocol.Era;
 import io.pbft.protocol.message.CheckpointCertificate;
+import io.pbft.protocol.message.Signed;
 import io.pbft.replica.server.ReplicaFolder;
+import io.pbft.replica.server.ReplicaStatus;
 import io.pbft.replica.server.admin.AdminEndpoint;
 import io.pbft.replica.server.disk.BackupFile;
 import io.pbft.replica.server.disk.BackupHeaders;
 import io.pbft.replica.server.disk.CertifiedCheckpoint;
-import io.pbft.replica.server.disk.DirectoryInspection;
+import io.pbft.replica.server.disk.CommitHorizon;
 import java.io.IOException;
 import java.io.PrintWriter;
 import java.nio.file.Files;
 import java.time.Duration;
+import java.util.List;
+import java.util.Objects;
 import java.util.Optional;
 import java.util.OptionalInt;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.TimeoutException;
 
 /**
  * The local replica and the checkpoint from which a backup is taken.
  *
  * @param state the snapshot, which the caller must close
- * @param upToDate whether the checkpoint is known to include everything that the replica had executed
+ * @param upToDate whether a quorum has confirmed that the checkpoint includes every write that was acknowledged before
+ *     the command started. Otherwise the header also has the journal
  */
 record BackupSource(int replica, BackupFile.Header header, StateSnapshot state, boolean upToDate) {
     private static final Duration TIMEOUT = Duration.ofSeconds(5);
@@ -35,7 +43,13 @@ record BackupSource(int replica, BackupFile.Header header, StateSnapshot state, 
     /** A cluster with light but continuous traffic can take a long time to reach its next checkpoint. */
     private static final long CHECKPOINT_WAIT_SECONDS_MAX = 60;
 
+    /** A replica polls its peers every two seconds. Peers before release 0.6.0 never report a horizon. */
+    private static final long HORIZON_WAIT_SECONDS_MAX = 20;
+
     private static final long POLL_MILLIS = 100;
+
+    /** A running replica may discard a checkpoint between the reading of its journal and of its state. */
+    private static final int DISK_ATTEMPTS_MAX = 5;
 
     /**
      * Opens the state of one replica.
@@ -52,9 +66,19 @@ record BackupSource(int replica, BackupFile.Header header, StateSnapshot state, 
                     + ". Run the backup on a replica's machine, as a user who can read its directory");
         }
         OptionalInt port = adminPortIfRunning(replicaFolder);
-        return port.isPresent()
-                ? ofRunning(cluster, id, replicaFolder, port.getAsInt(), err)
-                : ofStopped(cluster, id, replicaFolder, err);
+        String problem = "is not running";
+        if (port.isPresent()) {
+            try {
+                return awaitUpToDate(cluster, id, replicaFolder, port.getAsInt(), err);
+            } catch (IOException | TimeoutException e) {
+                problem = "cannot show that it is up to date (" + e.getMessage() + ")";
+            }
+        }
+        BackupSource source = fromDisk(cluster, id, replicaFolder, port.isPresent(), err);
+        err.println("pbft: warning: replica " + id + " " + problem + ", so the backup has its last certified"
+                + " checkpoint and its journal, and may lack acknowledged writes. If the cluster is lost, back up"
+                + " every surviving replica, and combine the backups with --other-backup.");
+        return source;
     }
 
     private static int chooseReplica(ClusterDirectory directory, ClusterConfig cluster) {
@@ -85,47 +109,77 @@ record BackupSource(int replica, BackupFile.Header header, StateSnapshot state, 
         }
     }
 
-    private static BackupSource ofRunning(
-            ClusterConfig cluster, int id, ReplicaFolder replicaFolder, int port, PrintWriter err) {
-        long deadline = System.nanoTime() + TimeUnit.SECONDS.toNanos(CHECKPOINT_WAIT_SECONDS_MAX);
-        CertifiedCheckpoint first = queryCheckpoint(id, port);
-        boolean reported = false;
+    /** Waits for a checkpoint that covers the {@link CommitHorizon} of the command's start. */
+    private static BackupSource awaitUpToDate(
+            ClusterConfig cluster, int id, ReplicaFolder replicaFolder, int port, PrintWriter err)
+            throws IOException, TimeoutException {
+        long started = System.nanoTime();
+        CertifiedCheckpoint first = queryCheckpoint(port);
+        CommitHorizon atStart = first.horizon();
+        if (atStart == null) {
+            throw new IOException("it runs a release before 0.6.0");
+        }
+        if (first.decodeCertificate().seq() < first.executed()) {
+            err.println("waiting for a checkpoint that includes sequence number " + first.executed() + " ...");
+            err.flush();
+        }
+        long era = atStart.era();
+        long needed = Long.MAX_VALUE;
         while (true) {
-            CheckpointCertificate stable = queryCheckpoint(id, port).decodeCertificate();
-            boolean whole = stable.seq() >= first.executed();
-            boolean late = System.nanoTime() - deadline >= 0;
-            if (whole && stable.seq() == 0) {
-                throw CliException.failed(
-                        "there is nothing to back up, because the cluster has not executed any operation");
-            }
-            // The snapshot is missing if the replica has reached a later checkpoint since the query.
-            Optional<StateSnapshot> state = whole || late
-                    ? StateSnapshot.open(replicaFolder.path(), true, stable.seq(), stable.state())
-                    : Optional.empty();
-            if (state.isPresent()) {
-                BackupFile.Header head = BackupHeaders.of(replicaFolder, cluster, stable, state.get());
-                if (BackupFile.isCertified(head)) {
-                    if (!whole) {
-                        err.println("pbft: warning: the latest certified checkpoint is " + stable.seq()
-                                + ", so the backup lacks the later operations up to sequence number " + first.executed()
-                                + ". Run 'pbft doctor' to find the cause");
-                    }
-                    return new BackupSource(id, head, state.get(), whole);
+            CertifiedCheckpoint latest = queryCheckpoint(port);
+            CommitHorizon horizon = Objects.requireNonNull(latest.horizon());
+            // The members of one era know nothing about the writes of the next.
+            needed = Math.min(
+                    horizon.era() == era ? needed : Long.MAX_VALUE,
+                    horizon.since(atStart.nowNanos()).orElse(Long.MAX_VALUE));
+            era = horizon.era();
+            CheckpointCertificate stable = latest.decodeCertificate();
+            if (stable.seq() >= needed && !endsEra(stable, era)) {
+                Optional<BackupSource> source = openCertified(cluster, id, replicaFolder, stable);
+                if (source.isPresent()) {
+                    return source.get();
                 }
-                // The replica has entered a new era since it reported the checkpoint.
-                state.get().close();
             }
-            if (late) {
-                throw CliException.unreachable(
-                        "replica " + id + " has no certified checkpoint. Run 'pbft doctor' to find the cause");
+            long seconds = TimeUnit.NANOSECONDS.toSeconds(System.nanoTime() - started);
+            ReplicaStatus status = LocalAdminClient.get(port, "/status", TIMEOUT, ReplicaStatus.class);
+            if (!new StatusResult(id, status, "").isServing()) {
+                throw new IOException("its state is " + status.state());
             }
-            if (!whole && !reported) {
-                reported = true;
-                err.println("waiting for a checkpoint that includes sequence number " + first.executed() + " ...");
-                err.flush();
+            if (needed == Long.MAX_VALUE && seconds >= HORIZON_WAIT_SECONDS_MAX) {
+                throw new TimeoutException("no quorum has reported its progress");
+            }
+            if (seconds >= CHECKPOINT_WAIT_SECONDS_MAX) {
+                throw new TimeoutException("no checkpoint includes sequence number " + needed);
             }
             pause();
         }
+    }
+
+    private static boolean endsEra(CheckpointCertificate stable, long era) {
+        return stable.proof().stream()
+                .map(Signed::statement)
+                .anyMatch(vote -> vote.era() == era
+                        && vote.boundary()
+                                .filter(end -> end.seq() == vote.seq())
+                                .isPresent());
+    }
+
+    /** Returns empty if the replica has reached a later checkpoint or era since it reported {@code stable}. */
+    private static Optional<BackupSource> openCertified(
+            ClusterConfig cluster, int id, ReplicaFolder replicaFolder, CheckpointCertificate stable) {
+        if (stable.seq() == 0) {
+            throw CliException.failed(
+                    "there is nothing to back up, because the cluster has not executed any operation");
+        }
+        Optional<StateSnapshot> state = StateSnapshot.open(replicaFolder.path(), true, stable.seq(), stable.state());
+        if (state.isPresent()) {
+            BackupFile.Header head = BackupHeaders.of(replicaFolder, cluster, stable, state.get());
+            if (BackupFile.isCertified(head)) {
+                return Optional.of(new BackupSource(id, head, state.get(), true));
+            }
+            state.get().close();
+        }
+        return Optional.empty();
     }
 
     private static void pause() {
@@ -137,41 +191,36 @@ record BackupSource(int replica, BackupFile.Header header, StateSnapshot state, 
         }
     }
 
-    private static CertifiedCheckpoint queryCheckpoint(int id, int port) {
-        try {
-            return LocalAdminClient.get(port, "/checkpoint", TIMEOUT, CertifiedCheckpoint.class);
-        } catch (IOException e) {
-            throw CliException.unreachable(
-                    "replica " + id + " is running but did not report its certified checkpoint (" + e.getMessage()
-                            + "). It is busy or runs an older release. Restart it with this release, or stop it",
-                    e);
-        }
+    private static CertifiedCheckpoint queryCheckpoint(int port) throws IOException {
+        return LocalAdminClient.get(port, "/checkpoint", TIMEOUT, CertifiedCheckpoint.class);
     }
 
-    private static BackupSource ofStopped(ClusterConfig cluster, int id, ReplicaFolder replicaFolder, PrintWriter err) {
-        DirectoryInspection inspection = DirectoryInspection.of(cluster, id, replicaFolder);
-        CheckpointCertificate stable = inspection.stableCheckpoint();
-        if (stable.seq() == 0) {
-            throw CliException.failed("replica " + id + " has no certified checkpoint. Start it and retry");
+    /** Needs nothing from the replica's process, whose only thread may be in an endless loop. */
+    private static BackupSource fromDisk(
+            ClusterConfig cluster, int id, ReplicaFolder replicaFolder, boolean running, PrintWriter err) {
+        for (int attempt = 1; ; attempt++) {
+            Era era = replicaFolder.newest(cluster).era();
+            List<JournalEntry> entries = SegmentJournal.readWithoutLock(
+                    replicaFolder.path(), loss -> err.println("pbft: warning: the journal may be incomplete: " + loss));
+            CheckpointCertificate stable = BackupHeaders.stableCheckpoint(entries, era);
+            if (stable.seq() == 0) {
+                throw CliException.failed(
+                        "replica " + id + " has no certified checkpoint. Start a quorum of the replicas and retry");
+            }
+            Optional<StateSnapshot> state =
+                    StateSnapshot.open(replicaFolder.path(), running, stable.seq(), stable.state());
+            if (state.isPresent()) {
+                BackupFile.Header head = BackupHeaders.of(replicaFolder, cluster, stable, state.get());
+                if (!running || replicaFolder.newest(cluster).era().equals(era)) {
+                    head = BackupHeaders.withJournal(head, replicaFolder, era, state.get(), entries);
+                    return new BackupSource(id, head, state.get(), false);
+                }
+                state.get().close();
+            }
+            if (!running || attempt == DISK_ATTEMPTS_MAX) {
+                throw new StorageFailure("replica " + id + " lacks the state of its last certified checkpoint, "
+                        + stable.seq() + ". Select another replica with --id");
+            }
         }
-        StateSnapshot state = StateSnapshot.open(replicaFolder.path(), false, stable.seq(), stable.state())
-                .orElseThrow(
-                        () -> new StorageFailure("replica " + id + " lacks the state of its last certified checkpoint, "
-                                + stable.seq() + ". Select another replica with --id"));
-        err.println("pbft: warning: replica " + id + " is not running, so the backup ends at its last certified"
-                + " checkpoint, " + stable.seq() + ", and may lack acknowledged writes."
-                + describeLaterRequests(inspection)
-                + " For a complete backup, start the cluster and back up a running replica.");
-        return new BackupSource(id, BackupHeaders.of(replicaFolder, cluster, stable, state), state, false);
-    }
-
-    /** An empty journal proves nothing, because the other replicas may have continued after it stopped. */
-    private static String describeLaterRequests(DirectoryInspection inspection) {
-        DirectoryInspection.EntryRange proposals =
-                inspection.entryRangesByKind().get(JournalEntry.Kind.PROPOSAL);
-        return proposals == null
-                        || proposals.last() <= inspection.stableCheckpoint().seq()
-                ? ""
-                : " Its journal has later requests, up to sequence number " + proposals.last() + ".";
     }
 }

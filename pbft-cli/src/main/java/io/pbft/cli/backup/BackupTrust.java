@@ -22,8 +22,12 @@ import java.util.Optional;
 public final class BackupTrust {
     private BackupTrust() {}
 
-    /** @throws BackupFile.InvalidBackupException if the trusted replicas did not sign the checkpoint */
-    public static void requireTrusted(BackupFile.Header head, KnownEras trusted) {
+    /**
+     * Returns the configuration of the backup's era, if it is known or follows from a known one.
+     *
+     * @throws BackupFile.InvalidBackupException if the trusted replicas did not sign the checkpoint
+     */
+    public static Optional<ClusterConfig> requireTrusted(BackupFile.Header head, KnownEras trusted) {
         ClusterConfig trustedConfig = trusted.trustedConfig();
         BackupFile.requireSameCluster(head, trustedConfig);
         long era = head.cluster().era().number();
@@ -37,19 +41,19 @@ public final class BackupTrust {
         Optional<ClusterConfig> ofEra = known.findConfig(era, head.eraProofPages());
         if (ofEra.isPresent()) {
             BackupFile.requireCertified(head, ofEra.get());
-            return;
+            return ofEra;
         }
         // Verifies the signatures under the keys that the backup names. Only keys that are also trusted count below.
         BackupFile.requireCertified(head, head.cluster());
         if (older
                 && countTrustedSigners(trustedConfig, head)
                         >= trustedConfig.quorum().weak()) {
-            return;
+            return Optional.empty();
         }
         for (ClusterConfig cluster : known.configs()) {
             if (isEraBase(cluster, head.checkpoint())
                     || countTrustedSigners(cluster, head) >= cluster.quorum().quorum()) {
-                return;
+                return Optional.empty();
             }
         }
         throw new BackupFile.InvalidBackupException("it was signed in era " + era + ", the configuration is from era "

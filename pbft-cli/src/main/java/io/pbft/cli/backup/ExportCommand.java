@@ -68,6 +68,9 @@ public final class ExportCommand implements Callable<Integer> {
             description = "Export a backup of this cluster (- for standard input), offline and in no particular order.")
     private Optional<Path> backup = Optional.empty();
 
+    @Mixin
+    private JournalOptions journal;
+
     @Parameters(
             index = "0",
             paramLabel = "PREFIX",
@@ -101,16 +104,16 @@ public final class ExportCommand implements Callable<Integer> {
             if (!BackupCheck.isBackup(file, in)) {
                 throw CliException.failed(file + " is not a backup");
             }
-            BackupCheck.readAndVerify(
-                    in,
-                    Optional.of(KnownEras.loadBeside(directory.configFile(), directory.readNewestConfig())),
-                    spec.commandLine().getErr(),
-                    "exported",
-                    entry -> {
+            KnownEras known = KnownEras.loadBeside(directory.configFile(), directory.readNewestConfig());
+            PrintWriter err = spec.commandLine().getErr();
+            new BackupCheck.Reader(Optional.of(known), journal, Path.of("."), err)
+                    .read(in, "exported", entry -> {
                         if (!entry.system() && entry.key().startsWith(beginning)) {
                             print(out, entry.key(), entry.value());
                         }
-                    });
+                    })
+                    .warnings()
+                    .forEach(warning -> err.println("pbft: warning: " + warning));
         } catch (BackupFile.InvalidBackupException e) {
             out.flush();
             throw CliException.failed(

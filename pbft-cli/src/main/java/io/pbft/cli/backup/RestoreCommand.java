@@ -13,6 +13,7 @@ import io.pbft.cli.support.Failures;
 import io.pbft.cli.support.InputFile;
 import io.pbft.cli.support.Json;
 import io.pbft.protocol.ClusterConfig;
+import io.pbft.protocol.governance.RecoveredBatches;
 import io.pbft.protocol.membership.ClusterIds;
 import io.pbft.replica.core.replicated.SystemEntry;
 import io.pbft.replica.server.DurableFile;
@@ -75,6 +76,9 @@ public final class RestoreCommand implements Callable<Integer> {
     @Mixin
     private LayoutOptions layoutOptions;
 
+    @Mixin
+    private JournalOptions journal;
+
     @Option(
             names = "--config",
             paramLabel = "cluster.json",
@@ -116,6 +120,10 @@ public final class RestoreCommand implements Callable<Integer> {
                         planned.withDisabledServices(ClusterIds.disabledServices(source.clusterId())),
                         created -> restored[0] = restore(copy, clusterDir, created, known));
                 print(clusterDir, cluster, restored[0]);
+                restored[0]
+                        .backup()
+                        .warnings()
+                        .forEach(text -> spec.commandLine().getErr().println("pbft: warning: " + text));
                 if (source.charter().exists()) {
                     reportDroppedCharter(clusterDir);
                 }
@@ -161,12 +169,18 @@ public final class RestoreCommand implements Callable<Integer> {
                 .println("pbft: warning: " + finding.what() + " " + finding.how() + " " + finding.todo());
     }
 
-    /** Copies a pipe to a private temporary file on the target's disk, because /tmp is often small or in memory. */
-    private static FileChannel copyToTempFile(InputStream in, Path target) throws IOException {
+    /** Returns a directory for temporary files on the target's disk, because /tmp is often small or in memory. */
+    private static Path nearestDirectory(Path target) {
         Path directory = target.toAbsolutePath();
         while (!Files.isDirectory(directory)) {
             directory = directory.resolveSibling("");
         }
+        return directory;
+    }
+
+    /** Copies a pipe to a private temporary file. */
+    private static FileChannel copyToTempFile(InputStream in, Path target) throws IOException {
+        Path directory = nearestDirectory(target);
         FileChannel copy = null;
         try {
             Path temporary = Files.createTempFile(directory, "restore", ".tmp");
@@ -191,7 +205,10 @@ public final class RestoreCommand implements Callable<Integer> {
             throws IOException {
         InputStream in = new BufferedInputStream(Channels.newInputStream(backup.position(0)), BUFFER_BYTES);
         try {
-            return BackupCheck.readAndVerify(in, known, spec.commandLine().getErr(), activity, sink);
+            Path work = nearestDirectory(dir.clusterDirectory().path());
+            return new BackupCheck.Reader(
+                            known, journal, work, spec.commandLine().getErr())
+                    .read(in, activity, sink);
         } catch (BackupFile.InvalidBackupException e) {
             throw CliException.failed("this backup cannot be used: " + e.getMessage());
         }
@@ -207,8 +224,7 @@ public final class RestoreCommand implements Callable<Integer> {
             }
             OptionalLong etcdRevision =
                     EtcdRestoreMigration.apply(replicas.state(), !keepEtcdRevision, System.currentTimeMillis());
-            return new RestoreResult(
-                    backup, replicas.finish(backup.header().checkpoint().seq()), etcdRevision);
+            return new RestoreResult(backup, replicas.finish(backup.journal().lastSeq()), etcdRevision);
         } catch (IOException e) {
             throw CliException.usage(
                     "cannot write to " + clusterDir.path() + ": " + Failures.describeFileError(e)
@@ -220,6 +236,7 @@ public final class RestoreCommand implements Callable<Integer> {
 
     private void print(ClusterDirectory clusterDir, ClusterConfig cluster, RestoreResult restored) {
         PrintWriter out = spec.commandLine().getOut();
+        RecoveredBatches batches = restored.backup().journal().summarize(List.of());
         if (json) {
             ObjectNode document = Json.object();
             document.put("dir", clusterDir.path().toString());
@@ -227,10 +244,15 @@ public final class RestoreCommand implements Callable<Integer> {
             document.put("begins", restored.startSeq());
             restored.etcdRevision().ifPresent(revision -> document.put("etcdRevision", revision));
             document.set("backup", backupToJson(restored.backup()));
+            BackupCheck.addBatchesToJson(document, "recovered", batches.executed());
+            BackupCheck.addBatchesToJson(document, "omitted", batches.omitted());
             Json.print(out, document);
         } else {
             out.println("Restored the backup to a new cluster of " + InitCommand.describeQuorum(cluster.quorum())
                     + " in " + clusterDir.path() + ". Start it with: pbft up --dir " + clusterDir.path());
+            if (!batches.executed().isEmpty()) {
+                out.println("It includes " + RecoveredBatches.describe(batches.executed()) + " from the journal.");
+            }
             restored.etcdRevision()
                     .ifPresent(revision -> out.println(
                             "The etcd service continues at revision " + revision + ", and its history is compacted."));

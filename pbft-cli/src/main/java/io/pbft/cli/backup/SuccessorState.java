@@ -8,9 +8,11 @@ import io.pbft.cli.support.Failures;
 import io.pbft.cli.support.InputFile;
 import io.pbft.crypto.Digest;
 import io.pbft.crypto.NativeProvider;
+import io.pbft.crypto.io.DurableFiles;
 import io.pbft.protocol.ClusterConfig;
 import io.pbft.protocol.Predecessor;
 import io.pbft.protocol.governance.EraConfig;
+import io.pbft.protocol.governance.RecoveredBatches;
 import io.pbft.replica.core.execution.Execution;
 import io.pbft.replica.core.replicated.Inheritance;
 import io.pbft.replica.ledger.replay.ReplayBackup;
@@ -18,33 +20,39 @@ import io.pbft.replica.server.ReplicaFolder;
 import io.pbft.replica.server.disk.BackupFile;
 import java.io.DataInputStream;
 import java.io.IOException;
+import java.io.PrintWriter;
 import java.nio.file.DirectoryStream;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
-import java.util.function.Function;
+import java.util.function.BiFunction;
 
 /**
  * The result of deriving a successor's initial state from a backup of its predecessor.
  *
- * @param backupMillis the agreed time of the backup
+ * @param backupMillis the agreed time of the backup, after its journal
+ * @param warnings the operations of the journals that failed or were left out
  */
-public record SuccessorState(Predecessor predecessor, Inheritance inheritance, long backupMillis) {
+public record SuccessorState(
+        Predecessor predecessor, Inheritance inheritance, long backupMillis, List<String> warnings) {
     private static final String WORK_PREFIX = "pbft-successor-";
 
+    /** The backup with the state, the options for the journals, and the stream for progress messages. */
+    public record Sources(Path backup, JournalOptions journal, PrintWriter err) {}
+
     /** Verifies a backup against the old cluster, and derives the state in a temporary directory below {@code parent}. */
-    public static SuccessorState verify(Path backup, KnownEras trusted, ClusterConfig genesis, Path parent) {
-        return derive(backup, Optional.of(trusted), genesis, parent, false);
+    public static SuccessorState verify(Sources sources, KnownEras trusted, ClusterConfig genesis, Path parent) {
+        return derive(sources, Optional.of(trusted), genesis, parent, false);
     }
 
     /**
      * Gives a replica or a replay the initial state, unless it has that state or a later one. The genesis names the roots of
      * the backup and of the result, so the old cluster's keys are not needed. Both roots are checked in either case.
      */
-    public static void install(Path backup, ClusterConfig genesis, Path directory) {
-        derive(backup, Optional.empty(), genesis, directory, needsState(directory, genesis));
+    public static void install(Sources sources, ClusterConfig genesis, Path directory) {
+        derive(sources, Optional.empty(), genesis, directory, needsState(directory, genesis));
     }
 
     /** Fails if the state is in use, or belongs to an earlier cluster, of which it may be the last copy. */
@@ -66,24 +74,29 @@ public record SuccessorState(Predecessor predecessor, Inheritance inheritance, l
     }
 
     private static SuccessorState derive(
-            Path backup, Optional<KnownEras> trusted, ClusterConfig genesis, Path parent, boolean keep) {
+            Sources sources, Optional<KnownEras> trusted, ClusterConfig genesis, Path parent, boolean keep) {
         NativeProvider.register();
+        Path backup = sources.backup();
         try (DataInputStream in = new DataInputStream(new InputFile(backup).open())) {
             BackupFile.Header header = readHeader(in, genesis);
-            trusted.ifPresent(eras -> BackupTrust.requireTrusted(header, eras));
+            JournalPlan plan = trusted.isPresent()
+                    ? JournalPlan.verify(header, trusted, sources.journal())
+                    : JournalPlan.of(header, List.of(header.cluster()), sources.journal());
+            if (genesis.era().predecessor().isPresent()) {
+                plan = limitToGenesis(plan, genesis.era().predecessor().get(), trusted.isPresent());
+            }
             // Only an installation owns the parent directory.
             if (trusted.isEmpty()) {
                 deleteInterruptedCopies(parent);
             }
             Path work = Files.createTempDirectory(parent, WORK_PREFIX);
             try {
-                SuccessorState derived = write(in, header, genesis, work);
+                SuccessorState derived = write(in, plan, sources, genesis, work);
                 // The replica may have started in the meantime.
                 if (keep && needsState(parent, genesis)) {
                     Path state = new ReplicaFolder(parent).state();
                     Directories.delete(state);
-                    Files.move(new ReplicaFolder(work).state(), state);
-                    Directories.fsync(parent);
+                    DurableFiles.publish(new ReplicaFolder(work).state(), state);
                 }
                 return derived;
             } finally {
@@ -111,29 +124,58 @@ public record SuccessorState(Predecessor predecessor, Inheritance inheritance, l
                 || !header.checkpoint().state().equals(named.checkpoint().state())) {
             throw new BackupFile.InvalidBackupException("the genesis needs the backup of " + named.describe());
         }
-        return new BackupFile.Header(header.cluster(), named.checkpoint(), header.entryCount(), header.eraProofPages());
+        return new BackupFile.Header(
+                header.cluster(), named.checkpoint(), header.entryCount(), header.eraProofPages(), header.journal());
     }
 
-    private static SuccessorState write(DataInputStream in, BackupFile.Header header, ClusterConfig genesis, Path work)
+    /** A founder also checks the omitted batches, so that the builder cannot conceal a batch of the founder's disk. */
+    private static JournalPlan limitToGenesis(JournalPlan all, Predecessor named, boolean isFounder) {
+        JournalPlan plan = all.until(named.lastSeq());
+        RecoveredBatches found = plan.summarize(List.of());
+        if (!found.executed().equals(named.recovered().executed())
+                || (isFounder && !found.omitted().equals(named.recovered().omitted()))) {
+            List<RecoveredBatches.Summary> held = new ArrayList<>(found.executed());
+            held.addAll(found.omitted());
+            throw CliException.failed("the journals do not match the genesis. They hold "
+                    + (held.isEmpty() ? "no operations" : RecoveredBatches.describe(held)) + ", but it continues "
+                    + named.describe() + ". The builder and every founder must pass the backups of all survivors,"
+                    + " with --other-backup. Only the builder passes --replay-until");
+        }
+        return plan;
+    }
+
+    private static SuccessorState write(
+            DataInputStream in, JournalPlan plan, Sources sources, ClusterConfig genesis, Path work)
             throws IOException {
+        BackupFile.Header header = plan.header();
         Optional<Predecessor> named = genesis.era().predecessor();
         long millis = named.map(Predecessor::foundedMillis).orElseGet(System::currentTimeMillis);
-        Function<Digest, Predecessor> withRoot =
-                root -> new Predecessor(header.cluster().clusterId(), header.checkpoint(), millis, root, List.of());
+        BiFunction<Digest, RecoveredBatches, Predecessor> predecessor = (root, batches) ->
+                new Predecessor(header.cluster().clusterId(), header.checkpoint(), millis, root, List.of(), batches);
+        JournalReplay replay = new JournalReplay(plan, sources.journal(), sources.err());
+        ReplayBackup.EntrySource checkpoint = sink -> BackupFile.readEntries(in, header, (count, bytes) -> {}, sink);
         List<StateView.Entry> old = new ArrayList<>();
         Inheritance[] inheritance = new Inheritance[1];
-        long seq = withRoot.apply(Digest.ZERO).base().seq();
-        Digest root = ReplayBackup.write(in, header, work, seq, (state, system) -> {
+        long seq =
+                predecessor.apply(Digest.ZERO, plan.summarize(List.of())).base().seq();
+        Digest root = ReplayBackup.write(sink -> replay.run(checkpoint, work, sink), work, seq, (state, system) -> {
             system.forEach((key, value) -> old.add(new StateView.Entry(key, value.orElseThrow())));
             inheritance[0] = new Inheritance(header.cluster(), old, EraConfig.of(genesis));
             system.clear();
             system.putAll(inheritance[0].entries());
             EtcdRestoreMigration.apply(state, true, millis);
         });
-        if (named.isPresent() && !named.get().initialRoot().equals(root)) {
-            throw CliException.failed(
-                    "the initial state of the genesis does not follow from its backup. Do not trust this genesis");
+        RecoveredBatches recovered = replay.result();
+        if (named.isPresent()
+                && !(named.get().initialRoot().equals(root)
+                        && named.get().recovered().entries().equals(recovered.entries()))) {
+            throw CliException.failed("the initial state of the genesis does not follow from its backup."
+                    + (plan.executed().isEmpty()
+                            ? " Do"
+                            : " Unless --replay-service lacks a jar of the old cluster, do")
+                    + " not trust this genesis");
         }
-        return new SuccessorState(withRoot.apply(root), inheritance[0], Execution.agreedTimeMillis(old));
+        return new SuccessorState(
+                predecessor.apply(root, recovered), inheritance[0], Execution.agreedTimeMillis(old), replay.warnings());
     }
 }

@@ -1,5 +1,6 @@
 package io.pbft.cli.governance;
 
+import io.pbft.cli.backup.JournalOptions;
 import io.pbft.cli.backup.SuccessorState;
 import io.pbft.cli.cluster.ClusterDirOption;
 import io.pbft.cli.cluster.ClusterDirectory;
@@ -187,6 +188,9 @@ public final class GenesisCommand extends CommandGroup {
                         + " backup. Without it, they copy the state from their peers.")
         private Optional<Path> backup = Optional.empty();
 
+        @Mixin
+        private JournalOptions journal;
+
         @Override
         public Integer call() {
             ClusterConfig genesis = Documents.genesis(file, TextBlock.read(file, TextBlock.Kind.GENESIS));
@@ -231,7 +235,8 @@ public final class GenesisCommand extends CommandGroup {
                 }
                 Path data = own.directory().replicaDirectory(replica.id());
                 if (backup.isPresent() && Files.exists(data)) {
-                    SuccessorState.install(backup.get(), genesis, data);
+                    PrintWriter err = spec.commandLine().getErr();
+                    SuccessorState.install(new SuccessorState.Sources(backup.get(), journal, err), genesis, data);
                 } else if (replicas.contains(replica.id())
                         && genesis.era().predecessor().isPresent()) {
                     out.println("Replica " + replica.id() + " cannot vote until it has copied the initial state from a"

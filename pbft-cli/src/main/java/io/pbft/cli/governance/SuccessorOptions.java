@@ -1,10 +1,12 @@
 package io.pbft.cli.governance;
 
+import io.pbft.cli.backup.JournalOptions;
 import io.pbft.cli.backup.SuccessorState;
 import io.pbft.cli.cluster.KnownEras;
 import io.pbft.cli.support.CliException;
 import io.pbft.cli.support.Failures;
 import io.pbft.protocol.ClusterConfig;
+import io.pbft.protocol.Quorum;
 import io.pbft.protocol.governance.EraConfig;
 import io.pbft.protocol.membership.ParameterValues;
 import io.pbft.replica.core.replicated.StoredSettings;
@@ -13,7 +15,10 @@ import java.time.Duration;
 import java.time.Instant;
 import java.util.Comparator;
 import java.util.Optional;
+import picocli.CommandLine.Mixin;
+import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Option;
+import picocli.CommandLine.Spec;
 
 /** The files with which a founder builds or checks the genesis of a successor. */
 final class SuccessorOptions {
@@ -35,6 +40,12 @@ final class SuccessorOptions {
             description = "Verify the backup against your own copy of the old genesis or cluster.json.")
     private Optional<Path> oldGenesis = Optional.empty();
 
+    @Mixin
+    private JournalOptions journal;
+
+    @Spec
+    private CommandSpec spec;
+
     boolean isPresent() {
         return backup.isPresent() || oldGenesis.isPresent();
     }
@@ -44,7 +55,9 @@ final class SuccessorOptions {
         if (backup.isEmpty() || oldGenesis.isEmpty()) {
             throw CliException.usage("cannot verify the backup. " + ADVICE);
         }
-        return SuccessorState.verify(backup.get(), KnownEras.read(oldGenesis.get()), genesis, Path.of("."));
+        SuccessorState.Sources sources = new SuccessorState.Sources(
+                backup.get(), journal, spec.commandLine().getErr());
+        return SuccessorState.verify(sources, KnownEras.read(oldGenesis.get()), genesis, Path.of("."));
     }
 
     /** Reads the genesis of a successor, and checks it against the backup. */
@@ -90,6 +103,13 @@ final class SuccessorOptions {
         }
         text.warn("Everything after the backup is undone, including revocations and expulsions. Stop the old"
                 + " replicas for good, and approve only one successor.");
+        state.warnings().forEach(text::warn);
+        int quorum = new Quorum(old.replicas().size()).quorum();
+        if (journal.backupCount() < quorum) {
+            text.warn("Only the backups of " + quorum + " replicas, taken after they stopped, are certain to hold every"
+                    + " acknowledged write, and you passed " + journal.backupCount() + ". Add the backup of every"
+                    + " other survivor with --other-backup.");
+        }
         for (String name : state.inheritance().leaving()) {
             text.warn(name + " is expelled, because no founder has its name and approval key. Its clients are"
                     + " revoked, and a new organization of that name inherits nothing.");

@@ -1,6 +1,7 @@
 package io.pbft.cli.ledger;
 
 import com.fasterxml.jackson.databind.node.ObjectNode;
+import io.pbft.cli.backup.BackupCheck;
 import io.pbft.cli.support.CliException;
 import io.pbft.cli.support.Exit;
 import io.pbft.cli.support.Json;
@@ -10,6 +11,9 @@ import io.pbft.protocol.ClusterConfig;
 import io.pbft.protocol.Predecessor;
 import io.pbft.protocol.governance.Charter;
 import io.pbft.protocol.governance.Genesis;
+import io.pbft.protocol.governance.RecoveredBatches;
+import io.pbft.protocol.ledger.LedgerEntry;
+import io.pbft.protocol.ledger.LedgerHead;
 import io.pbft.replica.ledger.GenesisCheck;
 import io.pbft.replica.ledger.HeadAudit;
 import io.pbft.replica.ledger.HeadFrames;
@@ -51,7 +55,16 @@ public final class PredecessorOptions {
                     .putObject("predecessor")
                     .put("clusterId", old.clusterId().toHex())
                     .put("seq", old.checkpoint().seq())
+                    .put("lastSeq", old.lastSeq())
                     .put("checked", location.isPresent());
+            BackupCheck.addBatchesToJson(fields, "recovered", old.recovered().executed());
+            BackupCheck.addBatchesToJson(fields, "omitted", old.recovered().omitted());
+            if (!old.recovered().omitted().isEmpty()) {
+                report.lines()
+                        .add("Warning: the founders left out "
+                                + RecoveredBatches.describe(old.recovered().omitted())
+                                + ", which the old journals held.");
+            }
             old.checkpoint()
                     .ledger()
                     .ifPresent(head -> fields.put("entries", head.size())
@@ -97,19 +110,53 @@ public final class PredecessorOptions {
             throw CliException.failed("the old ledger's last charter requires " + charter.threshold()
                     + " approvals, but only " + approvers + " founded the successor with their keys in that charter");
         }
-        long later = head.tree().size() - HeadFrames.tree(old.checkpoint()).size();
-        ObjectNode fields = report.fields().withObjectProperty("predecessor").put("laterEntries", later);
+        ObjectNode fields = report.fields().withObjectProperty("predecessor");
         approvers.forEach(fields.putArray("approvedBy")::add);
         report.lines()
                 .add("The old ledger contains that head, and " + String.join(", ", approvers)
                         + " approved the successor, which meets the old threshold of " + charter.threshold() + ".");
+        compareRecoveredEntries(reader, head.tree(), old, report);
+        return report;
+    }
+
+    /** The old ledger may have certified some of the batches that the founders took from the journals, or other ones. */
+    private static void compareRecoveredEntries(LedgerReader reader, LedgerHead head, Predecessor old, Report report) {
+        List<LedgerEntry> recovered = old.recovered().entries();
+        long first = HeadFrames.tree(old.checkpoint()).size();
+        long join = first;
+        for (LedgerEntry entry : recovered) {
+            if (join >= head.size()
+                    || !LedgerReader.await(reader.verifiedRecords(join, join + 1, head))
+                            .get(0)
+                            .entry()
+                            .equals(entry)) {
+                break;
+            }
+            join++;
+        }
+        long later = head.size() - join;
+        long uncertified = recovered.size() - (join - first);
+        report.fields()
+                .withObjectProperty("predecessor")
+                .put("sharedEntries", join)
+                .put("uncertifiedEntries", uncertified)
+                .put("laterEntries", later);
+        report.lines()
+                .add("The successor has the effects of the first " + countEntries(join) + " of the old ledger"
+                        + (uncertified == 0
+                                ? "."
+                                : ", and of " + countEntries(uncertified)
+                                        + " from the journals that this copy does not certify."));
         report.lines()
                 .add(
                         later == 0
                                 ? "This copy of the old ledger has no certified entries after the backup."
-                                : "Warning: the old ledger has " + later + (later == 1 ? " entry" : " entries")
+                                : "Warning: the old ledger has " + countEntries(later)
                                         + " after the backup, whose effects the successor lacks.");
-        return report;
+    }
+
+    private static String countEntries(long count) {
+        return count + (count == 1 ? " entry" : " entries");
     }
 
     /** A copy that ends at an era boundary may have the proof of the next era, but is also complete without it. */

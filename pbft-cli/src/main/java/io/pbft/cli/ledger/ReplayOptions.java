@@ -1,5 +1,6 @@
 package io.pbft.cli.ledger;
 
+import io.pbft.cli.backup.JournalOptions;
 import io.pbft.cli.backup.SuccessorState;
 import io.pbft.cli.run.BuiltInServices;
 import io.pbft.cli.service.ServiceFiles;
@@ -16,12 +17,15 @@ import io.pbft.replica.server.disk.BackupFile;
 import io.pbft.replica.service.Services;
 import java.io.IOException;
 import java.io.InputStream;
+import java.io.PrintWriter;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Optional;
 import java.util.function.Consumer;
+import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Option;
+import picocli.CommandLine.Spec;
 
 /** The code and the initial state of a replay. */
 public final class ReplayOptions {
@@ -41,17 +45,27 @@ public final class ReplayOptions {
     @Option(
             names = "--predecessor-backup",
             paramLabel = "FILE",
-            description = "For a successor: derive the initial state from the backup that its genesis names.")
-    private Optional<Path> predecessorBackup = Optional.empty();
+            description = "For a successor: derive the initial state from the backup that its genesis names. Repeat it"
+                    + " for the backups that the founders passed as --other-backup.")
+    private List<Path> predecessorBackups = List.of();
+
+    @Spec
+    private CommandSpec spec;
 
     /** Opens a replay whose state is in {@code directory}. {@code checkBackup} verifies the header of the backup. */
     public LedgerReplay open(
             LedgerSource source, ClusterConfig genesis, Path directory, Consumer<BackupFile.Header> checkBackup) {
         Services services = ServiceFiles.of(jarFiles).forReplay(BuiltInServices.of(genesis));
-        if (predecessorBackup.isPresent() && genesis.era().predecessor().isEmpty()) {
+        if (!predecessorBackups.isEmpty() && genesis.era().predecessor().isEmpty()) {
             throw CliException.usage("--predecessor-backup: --genesis is not the genesis of a successor");
         }
-        predecessorBackup.ifPresent(file -> SuccessorState.install(file, genesis, directory));
+        if (!predecessorBackups.isEmpty()) {
+            List<Path> others = predecessorBackups.subList(1, predecessorBackups.size());
+            JournalOptions journal = new JournalOptions().with(others, jarFiles);
+            PrintWriter err = spec.commandLine().getErr();
+            SuccessorState.install(
+                    new SuccessorState.Sources(predecessorBackups.get(0), journal, err), genesis, directory);
+        }
         backupFile.map(InputFile::new).ifPresent(file -> {
             try (InputStream in = file.open()) {
                 ReplayBackup.load(in, directory, header -> {

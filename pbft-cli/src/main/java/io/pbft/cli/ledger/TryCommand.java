@@ -1,6 +1,9 @@
 package io.pbft.cli.ledger;
 
 import io.pbft.checkpoint.io.Directories;
+import io.pbft.cli.backup.JournalOptions;
+import io.pbft.cli.backup.JournalPlan;
+import io.pbft.cli.backup.JournalReplay;
 import io.pbft.cli.service.ServiceFiles;
 import io.pbft.cli.support.CliException;
 import io.pbft.cli.support.Exit;
@@ -15,6 +18,7 @@ import io.pbft.replica.ledger.replay.ReplayBackup;
 import io.pbft.replica.server.config.ServiceBuild;
 import io.pbft.replica.server.disk.BackupFile;
 import io.pbft.replica.service.MissingJarError;
+import java.io.DataInputStream;
 import java.io.IOException;
 import java.io.InputStream;
 import java.nio.file.Files;
@@ -26,6 +30,7 @@ import java.util.concurrent.Callable;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.atomic.AtomicReference;
 import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
@@ -86,6 +91,9 @@ public final class TryCommand implements Callable<Integer> {
     @Option(names = "--json", description = "Print the report as JSON.")
     private boolean json;
 
+    @Mixin
+    private JournalOptions journal;
+
     private final TrialReport report = new TrialReport();
 
     @Override
@@ -129,17 +137,25 @@ public final class TryCommand implements Callable<Integer> {
     }
 
     private ClusterConfig restore(Path state) {
-        AtomicReference<BackupFile.Header> found = new AtomicReference<>();
-        readBackup(in -> ReplayBackup.load(in, state, header -> {
-            BackupFile.requireCertified(header, header.cluster());
-            found.set(header);
-        }));
-        BackupFile.Header header = Objects.requireNonNull(found.get());
-        reportState(header.cluster(), header.checkpoint().seq());
+        AtomicReference<JournalPlan> found = new AtomicReference<>();
+        JournalOptions options = journal.with(List.of(), currentJars);
+        readBackup(input -> {
+            DataInputStream in = new DataInputStream(input);
+            BackupFile.Header header = BackupFile.readHeader(in);
+            JournalPlan plan = JournalPlan.verify(header, Optional.empty(), options);
+            JournalReplay replay =
+                    new JournalReplay(plan, options, spec.commandLine().getErr());
+            ReplayBackup.EntrySource entries = sink -> BackupFile.readEntries(in, header, (count, bytes) -> {}, sink);
+            ReplayBackup.write(sink -> replay.run(entries, state, sink), state, plan.lastSeq(), ReplayBackup.NO_EDIT);
+            replay.printWarnings();
+            found.set(plan);
+        });
+        JournalPlan plan = Objects.requireNonNull(found.get());
+        reportState(plan.era(), plan.lastSeq());
         report.json().put("history", "unchecked");
         report.line(
                 "history", "not checked, which needs --ledger. Check the backup's origin with pbft verify --config");
-        return header.cluster();
+        return plan.era();
     }
 
     /** Returns the configuration at the ledger's head, or empty if the jars do not reproduce the history. */

@@ -2,6 +2,7 @@ package io.pbft.cli.governance;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.pbft.cli.ClusterFixture;
 import io.pbft.cli.CommandRun;
@@ -35,9 +36,12 @@ import io.pbft.replica.StateMachine;
 import io.pbft.replica.ledger.HeadFrames;
 import io.pbft.replica.ledger.LedgerReader;
 import io.pbft.replica.server.ReplicaServer;
+import io.pbft.replica.server.disk.BackupFile;
 import io.pbft.replica.server.net.FreePorts;
 import io.pbft.replica.service.JarStore;
 import io.pbft.replica.service.Timers;
+import java.io.DataInputStream;
+import java.io.DataOutputStream;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
@@ -79,6 +83,8 @@ class SuccessorTest {
     private Path backup;
     private Path oldGenesis;
     private Path genesis;
+    private final List<String> otherBackups = new ArrayList<>();
+    private List<Object> buildOptions = List.of();
     private int generation = 1;
     private UnaryOperator<StateMachine> layer = machine -> machine;
 
@@ -254,6 +260,107 @@ class SuccessorTest {
     }
 
     @Test
+    void successorOfKilledReplicasKeepsTheWritesAfterTheirLastCheckpoint() throws Exception {
+        backUpKilledReplicas();
+        assertThat(found()).contains("from its journals").doesNotContain("left out", "certain to hold");
+        startAll();
+        assertThat(orgs.run("shop1", "get birch/last-before-kill")).isEqualTo("gamma");
+        orgs.run("acme1", "backup --id 0", orgs.newMail());
+        stop();
+
+        Path oldLedger = old.resolve("acme/replica-0/ledger");
+        assertThat(audit("verify", oldLedger).out())
+                .contains("The ledger is valid", "from the journals that this copy does not certify")
+                .doesNotContain("Warning");
+        assertThat(audit("replay", oldLedger, "--predecessor-backup", backup).out())
+                .contains("All outcomes match");
+    }
+
+    @Test
+    void foundersAndAuditorsLearnWhatTheBuilderLeftOut() throws Exception {
+        JsonNode report = backUpKilledReplicas();
+        buildOptions = List.of("--replay-until", report.required("seq").asLong());
+
+        assertThat(found()).contains("Sequence number 1739 is left out", "of client 0");
+        startAll();
+        orgs.run("shop1", "put birch/greeting continued");
+        assertThat(orgs.attempt("shop1", "get birch/last-before-kill").out()).doesNotContain("gamma");
+        orgs.run("acme1", "backup --id 0", orgs.newMail());
+        stop();
+        assertThat(audit("verify", old.resolve("acme/replica-0/ledger")).out())
+                .contains("Warning: the founders left out 11 operations at sequence numbers 1729 to 1739");
+    }
+
+    @Test
+    void auditorSeparatesRecoveredEntriesFromThoseOfAClusterThatRanAgain() throws Exception {
+        found();
+        startAll();
+        orgs.run("shop1", "put birch/greeting first");
+        orgs.run("acme1", "backup --id 0", orgs.newMail());
+        // The quorum now needs the COMMIT of replica 0.
+        replicas.remove(1).close();
+        putGreeting("kept");
+        stop();
+        backup = orgs.newMail();
+        orgs.run("acme1", "backup --id 0", backup);
+        startAll();
+        putGreeting("lost");
+        orgs.run("acme1", "backup --id 0", orgs.newMail());
+        stop();
+
+        Path oldLedger = ledger();
+        oldGenesis = genesis;
+        generation++;
+        found();
+        startAll();
+        orgs.run("shop2", "put birch/greeting continued");
+        orgs.run("acme2", "backup --id 0", orgs.newMail());
+        JsonNode join = Json.parse(audit("verify", oldLedger, "--json").out()).required("predecessor");
+        assertThat(join.required("sharedEntries").asLong()).isGreaterThanOrEqualTo(2);
+        assertThat(join.required("uncertifiedEntries").asLong()).isZero();
+        assertThat(join.required("laterEntries").asLong()).isPositive();
+    }
+
+    @Test
+    void founderRejectsAGenesisThatConcealsAWriteOnItsDisk() throws Exception {
+        List<Path> descriptors = describeFounders();
+        backUpKilledReplicas();
+        List<Object> all = sources();
+        try (DataInputStream in = new DataInputStream(Files.newInputStream(backup))) {
+            BackupFile.Header head = BackupFile.readHeader(in);
+            backup = orgs.newMail();
+            try (DataOutputStream out = new DataOutputStream(Files.newOutputStream(backup))) {
+                BackupFile.writeHeader(
+                        out,
+                        new BackupFile.Header(
+                                head.cluster(), head.checkpoint(), head.entryCount(), head.eraProofPages()));
+                in.transferTo(out);
+            }
+        }
+        otherBackups.clear();
+        Path draft = orgs.mail(orgs.run("acme1", "genesis build --threshold 3", sources(), descriptors));
+
+        assertThat(orgs.run("birch1", "proposal show", draft, sources())).contains("Only the backups of 3 replicas");
+        assertThat(orgs.fail("birch1", "genesis approve", draft, all))
+                .contains("the journals do not match the genesis");
+    }
+
+    /** Returns the report on Acme's backup, which supplies the state. */
+    private JsonNode backUpKilledReplicas() throws Exception {
+        JsonNode report = null;
+        for (int id = 2; id >= 0; id--) {
+            Path dir = old.resolve(FOUNDERS.get(id));
+            Files.deleteIfExists(dir.resolve("replica-" + id + "/admin.json"));
+            backup = orgs.newMail();
+            report = Json.parse(ClusterFixture.run("backup", "--dir", dir, "--id", id, "--json", backup));
+            if (id > 0) {
+                otherBackups.add("--other-backup=" + backup);
+            }
+        }
+        return report;
+    }
+
+    @Test
     void foundersSignOnlyAStateThatTheyHaveDerivedFromTheBackup() throws Exception {
         List<Path> descriptors = describeFounders();
         Path namesake = orgs.create("delta", ports.next(), Consortium.Custody.FILE);
@@ -326,7 +433,9 @@ class SuccessorTest {
     }
 
     private List<Object> sources() {
-        return List.of("--backup", backup, "--predecessor-genesis", oldGenesis);
+        List<Object> words = new ArrayList<>(List.of("--backup", backup, "--predecessor-genesis", oldGenesis));
+        words.addAll(otherBackups);
+        return words;
     }
 
     private void copyKey(String org, String role) throws IOException {
@@ -356,7 +465,8 @@ class SuccessorTest {
 
     /** Returns the review. Birch's replica has a separate machine, and Cedar installs the genesis without the backup. */
     private String found() throws Exception {
-        Path draft = orgs.mail(orgs.run("acme", "genesis build --threshold 3", sources(), describeFounders()));
+        Path draft =
+                orgs.mail(orgs.run("acme", "genesis build --threshold 3", sources(), buildOptions, describeFounders()));
         List<Path> approvals = new ArrayList<>();
         for (String org : FOUNDERS) {
             approvals.add(orgs.mail(orgs.run(org + generation, "genesis approve", draft, sources())));

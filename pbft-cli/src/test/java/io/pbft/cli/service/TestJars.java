@@ -31,7 +31,7 @@ public final class TestJars {
 
     private TestJars() {}
 
-    static Path of(Path directory, Class<?> provider) throws IOException {
+    public static Path of(Path directory, Class<?> provider) throws IOException {
         return write(directory.resolve(provider.getSimpleName() + ".jar"), Map.of(PROVIDERS, provider.getName()));
     }
 

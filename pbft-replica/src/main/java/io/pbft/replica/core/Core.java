@@ -20,6 +20,11 @@ public interface Core {
 
     ReplicaReport report();
 
+    /** Returns an upper bound for the sequence numbers of all COMMITs that this replica has sent, also before a restart. */
+    default long highestCommitSentSeq() {
+        return 0;
+    }
+
     /**
      * Returns the queued requests that are not executed yet. When the era ends, they are resubmitted in the next era.
      */

@@ -37,4 +37,9 @@ public interface WrappedCore extends Core {
     default Ownership ownership() {
         return delegate().ownership();
     }
+
+    @Override
+    default long highestCommitSentSeq() {
+        return delegate().highestCommitSentSeq();
+    }
 }

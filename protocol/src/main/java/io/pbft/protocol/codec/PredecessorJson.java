@@ -7,6 +7,7 @@ import io.pbft.crypto.Digest;
 import io.pbft.protocol.ConfigException;
 import io.pbft.protocol.MalformedMessage;
 import io.pbft.protocol.Predecessor;
+import io.pbft.protocol.governance.RecoveredBatches;
 import io.pbft.protocol.membership.Approvals;
 import io.pbft.protocol.wire.WireReader;
 import io.pbft.protocol.wire.WireWriter;
@@ -20,7 +21,8 @@ final class PredecessorJson {
     private PredecessorJson() {}
 
     static Predecessor parse(ClusterConfigJson json, String file, JsonNode node) {
-        json.checkKnownFields(PATH, node, "clusterId", "checkpoint", "foundedMillis", "initialRoot", "approvals");
+        json.checkKnownFields(
+                PATH, node, "clusterId", "checkpoint", "foundedMillis", "initialRoot", "approvals", "recovered");
         UnaryOperator<String> field =
                 name -> json.requireField(PATH, node, name).asText();
         try {
@@ -31,7 +33,10 @@ final class PredecessorJson {
                     Digest.fromHex(field.apply("initialRoot")),
                     node.has("approvals")
                             ? Approvals.read(new WireReader(Bytes.fromHex(field.apply("approvals"))))
-                            : List.of());
+                            : List.of(),
+                    node.has("recovered")
+                            ? RecoveredBatches.read(new WireReader(Bytes.fromHex(field.apply("recovered"))))
+                            : RecoveredBatches.NONE);
         } catch (IllegalArgumentException | MalformedMessage e) {
             throw new ConfigException(file, PATH, e.getMessage() + ". Restore the original file");
         }
@@ -42,6 +47,11 @@ final class PredecessorJson {
                 .put("checkpoint", Bytes.wrap(Codec.encode(old.checkpoint())).toHex())
                 .put("foundedMillis", old.foundedMillis())
                 .put("initialRoot", old.initialRoot().toHex());
+        if (!old.recovered().equals(RecoveredBatches.NONE)) {
+            WireWriter recovered = new WireWriter();
+            old.recovered().put(recovered);
+            node.put("recovered", recovered.toBytes().toHex());
+        }
         if (!old.approvals().isEmpty()) {
             WireWriter approvals = new WireWriter();
             Approvals.put(approvals, old.approvals());

@@ -424,6 +424,11 @@ public final class Replica implements Core {
     }
 
     @Override
+    public long highestCommitSentSeq() {
+        return state.log.highestCommitSentSeq();
+    }
+
+    @Override
     public ReplicaReport report() {
         List<Concern> concerns = new ArrayList<>(loneViewChanges.concerns());
         concerns.addAll(clockEstimator.clockSkewConcerns());

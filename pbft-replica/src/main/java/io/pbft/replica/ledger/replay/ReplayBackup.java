@@ -8,6 +8,7 @@ import io.pbft.checkpoint.store.StateStore;
 import io.pbft.checkpoint.tree.StateEntry;
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Digest;
+import io.pbft.crypto.io.DurableFiles;
 import io.pbft.replica.core.replicated.SystemEntry;
 import io.pbft.replica.server.disk.BackupFile;
 import java.io.BufferedInputStream;
@@ -30,6 +31,13 @@ import java.util.function.Consumer;
 /** Turns a backup into the state from which a {@link LedgerReplay} continues. */
 public final class ReplayBackup {
     private static final long BYTES_PER_CHECKPOINT = 32L << 20;
+
+    public static final BiConsumer<State, Map<Bytes, Optional<Bytes>>> NO_EDIT = (state, system) -> {};
+
+    /** Supplies the entries of a state, and fails unless it has verified them all. */
+    public interface EntrySource {
+        void sendTo(BackupFile.EntrySink sink) throws IOException;
+    }
 
     private final BlockingQueue<Runnable> callbacks = new LinkedBlockingQueue<>();
     private final Map<Bytes, Optional<Bytes>> systemEntries = new TreeMap<>();
@@ -61,9 +69,9 @@ public final class ReplayBackup {
         if (Files.exists(partial)) {
             Directories.delete(partial);
         }
-        write(in, header, partial, seq, (state, system) -> {});
+        write(sink -> BackupFile.readEntries(in, header, (entries, bytes) -> {}, sink), partial, seq, NO_EDIT);
         Directories.delete(directory);
-        Files.move(partial, directory);
+        DurableFiles.publish(partial, directory);
     }
 
     /** Returns the checkpoint of the state in {@code directory}, which no process may be using. */
@@ -79,15 +87,11 @@ public final class ReplayBackup {
      * @param edit may change the application's entries and the system entries, after they have been verified
      */
     public static Digest write(
-            DataInputStream in,
-            BackupFile.Header header,
-            Path directory,
-            long seq,
-            BiConsumer<State, Map<Bytes, Optional<Bytes>>> edit)
+            EntrySource source, Path directory, long seq, BiConsumer<State, Map<Bytes, Optional<Bytes>>> edit)
             throws IOException {
         ReplayBackup loader = new ReplayBackup(directory);
         try (StateStore store = loader.store) {
-            BackupFile.readEntries(in, header, (entries, bytes) -> {}, entry -> loader.add(entry, seq));
+            source.sendTo(entry -> loader.add(entry, seq));
             SystemEntry.requireKnown(loader.systemEntries.entrySet().stream()
                     .map(entry ->
                             new StateView.Entry(entry.getKey(), entry.getValue().orElseThrow()))

@@ -21,6 +21,7 @@ import java.io.DataOutputStream;
 import java.io.EOFException;
 import java.io.IOException;
 import java.io.OutputStream;
+import java.io.UTFDataFormatException;
 import java.io.UncheckedIOException;
 import java.nio.charset.StandardCharsets;
 import java.util.Arrays;
@@ -36,12 +37,13 @@ import org.jspecify.annotations.Nullable;
  * signed.
  *
  * <pre>
- * "PBFTBKUP", version (1): 1 without era transition proofs, 2 if they fit one page, and otherwise 3
+ * "PBFTBKUP", version (1): 4 with a journal; otherwise 1 without era transition proofs, 2 if they fit one page, or 3
  * size (4), cluster.json
  * size (4), the checkpoint certificate in wire format
+ * only in version 4: a {@link BackupJournal}
  * only in version 2: one page of an {@link EraHistory}
  * number of entries (8)
- * only in version 3: an {@link EraHistory}
+ * from version 3 on: an {@link EraHistory}
  * each entry, in state tree order: kind (01 application, 02 system) | size (2), key | size (4), value
  * 00
  * </pre>
@@ -53,6 +55,7 @@ public final class BackupFile {
     private static final byte VERSION_PLAIN = 1;
     private static final byte VERSION_WITH_PROOF_PAGE = 2;
     private static final byte VERSION_WITH_HISTORY = 3;
+    private static final byte VERSION_WITH_JOURNAL = 4;
 
     private static final int END_MARKER = 0;
     private static final int APPLICATION_ENTRY = 1;
@@ -90,7 +93,17 @@ public final class BackupFile {
             ClusterConfig cluster,
             CheckpointCertificate checkpoint,
             long entryCount,
-            Iterable<EraProofChain.ProofResponse> eraProofPages) {}
+            Iterable<EraProofChain.ProofResponse> eraProofPages,
+            BackupJournal journal) {
+        /** Creates the header of a backup that ends at its checkpoint. */
+        public Header(
+                ClusterConfig cluster,
+                CheckpointCertificate checkpoint,
+                long entryCount,
+                Iterable<EraProofChain.ProofResponse> eraProofPages) {
+            this(cluster, checkpoint, entryCount, eraProofPages, BackupJournal.EMPTY);
+        }
+    }
 
     /**
      * A summary of the entries that were read or written.
@@ -128,17 +141,23 @@ public final class BackupFile {
     public static void writeHeader(DataOutputStream out, Header head) throws IOException {
         Iterator<EraProofChain.ProofResponse> pages = head.eraProofPages().iterator();
         EraProofChain.ProofResponse first = pages.hasNext() ? pages.next() : null;
-        boolean isLong = pages.hasNext();
+        boolean hasJournal = !head.journal().batches().isEmpty();
+        boolean isPaged = hasJournal || pages.hasNext();
+        byte version = first == null ? VERSION_PLAIN : isPaged ? VERSION_WITH_HISTORY : VERSION_WITH_PROOF_PAGE;
         out.write(MAGIC);
-        out.writeByte(first == null ? VERSION_PLAIN : isLong ? VERSION_WITH_HISTORY : VERSION_WITH_PROOF_PAGE);
+        out.writeByte(hasJournal ? VERSION_WITH_JOURNAL : version);
         put(out, head.cluster().toJson().getBytes(StandardCharsets.UTF_8));
         put(out, Codec.encode(head.checkpoint()));
-        if (first != null && !isLong) {
+        if (hasJournal) {
+            head.journal().write(out);
+        } else if (first != null && !isPaged) {
             EraHistory.write(out, first);
         }
         out.writeLong(head.entryCount());
-        if (first != null && isLong) {
-            EraHistory.write(out, first);
+        if (isPaged) {
+            if (first != null) {
+                EraHistory.write(out, first);
+            }
             while (pages.hasNext()) {
                 EraHistory.write(out, pages.next());
             }
@@ -146,7 +165,7 @@ public final class BackupFile {
         }
     }
 
-    private static void put(DataOutputStream out, byte[] content) throws IOException {
+    static void put(DataOutputStream out, byte[] content) throws IOException {
         out.writeInt(content.length);
         out.write(content);
     }
@@ -165,19 +184,21 @@ public final class BackupFile {
                 throw new InvalidBackupException("it is not a backup");
             }
             int version = in.readUnsignedByte();
-            if (version < VERSION_PLAIN || version > VERSION_WITH_HISTORY) {
+            if (version < VERSION_PLAIN || version > VERSION_WITH_JOURNAL) {
                 throw new InvalidBackupException(
-                        "it has format " + version + ", and this version reads formats 1 to 3");
+                        "it has format " + version + ", and this version reads formats 1 to 4");
             }
             ClusterConfig cluster = ClusterConfig.parse("cluster.json in the backup", readSection(in), new Ed25519());
             CheckpointCertificate checkpoint = Codec.decodeCheckpointCertificate(Bytes.wrap(readSection(in)));
+            BackupJournal journal = version == VERSION_WITH_JOURNAL ? BackupJournal.read(in) : BackupJournal.EMPTY;
             Iterable<EraProofChain.ProofResponse> history = switch (version) {
                 case VERSION_WITH_PROOF_PAGE -> readProofPage(in).stream().toList();
-                case VERSION_WITH_HISTORY -> EraHistory.singleUseIterable(() -> readProofPage(in));
+                case VERSION_WITH_HISTORY, VERSION_WITH_JOURNAL ->
+                    EraHistory.singleUseIterable(() -> readProofPage(in));
                 default -> List.of();
             };
-            return new Header(cluster, checkpoint, in.readLong(), history);
-        } catch (MalformedMessage | ConfigException | EOFException e) {
+            return new Header(cluster, checkpoint, in.readLong(), history, journal);
+        } catch (MalformedMessage | ConfigException | EOFException | UTFDataFormatException e) {
             throw new InvalidBackupException("its header is damaged: " + e.getMessage());
         }
     }
@@ -192,7 +213,7 @@ public final class BackupFile {
         }
     }
 
-    private static byte[] readSection(DataInputStream in) throws IOException {
+    static byte[] readSection(DataInputStream in) throws IOException {
         int size = in.readInt();
         if (size < 0 || size > HEADER_BYTES_MAX) {
             throw new InvalidBackupException("its header is damaged");

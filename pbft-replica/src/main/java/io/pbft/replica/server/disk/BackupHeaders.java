@@ -2,9 +2,12 @@ package io.pbft.replica.server.disk;
 
 import io.pbft.checkpoint.StorageFailure;
 import io.pbft.checkpoint.durable.StateSnapshot;
+import io.pbft.checkpoint.journal.JournalEntry;
 import io.pbft.crypto.Ed25519;
 import io.pbft.protocol.ClusterConfig;
+import io.pbft.protocol.Era;
 import io.pbft.protocol.Link;
+import io.pbft.protocol.codec.Codec;
 import io.pbft.protocol.membership.Succession;
 import io.pbft.protocol.message.CheckpointCertificate;
 import io.pbft.protocol.proof.EraHistory;
@@ -12,6 +15,7 @@ import io.pbft.protocol.proof.EraProofChain;
 import io.pbft.replica.core.replicated.StoredSuccessions;
 import io.pbft.replica.server.ProofFiles;
 import io.pbft.replica.server.ReplicaFolder;
+import io.pbft.replica.server.config.ServiceIdentity;
 import java.nio.file.Files;
 import java.util.Iterator;
 import java.util.List;
@@ -48,6 +52,32 @@ public final class BackupHeaders {
             }
         }
         return new BackupFile.Header(cluster, stable, state.entryCount(), history);
+    }
+
+    /** Returns the last stable checkpoint in the entries of a journal, or the one at which {@code era} starts. */
+    public static CheckpointCertificate stableCheckpoint(List<JournalEntry> entries, Era era) {
+        return entries.stream()
+                .filter(entry -> entry.kind() == JournalEntry.Kind.STABLE)
+                .map(entry -> Codec.decodeCheckpointCertificate(entry.content()))
+                .filter(stable -> stable.seq() > era.base().seq() || era.number() == 0)
+                .findFirst()
+                .orElse(era.base());
+    }
+
+    /** Adds the batches of {@code era} that follow the checkpoint in the entries of the replica's journal. */
+    public static BackupFile.Header withJournal(
+            BackupFile.Header head, ReplicaFolder folder, Era era, StateSnapshot state, List<JournalEntry> entries) {
+        Optional<EraProofChain.ProofResponse> transition = new ProofFiles(folder.path())
+                .read(era.number())
+                .filter(link -> head.cluster().era().number() < era.number())
+                .map(link ->
+                        new EraProofChain.ProofResponse(List.of(link), StoredSuccessions.read(state::systemEntry)));
+        BackupJournal journal = new BackupJournal(
+                BackupJournal.preparedAfter(head.checkpoint().seq(), era, entries),
+                List.copyOf(ServiceIdentity.read(folder).services().keySet()),
+                transition);
+        return new BackupFile.Header(
+                head.cluster(), head.checkpoint(), head.entryCount(), head.eraProofPages(), journal);
     }
 
     /** A replica lacks the links from before it joined, and a link is useless without the ones that follow it. */

@@ -2,6 +2,7 @@ package io.pbft.replica.server.runtime;
 
 import io.pbft.replica.ReplicaDriver;
 import io.pbft.replica.core.Input;
+import io.pbft.replica.core.ReplicaReport;
 import io.pbft.replica.ledger.VoterLedger;
 import io.pbft.replica.server.ReplicaStatus;
 import io.pbft.replica.server.admin.AdminEndpoint;
@@ -14,6 +15,7 @@ import io.pbft.replica.server.status.ClusterMonitor;
 import io.pbft.replica.server.status.SettingsStatus;
 import io.pbft.transport.Transport;
 import java.net.InetSocketAddress;
+import java.util.Optional;
 
 /** Provides the status, the metrics and the admin endpoint's data for one era. Thread-safe. */
 final class EraMonitoring {
@@ -46,6 +48,7 @@ final class EraMonitoring {
                 context.id, context.cluster, transport::send, this::status, context.directory.path()));
         ReplicaDriver driver = context.driver();
         clusterMonitor.setSettingsSource(() -> SettingsStatus.of(driver));
+        clusterMonitor.setHighestCommitSource(() -> highestCommit(driver));
         clusterMonitor.setRoundTripSource(context.roundTripMillis);
         this.adminSources = new AdminEndpoint.Sources(
                 this::status,
@@ -88,11 +91,19 @@ final class EraMonitoring {
                         context.driver().jars(), context.driver().featureLevel()));
     }
 
+    /** A replica that lost its journal has no bound until it has rejoined. Its stable checkpoint then covers the lost COMMITs. */
+    private Optional<Long> highestCommit(ReplicaDriver driver) {
+        ReplicaReport report = loop.report();
+        return report.status() == ReplicaReport.Status.NORMAL || report.status() == ReplicaReport.Status.VIEW_CHANGE
+                ? Optional.of(Math.max(driver.highestCommitSentSeq(), report.stableCheckpoint()))
+                : Optional.empty();
+    }
+
     /** Requests a checkpoint, because a backup must include everything executed so far, even on an idle cluster. */
     private CertifiedCheckpoint requestBackupCheckpoint() {
         // The report may predate acknowledged writes, but only it covers a state that was recovered or transferred.
         long executed = Math.max(loop.report().lastExecuted(), context.driver().executedSeq());
         context.submit(new Input.CheckpointAwaited(executed));
-        return CertifiedCheckpoint.of(executed, eraStorage.stableCheckpoint());
+        return CertifiedCheckpoint.of(executed, eraStorage.stableCheckpoint(), clusterMonitor.commitHorizon());
     }
 }

@@ -17,6 +17,7 @@ import io.pbft.replica.server.ReplicaStatus;
 import io.pbft.replica.server.config.BuildVersion;
 import io.pbft.replica.server.config.ExecutionParametersFile;
 import io.pbft.replica.server.config.ServiceIdentity;
+import io.pbft.replica.server.disk.CommitHorizon;
 import io.pbft.replica.server.disk.EvidenceStore;
 import io.pbft.replica.server.net.ReplicaIdentity;
 import io.pbft.replica.server.net.TransportOutbox;
@@ -48,8 +49,8 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Polls peers for their status, and responds to status requests from peers and clients. The results are used only for
- * monitoring: {@link Readiness readiness}, the status page, metrics and the log. Thread-safe.
+ * Polls peers for their status, and responds to status requests from peers and clients. The results are used for
+ * {@link Readiness readiness}, the status page, metrics, the log and the {@link CommitHorizon} of a backup. Thread-safe.
  */
 public final class ClusterMonitor implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(ClusterMonitor.class);
@@ -98,10 +99,17 @@ public final class ClusterMonitor implements AutoCloseable {
     private volatile Supplier<SettingsStatus> settings = () -> SettingsStatus.UNSUPPORTED;
     private volatile Map<Integer, Integer> roundTrips = Map.of();
 
+    private volatile Supplier<Optional<Long>> highestCommit = Optional::empty;
+
     private volatile boolean stopped;
     private int ticks;
 
-    private record PeerReport(HealthReport report, long receivedNanos, long clockOffsetMillis, long roundTripMillis) {}
+    private record PeerReport(
+            HealthReport report,
+            long requestedNanos,
+            long receivedNanos,
+            long clockOffsetMillis,
+            long roundTripMillis) {}
 
     public ClusterMonitor(
             int self,
@@ -265,7 +273,7 @@ public final class ClusterMonitor implements AutoCloseable {
         StatusCodec.decodeResponse(frame).ifPresent(response -> {
             long roundTrip = TimeUnit.NANOSECONDS.toMillis(now - response.nonce());
             long ahead = response.report().timeMillis() - (System.currentTimeMillis() - roundTrip / 2);
-            peerReports.put(from, new PeerReport(response.report(), now, ahead, roundTrip));
+            peerReports.put(from, new PeerReport(response.report(), response.nonce(), now, ahead, roundTrip));
         });
     }
 
@@ -295,6 +303,28 @@ public final class ClusterMonitor implements AutoCloseable {
         roundTrips = millisByPeer;
     }
 
+    /** Includes {@link HealthReport#highestCommit} in this replica's status. */
+    public void setHighestCommitSource(Supplier<Optional<Long>> source) {
+        highestCommit = source;
+    }
+
+    /** Returns the latest bounds that the members of this era have reported for their COMMITs. */
+    public CommitHorizon commitHorizon() {
+        long now = nanoClock.getAsLong();
+        long era = cluster.era().number();
+        List<CommitHorizon.Bound> bounds = new ArrayList<>();
+        highestCommit.get().ifPresent(seq -> bounds.add(new CommitHorizon.Bound(now, seq)));
+        peerReports.forEach((id, peer) -> {
+            Long seq = peer.report().highestCommit();
+            if (seq != null
+                    && addresses.containsKey(id)
+                    && peer.report().status().era() == era) {
+                bounds.add(new CommitHorizon.Bound(peer.requestedNanos(), seq));
+            }
+        });
+        return new CommitHorizon(now, era, quorum.quorum(), bounds);
+    }
+
     /** Returns this replica's own status. */
     public HealthReport healthReport() {
         ReplicaStatus status = localStatus.get();
@@ -313,7 +343,8 @@ public final class ClusterMonitor implements AutoCloseable {
                 ReplicaIdentity.nextPublicKey(new ReplicaFolder(directory)),
                 settings.get(),
                 roundTrips,
-                copyOnWrite);
+                copyOnWrite,
+                highestCommit.get().orElse(null));
     }
 
     private String notReadyReason(ReplicaStatus status) {

@@ -6,6 +6,7 @@ import io.pbft.replica.server.ReplicaStatus;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The status that a replica reports to any authenticated node.
@@ -22,6 +23,7 @@ import java.util.Objects;
  * @param settings the revision of the cluster's settings, and the state's size with its limit
  * @param roundTripMillis the round trip that TCP measured to each peer, or 0 if the platform does not report it
  * @param copyOnWrite the type of the file system if it copies the state file on write, or an empty string
+ * @param highestCommit an upper bound for the sequence numbers of all its COMMITs, or null if it has none
  */
 @JsonIgnoreProperties(ignoreUnknown = true)
 public record HealthReport(
@@ -38,7 +40,8 @@ public record HealthReport(
         String nextKey,
         SettingsStatus settings,
         Map<Integer, Integer> roundTripMillis,
-        String copyOnWrite) {
+        String copyOnWrite,
+        @Nullable Long highestCommit) {
     /** Supplies defaults for the fields that older builds omit. */
     public HealthReport {
         // Release 0.2.0 reports the number 0.1.0. The real 0.1.0 sends no such status, so the number is unambiguous.
@@ -84,7 +87,8 @@ public record HealthReport(
                 nextKey,
                 settings,
                 roundTripMillis,
-                "");
+                "",
+                null);
     }
 
     /** Creates the status of a replica without a next key. */

@@ -35,7 +35,7 @@ class AdminEndpointTest {
                 () -> {
                     throw new IllegalStateException("this source fails on purpose");
                 },
-                () -> CertifiedCheckpoint.of(0, CheckpointCertificate.GENESIS),
+                () -> CertifiedCheckpoint.of(0, CheckpointCertificate.GENESIS, null),
                 JsonNodeFactory.instance::objectNode);
         endpoint = AdminEndpoint.open(directory.resolve("admin.json"), 1, Optional.empty(), sources);
     }

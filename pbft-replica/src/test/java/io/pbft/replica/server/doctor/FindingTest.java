@@ -137,7 +137,8 @@ class FindingTest {
                 "",
                 settings,
                 Map.of(),
-                copyOnWrite);
+                copyOnWrite,
+                null);
         seen.set(id, ProbeResult.of(id, "host" + id, news, 0, 2));
     }
 

@@ -1,0 +1,160 @@
+package io.pbft.cli.backup;
+
+import io.pbft.cli.cluster.KnownEras;
+import io.pbft.cli.support.CliException;
+import io.pbft.cli.support.InputFile;
+import io.pbft.crypto.Ed25519;
+import io.pbft.protocol.ClusterConfig;
+import io.pbft.protocol.Era;
+import io.pbft.protocol.Verifier;
+import io.pbft.protocol.governance.RecoveredBatches;
+import io.pbft.protocol.ledger.LedgerEntry;
+import io.pbft.protocol.message.PreparedCertificate;
+import io.pbft.replica.server.disk.BackupFile;
+import io.pbft.replica.server.disk.BackupFile.InvalidBackupException;
+import io.pbft.replica.server.disk.BackupJournal;
+import io.pbft.replica.server.disk.BackupJournal.PreparedBatch;
+import java.io.DataInputStream;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Optional;
+import java.util.TreeMap;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
+
+/**
+ * The verified batches that follow the checkpoint of a backup. As in a view change, the certificate with the highest view
+ * decides each sequence number, so the journals of a quorum yield every committed batch.
+ *
+ * @param era the configuration in which the batches prepared
+ * @param executed the batches to execute, without a gap. The last one is not a null request
+ * @param omitted the batches after a gap or after the operator's limit
+ */
+public record JournalPlan(
+        BackupFile.Header header, ClusterConfig era, List<PreparedBatch> executed, List<PreparedBatch> omitted) {
+    /**
+     * Verifies the checkpoint and the journals.
+     *
+     * @param known the trusted cluster; if empty, the configuration inside the backup is used
+     * @throws InvalidBackupException if a certificate is invalid
+     */
+    public static JournalPlan verify(BackupFile.Header header, Optional<KnownEras> known, JournalOptions options) {
+        if (known.isEmpty()) {
+            BackupFile.requireCertified(header, header.cluster());
+            return of(header, List.of(header.cluster()), options);
+        }
+        Optional<ClusterConfig> signers = BackupTrust.requireTrusted(header, known.get());
+        return of(
+                header,
+                Stream.concat(known.get().configs().stream(), signers.stream()).toList(),
+                options);
+    }
+
+    /** Verifies only the journals, with the configurations in {@code trusted} or the era that follows one of them. */
+    static JournalPlan of(BackupFile.Header header, List<ClusterConfig> trusted, JournalOptions options) {
+        List<BackupJournal> journals = new ArrayList<>(List.of(header.journal()));
+        options.otherBackups.forEach(file -> journals.add(readOther(file, header)));
+        long checkpoint = header.checkpoint().seq();
+        List<PreparedBatch> all = journals.stream()
+                .flatMap(journal -> journal.batches().stream())
+                .filter(prepared -> prepared.certificate().seq() > checkpoint)
+                .toList();
+        if (all.isEmpty()) {
+            return new JournalPlan(header, header.cluster(), List.of(), List.of());
+        }
+        long number = Era.of(all.get(0).certificate().view());
+        ClusterConfig era = new KnownEras(header.cluster(), trusted, List.of())
+                .eligibleForSeq(checkpoint + 1)
+                .findConfig(
+                        number,
+                        journals.stream()
+                                .flatMap(journal -> journal.transition().stream())
+                                .toList())
+                .filter(found -> found.era().base().seq() <= checkpoint)
+                .orElseThrow(() -> new InvalidBackupException("its journal is from era " + number + ", which is"
+                        + " unknown or does not follow its checkpoint. Use the cluster.json of that era"));
+        Verifier verifier = new Verifier(era, new Ed25519(), 0);
+        TreeMap<Long, PreparedBatch> bySeq = new TreeMap<>();
+        for (PreparedBatch prepared : all) {
+            PreparedCertificate certificate = prepared.certificate();
+            if (verifier.verify(certificate).isPresent()
+                    || !certificate.digest().equals(prepared.batch().digest())) {
+                throw new InvalidBackupException("the replicas did not sign the batch that a journal has at sequence"
+                        + " number " + certificate.seq() + ". Check each backup with 'pbft verify --config'");
+            }
+            bySeq.merge(certificate.seq(), prepared, PreparedBatch::orHigherView);
+        }
+        long end = checkpoint;
+        while (bySeq.containsKey(end + 1)) {
+            end++;
+        }
+        return split(header, era, List.copyOf(bySeq.values()), Math.min(end, options.lastSeq.orElse(end)));
+    }
+
+    /** Reads only the header, because the backup with the latest checkpoint supplies the state. */
+    private static BackupJournal readOther(Path path, BackupFile.Header first) {
+        InputFile file = new InputFile(path);
+        try (DataInputStream in = new DataInputStream(file.open())) {
+            BackupFile.Header other = BackupFile.readHeader(in);
+            BackupFile.requireSameCluster(other, first.cluster());
+            if (other.checkpoint().seq() > first.checkpoint().seq()) {
+                throw CliException.failed(file + " has the later checkpoint "
+                        + other.checkpoint().seq() + ", so it must supply the state. Exchange it with the main backup");
+            }
+            return other.journal();
+        } catch (InvalidBackupException e) {
+            throw CliException.failed("cannot use the backup " + file + ": " + e.getMessage());
+        } catch (IOException e) {
+            throw file.readError(e);
+        }
+    }
+
+    private static JournalPlan split(BackupFile.Header header, ClusterConfig era, List<PreparedBatch> all, long limit) {
+        int count = 0;
+        for (int i = 0; i < all.size() && all.get(i).certificate().seq() <= limit; i++) {
+            count = all.get(i).batch().requests().isEmpty() ? count : i + 1;
+        }
+        return new JournalPlan(header, era, all.subList(0, count), all.subList(count, all.size()));
+    }
+
+    /** Returns a plan that leaves out the batches after {@code seq}. */
+    JournalPlan until(long seq) {
+        return split(
+                header, era, Stream.concat(executed.stream(), omitted.stream()).toList(), Math.min(seq, lastSeq()));
+    }
+
+    /** Returns the sequence number of the resulting state. */
+    public long lastSeq() {
+        return header.checkpoint().seq() + executed.size();
+    }
+
+    RecoveredBatches summarize(List<LedgerEntry> entries) {
+        return new RecoveredBatches(summaries(executed), summaries(omitted), entries);
+    }
+
+    static List<RecoveredBatches.Summary> summaries(List<PreparedBatch> batches) {
+        return batches.stream()
+                .filter(each -> !each.batch().requests().isEmpty())
+                .map(each -> new RecoveredBatches.Summary(
+                        each.certificate().seq(),
+                        each.certificate().digest(),
+                        each.batch().operationCount()))
+                .toList();
+    }
+
+    /** Returns one sentence for each omitted batch, which names its requests. */
+    public List<String> describeOmitted() {
+        return omitted.stream()
+                .filter(each -> !each.batch().requests().isEmpty())
+                .map(each -> "Sequence number " + each.certificate().seq() + " is left out, with "
+                        + each.batch().requests().stream()
+                                .map(signed -> signed.statement())
+                                .map(request -> "operations " + request.firstNumber() + " to " + request.lastNumber()
+                                        + " of client " + request.client() + " in session " + request.epoch())
+                                .collect(Collectors.joining(", "))
+                        + ".")
+                .toList();
+    }
+}

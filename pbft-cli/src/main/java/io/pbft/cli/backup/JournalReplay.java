@@ -1,0 +1,192 @@
+package io.pbft.cli.backup;
+
+import io.pbft.checkpoint.StorageFailure;
+import io.pbft.checkpoint.durable.LmdbStateStore;
+import io.pbft.checkpoint.durable.StateSnapshot;
+import io.pbft.checkpoint.io.Directories;
+import io.pbft.checkpoint.store.StateStore;
+import io.pbft.checkpoint.tree.StateEntry;
+import io.pbft.cli.run.BuiltInServices;
+import io.pbft.cli.service.ServiceFiles;
+import io.pbft.cli.support.CliException;
+import io.pbft.cli.support.Failures;
+import io.pbft.crypto.Digest;
+import io.pbft.etcd.store.EtcdMachine;
+import io.pbft.protocol.governance.RecoveredBatches;
+import io.pbft.protocol.ledger.LedgerEntry;
+import io.pbft.replica.OperationFailure;
+import io.pbft.replica.ReplayDriver;
+import io.pbft.replica.StateMachine;
+import io.pbft.replica.ledger.replay.ReplayBackup;
+import io.pbft.replica.server.disk.BackupFile;
+import io.pbft.replica.server.disk.BackupJournal.PreparedBatch;
+import io.pbft.replica.service.MissingJarError;
+import java.io.IOException;
+import java.io.PrintWriter;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.Iterator;
+import java.util.List;
+import java.util.Set;
+import java.util.TreeSet;
+import java.util.concurrent.BlockingQueue;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.LinkedBlockingQueue;
+import java.util.concurrent.TimeUnit;
+
+/** Executes the batches of a {@link JournalPlan} on a temporary copy of the backup's state. Each instance is used once. */
+public final class JournalReplay {
+    /** A slow batch is only reported, because a timeout must not decide which operations survive. */
+    private static final long SLOW_BATCH_SECONDS = 5;
+
+    private final JournalPlan plan;
+    private final JournalOptions options;
+    private final PrintWriter err;
+    private final BlockingQueue<Runnable> callbacks = new LinkedBlockingQueue<>();
+    private final List<LedgerEntry> entries = new ArrayList<>();
+    private final List<OperationFailure> failures = new ArrayList<>();
+
+    public JournalReplay(JournalPlan plan, JournalOptions options, PrintWriter err) {
+        this.plan = plan;
+        this.options = options;
+        this.err = err;
+    }
+
+    /**
+     * Passes the entries of the resulting state to {@code sink}.
+     *
+     * @param checkpoint the entries of the backup
+     * @param parent the directory for the temporary copy, which is not needed if there is nothing to execute
+     * @throws CliException if code is missing or a batch cannot be executed
+     */
+    public void run(ReplayBackup.EntrySource checkpoint, Path parent, BackupFile.EntrySink sink) throws IOException {
+        if (plan.executed().isEmpty()) {
+            checkpoint.sendTo(sink);
+            return;
+        }
+        StateMachine machine = ServiceFiles.of(options.services).forReplay(BuiltInServices.of(plan.era()));
+        Path work = Files.createTempDirectory(parent, "pbft-journal-");
+        try {
+            ReplayBackup.write(checkpoint, work, plan.header().checkpoint().seq(), ReplayBackup.NO_EDIT);
+            Digest root = executeAll(machine, work);
+            try (StateSnapshot state =
+                    StateSnapshot.open(work, false, plan.lastSeq(), root).orElseThrow()) {
+                for (Iterator<StateEntry> all = state.entries(); all.hasNext(); ) {
+                    sink.accept(all.next());
+                }
+            }
+        } finally {
+            Directories.delete(work);
+        }
+    }
+
+    private Digest executeAll(StateMachine machine, Path work) {
+        try (StateStore store = LmdbStateStore.open(work, callbacks::add, failure -> {
+            throw failure;
+        })) {
+            ReplayDriver driver = new ReplayDriver(plan.era(), plan.era(), store, machine);
+            driver.setFailureListener(failures::add);
+            requireServices(machine, driver);
+            for (PreparedBatch prepared : plan.executed()) {
+                execute(driver, prepared, work);
+                awaitCheckpoint(driver, store);
+            }
+            if (store.durableSeq() < plan.lastSeq()) {
+                driver.takeExtraCheckpoint();
+                awaitCheckpoint(driver, store);
+            }
+            // Only an embedded or very old replica lacks this built-in service, and its code may be unlike ours.
+            boolean mayBeEmbedded = !plan.header().journal().services().contains(EtcdMachine.SERVICE);
+            if (mayBeEmbedded && options.services.isEmpty() && !failures.isEmpty()) {
+                throw missingCode("a custom state machine", failures.get(0).seq());
+            }
+            return store.durableRoot();
+        }
+    }
+
+    /** Without its service, an acknowledged operation would merely fail. */
+    private void requireServices(StateMachine machine, ReplayDriver driver) {
+        Set<String> missing = new TreeSet<>(plan.header().journal().services());
+        machine.versionedServices().forEach(service -> missing.remove(service.name()));
+        driver.jars().forEach(jar -> missing.remove(jar.service()));
+        if (!missing.isEmpty()) {
+            throw missingCode(
+                    "the services " + printable(missing),
+                    plan.header().checkpoint().seq() + 1);
+        }
+    }
+
+    private static CliException missingCode(String code, long seq) {
+        return CliException.usage("cannot execute the journal, because the replicas ran " + code
+                + ". Pass the jars with --replay-service. If there are none, " + limitAdvice(seq));
+    }
+
+    private void execute(ReplayDriver driver, PreparedBatch prepared, Path work) {
+        long seq = prepared.certificate().seq();
+        CompletableFuture<Void> slow = new CompletableFuture<>();
+        var unused = slow.completeOnTimeout(null, SLOW_BATCH_SECONDS, TimeUnit.SECONDS)
+                .thenRun(() -> {
+                    err.println("pbft: sequence number " + seq
+                            + " is still executing. If it never returns, end this command," + " delete " + work
+                            + ", and " + limitAdvice(seq));
+                    err.flush();
+                });
+        try {
+            driver.execute(prepared.certificate().digest(), prepared.batch()).ifPresent(entries::add);
+        } catch (MissingJarError e) {
+            String problem = String.valueOf(e.getMessage()).replace("--service", "--replay-service");
+            throw CliException.usage("cannot execute the journal: " + problem, e);
+        } catch (StorageFailure e) {
+            throw e;
+        } catch (RuntimeException | Error e) {
+            throw CliException.failed("cannot execute the journal, because sequence number " + seq + " halts a"
+                    + " replica with " + printable(e) + ". If it halted the cluster too, " + limitAdvice(seq));
+        } finally {
+            slow.cancel(false);
+        }
+    }
+
+    private static String limitAdvice(long seq) {
+        return "leave out sequence number " + seq + " and all later ones with --replay-until " + (seq - 1);
+    }
+
+    private static String printable(Object untrusted) {
+        return untrusted.toString().replaceAll("[^ -~]", "?");
+    }
+
+    private void awaitCheckpoint(ReplayDriver driver, StateStore store) {
+        try {
+            while (driver.checkpointsInFlight() > 0) {
+                callbacks.take().run();
+            }
+        } catch (InterruptedException e) {
+            Thread.currentThread().interrupt();
+            throw CliException.unreachable("interrupted while executing the journal", e);
+        }
+        store.markStable(store.durableSeq(), Set.of());
+    }
+
+    /** Returns the record of a finished replay. */
+    RecoveredBatches result() {
+        return plan.summarize(entries);
+    }
+
+    /** Returns a sentence for each way in which the result of a finished replay may lack an acknowledged write. */
+    public List<String> warnings() {
+        List<String> warnings = new ArrayList<>(plan.describeOmitted());
+        if (!failures.isEmpty()) {
+            warnings.add(Failures.pluralize(failures.size(), "operation") + " of the journal failed, the first at"
+                    + " sequence number " + failures.get(0).seq() + " with "
+                    + printable(failures.get(0).cause())
+                    + ". If the replicas had a different result, --replay-service lacks some of their code.");
+        }
+        return warnings;
+    }
+
+    /** Prints the {@link #warnings}. */
+    public void printWarnings() {
+        warnings().forEach(warning -> err.println("pbft: warning: " + warning));
+        err.flush();
+    }
+}

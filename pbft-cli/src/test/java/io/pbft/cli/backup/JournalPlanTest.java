@@ -1,0 +1,136 @@
+package io.pbft.cli.backup;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import io.pbft.cli.cluster.ClusterDirectory;
+import io.pbft.crypto.Bytes;
+import io.pbft.crypto.Digest;
+import io.pbft.crypto.Ed25519;
+import io.pbft.crypto.KeyFiles;
+import io.pbft.protocol.ClusterConfig;
+import io.pbft.protocol.NodeId;
+import io.pbft.protocol.Sealer;
+import io.pbft.protocol.message.Batch;
+import io.pbft.protocol.message.CheckpointCertificate;
+import io.pbft.protocol.message.PrePrepare;
+import io.pbft.protocol.message.Prepare;
+import io.pbft.protocol.message.PreparedCertificate;
+import io.pbft.protocol.message.Signed;
+import io.pbft.protocol.message.client.Request;
+import io.pbft.replica.server.disk.BackupFile;
+import io.pbft.replica.server.disk.BackupJournal;
+import io.pbft.replica.server.disk.BackupJournal.PreparedBatch;
+import java.io.DataOutputStream;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Optional;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+/** Combines the journals of several survivors, which follow checkpoint 64. */
+class JournalPlanTest {
+    @TempDir
+    private Path temp;
+
+    private ClusterDirectory folder;
+    private ClusterConfig cluster;
+
+    @BeforeEach
+    void createCluster() {
+        folder = new ClusterDirectory(temp.resolve("cluster"));
+        cluster = folder.create(new ClusterDirectory.Layout("127.0.0.1", List.of(1, 2, 3, 4), 1));
+    }
+
+    @Test
+    void highestViewDecidesInEitherOrder() throws IOException {
+        PreparedBatch abandoned = prepared(0, 65, batch(1));
+        PreparedBatch committed = prepared(1, 65, batch(2));
+
+        assertThat(plan(header(64, abandoned), header(64, committed)).executed())
+                .containsExactly(committed);
+        assertThat(plan(header(64, committed), header(64, abandoned)).executed())
+                .containsExactly(committed);
+    }
+
+    @Test
+    void batchAfterAGapIsReportedUntilAnotherJournalClosesTheGap() throws IOException {
+        BackupFile.Header withGap = header(64, prepared(0, 65, batch(1)), prepared(0, 67, batch(2)));
+        BackupFile.Header lagging = header(32, prepared(0, 33, batch(3)), prepared(0, 66, Batch.NULL));
+
+        assertThat(plan(withGap).lastSeq()).isEqualTo(65);
+        assertThat(plan(withGap).describeOmitted())
+                .containsExactly("Sequence number 67 is left out, with operations 2 to 2 of client 0 in session 1.");
+        assertThat(plan(withGap, lagging).lastSeq()).isEqualTo(67);
+        assertThat(plan(withGap, lagging).omitted()).isEmpty();
+    }
+
+    @Test
+    void laterCheckpointOfAnotherSurvivorIsNotIgnored() {
+        assertThatThrownBy(() -> plan(header(64), header(128))).hasMessageContaining("the later checkpoint 128");
+    }
+
+    @Test
+    void batchWithoutAQuorumOfMatchingVotesIsRejected() {
+        PreparedCertificate valid = prepared(0, 65, batch(1)).certificate();
+        PreparedCertificate minority =
+                new PreparedCertificate(valid.prePrepare(), valid.prepares().subList(0, 1));
+
+        assertThatThrownBy(() -> plan(header(64, new PreparedBatch(valid, batch(2)))))
+                .hasMessageContaining("did not sign");
+        assertThatThrownBy(() -> plan(header(64, new PreparedBatch(minority, batch(1)))))
+                .hasMessageContaining("did not sign");
+    }
+
+    private JournalPlan plan(BackupFile.Header main, BackupFile.Header... others) throws IOException {
+        List<Path> files = new ArrayList<>();
+        for (BackupFile.Header other : others) {
+            Path file = Files.createTempFile(temp, "other", ".backup");
+            try (DataOutputStream out = new DataOutputStream(Files.newOutputStream(file))) {
+                BackupFile.writeHeader(out, other);
+            }
+            files.add(file);
+        }
+        return JournalPlan.of(main, List.of(cluster), new JournalOptions().with(files, List.of()));
+    }
+
+    private BackupFile.Header header(long seq, PreparedBatch... batches) {
+        return new BackupFile.Header(
+                cluster,
+                new CheckpointCertificate(seq, Digest.ZERO, List.of()),
+                0,
+                List.of(),
+                new BackupJournal(List.of(batches), List.of(), Optional.empty()));
+    }
+
+    private Batch batch(long number) {
+        Request request = new Request(0, 1, 1, number, 0, List.of(Bytes.utf8("operation")));
+        Sealer client = sealer(NodeId.client(0), folder.clientDirectory(0));
+        return new Batch(1, List.of(client.seal(request).message()));
+    }
+
+    private PreparedBatch prepared(int view, long seq, Batch batch) {
+        Signed<PrePrepare> proposal = replica(view)
+                .seal(new PrePrepare(view, seq, batch.digest(), view))
+                .message();
+        List<Signed<Prepare>> votes = new ArrayList<>();
+        for (int id = 2; id < 4; id++) {
+            votes.add(
+                    replica(id).seal(new Prepare(view, seq, batch.digest(), id)).message());
+        }
+        return new PreparedBatch(new PreparedCertificate(proposal, votes), batch);
+    }
+
+    private Sealer replica(int id) {
+        return sealer(NodeId.replica(id), folder.replicaDirectory(id));
+    }
+
+    private Sealer sealer(NodeId node, Path directory) {
+        Bytes key = KeyFiles.readPrivate(directory.resolve("key.pem"));
+        return new Sealer(cluster.clusterId(), node, new Ed25519().signer(key));
+    }
+}

@@ -1,0 +1,247 @@
+package io.pbft.cli.backup;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import io.pbft.checkpoint.State;
+import io.pbft.checkpoint.StateView;
+import io.pbft.cli.ClusterFixture;
+import io.pbft.cli.CommandRun;
+import io.pbft.cli.Eventually;
+import io.pbft.cli.PbftProcess;
+import io.pbft.cli.run.BuiltInServices;
+import io.pbft.cli.service.ServiceFiles;
+import io.pbft.cli.service.TestJars;
+import io.pbft.cli.support.Json;
+import io.pbft.client.ClientConfig;
+import io.pbft.client.PbftClient;
+import io.pbft.crypto.Bytes;
+import io.pbft.protocol.ClusterConfig;
+import io.pbft.protocol.service.Service;
+import io.pbft.replica.Operation;
+import io.pbft.replica.StateMachine;
+import io.pbft.replica.server.NewCluster;
+import io.pbft.replica.server.ReplicaServer;
+import java.io.IOException;
+import java.io.InputStream;
+import java.io.PrintWriter;
+import java.io.StringWriter;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.TreeMap;
+import java.util.concurrent.Semaphore;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.api.io.TempDir;
+
+/** Backs up replicas that are stopped, restarted or stuck after they acknowledged a write. */
+@Tag("slow")
+@Timeout(PbftProcess.TIMEOUT_SECONDS)
+class SurvivorBackupTest {
+    private static volatile Runnable onCall = () -> {};
+
+    private final Map<Integer, ReplicaServer> replicas = new TreeMap<>();
+    private final Semaphore blocked = new Semaphore(0);
+
+    @TempDir
+    private Path temp;
+
+    private Path dir;
+    private Path jar;
+    private Path pinnedJars;
+    private ClusterConfig cluster;
+    private long lastPutSeq;
+
+    /** A service whose operations run {@link #onCall}. */
+    public static final class Faulty extends TestJars.First implements StateMachine {
+        @Override
+        public StateMachine create() {
+            return this;
+        }
+
+        @Override
+        public Bytes apply(Operation operation, State state) {
+            onCall.run();
+            return Bytes.EMPTY;
+        }
+
+        @Override
+        public Bytes query(Operation operation, StateView state) {
+            return Bytes.EMPTY;
+        }
+    }
+
+    @BeforeEach
+    void takeACheckpoint() throws IOException {
+        dir = temp.resolve("cluster");
+        jar = TestJars.of(temp, Faulty.class);
+        pinnedJars = Files.createDirectory(temp.resolve("pinned"));
+        cluster = NewCluster.local(4).in(dir);
+        List.of(0, 1, 2, 3).forEach(this::start);
+        put("early");
+        assertThat(backUp(3, "first").required("upToDate").asBoolean()).isTrue();
+    }
+
+    @AfterEach
+    void stop() {
+        onCall = () -> {};
+        blocked.release(100);
+        replicas.values().forEach(ReplicaServer::close);
+        replicas.clear();
+    }
+
+    @Test
+    void restartedSurvivorWithoutAQuorumIsNotUpToDateButKeepsItsJournal() {
+        // The quorum now needs the COMMIT of replica 3.
+        replicas.remove(2).close();
+        put("acknowledged");
+        awaitExecution(3);
+        stop();
+        start(3);
+
+        assertThat(backUp(3, "last").required("upToDate").asBoolean()).isFalse();
+        assertThat(export("last", "--replay-service", jar).out()).contains("acknowledged");
+        assertThat(export("last").err()).contains("the replicas ran the services [echo]");
+    }
+
+    @Test
+    void replicaThatMissedAWriteIsUpToDateOnlyWithIt() {
+        replicas.remove(3).close();
+        put("acknowledged");
+        start(3);
+        Eventually.holds(
+                "it has a quorum",
+                () -> replicas.get(3).status().connectedReplicas().size() >= 2);
+
+        assertThat(backUp(3, "last").required("upToDate").asBoolean()).isTrue();
+        assertThat(export("last").out()).contains("acknowledged");
+    }
+
+    @Test
+    void stuckReplicaYieldsEverythingBeforeTheOperationThatNeverReturns() throws Exception {
+        replicas.remove(2).close();
+        put("acknowledged");
+        long stuckSeq = awaitExecution(3) + 1;
+        onCall = blocked::acquireUninterruptibly;
+        JsonNode report;
+        try (PbftClient client = PbftClient.connect(ClientConfig.fromDirectory(dir, 0))) {
+            var unused = client.submit(Service.prefix("echo").concat(Bytes.utf8("loop")));
+            Eventually.holds("a replica is stuck", blocked::hasQueuedThreads);
+            report = backUp(3, "last");
+        }
+        assertThat(report.required("upToDate").asBoolean()).isFalse();
+        onCall = () -> {
+            throw new StackOverflowError();
+        };
+        JsonNode journal = report.required("journal");
+        long lastSeq = journal.get(journal.size() - 1).required("seq").asLong();
+        assertThat(lastSeq).isGreaterThanOrEqualTo(stuckSeq);
+
+        CommandRun halted = export("last", "--replay-service", jar);
+        assertThat(halted.exit()).isEqualTo(1);
+        assertThat(halted.err()).contains("StackOverflowError", "--replay-until " + (lastSeq - 1));
+        CommandRun limited = export("last", "--replay-service", jar, "--replay-until", lastSeq - 1);
+        assertThat(limited.out()).contains("acknowledged");
+        assertThat(limited.err()).contains("Sequence number " + lastSeq + " is left out", "of client 0");
+
+        StringWriter err = new StringWriter();
+        String advice = "is still executing. If it never returns";
+        onCall = () -> Eventually.holds(
+                "the command names the batch", () -> err.toString().contains(advice));
+        JournalOptions options = new JournalOptions().with(List.of(), List.of(jar));
+        try (InputStream in = Files.newInputStream(temp.resolve("last"))) {
+            new BackupCheck.Reader(Optional.empty(), options, temp, new PrintWriter(err)).read(in, "read", entry -> {});
+        }
+        assertThat(err.toString()).contains(advice, "--replay-until " + (lastSeq - 1));
+    }
+
+    @Test
+    void journalThatActivatesAPinnedJarNeedsThatJar() throws IOException {
+        Path second = TestJars.pinned(pinnedJars, 2, "second-answer");
+        ClusterFixture.run("service", "activate", "--dir", dir, second);
+        ClusterFixture.run("call", "--dir", dir, "--service", "echo", "--encoding", "text", "call");
+        stop();
+        List.of(0, 1, 2).forEach(id -> backUp(id, "last-" + id));
+        List<Object> others =
+                List.of("--other-backup=" + temp.resolve("last-1"), "--other-backup=" + temp.resolve("last-2"));
+
+        assertThat(export("last-0", others.get(0), others.get(1), "--replay-service", jar)
+                        .err())
+                .contains("Obtain that jar", "--replay-service");
+        assertThat(export("last-0", others.get(0), others.get(1), "--replay-service", jar, "--replay-service", second)
+                        .out())
+                .contains("second-answer");
+        Path third = TestJars.pinned(temp, 3, "third-answer");
+        assertThat(ClusterFixture.run(
+                        "service",
+                        "try",
+                        third,
+                        "--backup",
+                        temp.resolve("last-0"),
+                        others.get(0),
+                        others.get(1),
+                        "--service",
+                        jar,
+                        "--service",
+                        second,
+                        "--work-dir",
+                        temp,
+                        "--max-pause",
+                        Integer.MAX_VALUE,
+                        "--json"))
+                .contains("succeeded");
+    }
+
+    @Test
+    void journalAfterAnEraBoundaryVerifiesWithTheConfigurationBeforeIt() throws IOException {
+        Path earlier = Files.copy(dir.resolve("cluster.json"), temp.resolve("earlier.json"));
+        ClusterFixture.run("params", "set", "--dir", dir, "sessionWindow=2048");
+        ClusterFixture.awaitEra(replicas.values(), 1);
+        replicas.remove(2).close();
+        put("acknowledged");
+        awaitExecution(3);
+        stop();
+        backUp(3, "last");
+
+        assertThat(ClusterFixture.run("verify", "--config", earlier, temp.resolve("last")))
+                .contains("is valid");
+        Path restored = temp.resolve("restored");
+        ClusterFixture.run("restore", "--dir", restored, "--replay-service", jar, temp.resolve("last"));
+        dir = restored;
+        backUp(0, "restored.backup");
+        assertThat(export("restored.backup").out()).contains("early", "acknowledged");
+    }
+
+    private void start(int id) {
+        StateMachine machine = ServiceFiles.of(List.of(jar, pinnedJars)).forReplay(BuiltInServices.of(cluster));
+        replicas.put(id, ReplicaServer.fromDirectory(dir, id, machine));
+    }
+
+    private void put(String key) {
+        String reply =
+                ClusterFixture.run("put", "--dir", dir, "--timeout", PbftProcess.TIMEOUT_SECONDS, "--json", key, "1");
+        lastPutSeq = Json.parse(reply).required("seq").asLong();
+    }
+
+    private long awaitExecution(int id) {
+        Eventually.holds("the replica executes", () -> replicas.get(id).status().lastExecuted() >= lastPutSeq);
+        return lastPutSeq;
+    }
+
+    private JsonNode backUp(int id, String name) {
+        return Json.parse(ClusterFixture.run("backup", "--dir", dir, "--id", id, "--json", temp.resolve(name)));
+    }
+
+    private CommandRun export(String name, Object... options) {
+        List<Object> words = new ArrayList<>(List.of("export", "--dir", dir, "--backup", temp.resolve(name)));
+        words.addAll(List.of(options));
+        return CommandRun.of(words.toArray());
+    }
+}

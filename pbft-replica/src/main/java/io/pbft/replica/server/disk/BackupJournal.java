@@ -1,0 +1,97 @@
+package io.pbft.replica.server.disk;
+
+import io.pbft.checkpoint.journal.JournalEntry;
+import io.pbft.crypto.Bytes;
+import io.pbft.crypto.Digest;
+import io.pbft.protocol.Era;
+import io.pbft.protocol.Limits;
+import io.pbft.protocol.codec.Codec;
+import io.pbft.protocol.message.Batch;
+import io.pbft.protocol.message.PreparedCertificate;
+import io.pbft.protocol.message.Proposal;
+import io.pbft.protocol.proof.EraHistory;
+import io.pbft.protocol.proof.EraProofChain;
+import io.pbft.protocol.wire.WireReader;
+import java.io.DataInputStream;
+import java.io.DataOutputStream;
+import java.io.IOException;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.TreeMap;
+
+/**
+ * The batches that a replica's journal holds after the checkpoint of a backup. Nothing in it is verified.
+ *
+ * @param services the names of the versioned services that the replica ran, so that a replay can detect missing code
+ * @param transition the proof of the batches' era, if the previous era signed the checkpoint
+ */
+public record BackupJournal(
+        List<PreparedBatch> batches, List<String> services, Optional<EraProofChain.ProofResponse> transition) {
+    public static final BackupJournal EMPTY = new BackupJournal(List.of(), List.of(), Optional.empty());
+
+    /** A batch with the certificate on which the replica based its COMMIT. */
+    public record PreparedBatch(PreparedCertificate certificate, Batch batch) {
+        /** Prefers the higher view, because no certificate of a higher view contradicts a committed batch. */
+        public PreparedBatch orHigherView(PreparedBatch other) {
+            return other.certificate.view() > certificate.view() ? other : this;
+        }
+    }
+
+    /** Returns the prepared batch with the highest view for each sequence number of {@code era} above {@code seq}. */
+    static List<PreparedBatch> preparedAfter(long seq, Era era, List<JournalEntry> entries) {
+        Map<Digest, Batch> proposed = new HashMap<>();
+        List<PreparedCertificate> certificates = new ArrayList<>();
+        for (JournalEntry entry : entries) {
+            if (entry.seq() <= seq || Era.of(entry.view()) != era.number()) {
+                continue;
+            }
+            if (entry.kind() == JournalEntry.Kind.PROPOSAL) {
+                Batch batch = ((Proposal) Codec.decode(entry.content())).batch();
+                proposed.put(batch.digest(), batch);
+            } else if (entry.kind() == JournalEntry.Kind.PREPARED) {
+                certificates.add(Codec.decodePreparedCertificate(entry.content()));
+            }
+        }
+        Map<Long, PreparedBatch> prepared = new TreeMap<>();
+        for (PreparedCertificate certificate : certificates) {
+            // Only a corrupt journal lacks the batch, and its reader has reported that.
+            Batch batch = proposed.get(certificate.digest());
+            if (batch != null) {
+                prepared.merge(certificate.seq(), new PreparedBatch(certificate, batch), PreparedBatch::orHigherView);
+            }
+        }
+        return List.copyOf(prepared.values());
+    }
+
+    void write(DataOutputStream out) throws IOException {
+        out.writeUTF(String.join(",", services));
+        if (transition.isPresent()) {
+            EraHistory.write(out, transition.get());
+        } else {
+            EraHistory.writeEnd(out);
+        }
+        out.writeInt(batches.size());
+        for (PreparedBatch prepared : batches) {
+            BackupFile.put(out, Codec.encode(prepared.certificate()));
+            BackupFile.put(out, Codec.encode(prepared.batch()));
+        }
+    }
+
+    static BackupJournal read(DataInputStream in) throws IOException {
+        String services = in.readUTF();
+        Optional<EraProofChain.ProofResponse> transition = EraHistory.read(in);
+        int count = in.readInt();
+        if (count < 1 || count > 2 * Limits.WINDOW_MAX) {
+            throw new BackupFile.InvalidBackupException("its journal is damaged");
+        }
+        List<PreparedBatch> batches = new ArrayList<>();
+        while (batches.size() < count) {
+            PreparedCertificate certificate = Codec.decodePreparedCertificate(Bytes.wrap(BackupFile.readSection(in)));
+            batches.add(new PreparedBatch(certificate, Batch.read(new WireReader(BackupFile.readSection(in)))));
+        }
+        return new BackupJournal(batches, services.isEmpty() ? List.of() : List.of(services.split(",")), transition);
+    }
+}
