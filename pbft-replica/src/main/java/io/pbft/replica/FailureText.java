@@ -1,5 +1,7 @@
 package io.pbft.replica;
 
+import io.pbft.protocol.MachineErrors;
+
 /** Converts an application exception into the error text that clients receive. */
 public final class FailureText {
     /** The maximum length of the text, in code points. */
@@ -12,8 +14,11 @@ public final class FailureText {
      * versions, and the JIT compiler may omit them in hot code. The message is therefore used only for the
      * application's own exception classes, {@link IllegalArgumentException} and {@link IllegalStateException}. Other
      * exceptions are described by their class name.
+     *
+     * @throws VirtualMachineError if the exception wraps one, because it must halt the replica instead
      */
     public static String describe(Exception e) {
+        MachineErrors.rethrow(e);
         Class<?> kind = e.getClass();
         boolean hasStableMessage = !kind.getName().startsWith("java")
                 || kind == IllegalArgumentException.class

@@ -199,10 +199,8 @@ public final class OperationView implements State {
         } catch (RuntimeException e) {
             storeFailure = e;
             throw e;
-        } catch (VirtualMachineError e) {
-            throw e;
         } catch (Error e) {
-            // A pinned jar turns errors into results, but an error of the store is local.
+            // A pinned jar or the application may turn errors into results, but an error of the store is local.
             storeError = e;
             throw e;
         }

@@ -1,5 +1,6 @@
 package io.pbft.replica.service;
 
+import io.pbft.protocol.MachineErrors;
 import io.pbft.replica.FailureText;
 import java.util.function.Supplier;
 
@@ -7,9 +8,6 @@ import java.util.function.Supplier;
 final class JarCode {
     /** Whether this thread is inside a call to a pinned jar. */
     private static final ThreadLocal<Boolean> RUNNING = ThreadLocal.withInitial(() -> false);
-
-    /** Bounds the search through an error's causes, which can form a cycle. */
-    private static final int CAUSES_MAX = 32;
 
     private JarCode() {}
 
@@ -46,7 +44,7 @@ final class JarCode {
         } catch (Exception e) {
             throw e;
         } catch (Throwable e) {
-            rethrowMachineError(e);
+            MachineErrors.rethrow(e);
             // This message becomes a replicated result, so it must not change.
             throw new IllegalStateException("the service's code threw an Error, which the replicas have logged", e);
         }
@@ -59,17 +57,6 @@ final class JarCode {
         } catch (Exception e) {
             FailureText.describe(e);
             throw e;
-        }
-    }
-
-    /** Halts on an exhausted heap or stack, even if a library such as {@link java.util.ServiceLoader} has wrapped the error. */
-    private static void rethrowMachineError(Throwable error) {
-        Throwable cause = error;
-        for (int depth = 0; cause != null && depth < CAUSES_MAX; depth++) {
-            if (cause instanceof VirtualMachineError local) {
-                throw local;
-            }
-            cause = cause.getCause();
         }
     }
 }

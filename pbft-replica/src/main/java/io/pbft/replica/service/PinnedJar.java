@@ -2,6 +2,7 @@ package io.pbft.replica.service;
 
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Digest;
+import io.pbft.protocol.MachineErrors;
 import io.pbft.protocol.service.JarVersion;
 import java.io.ByteArrayInputStream;
 import java.io.EOFException;
@@ -205,9 +206,7 @@ public final class PinnedJar {
                     .getConstructor()
                     .newInstance();
         } catch (ReflectiveOperationException | ClassCastException e) {
-            if (e.getCause() instanceof VirtualMachineError local) {
-                throw local;
-            }
+            MachineErrors.rethrow(e);
             // This message becomes a replicated result, so it must not change.
             throw new IllegalStateException(
                     "the jar's provider must be a public ServiceProvider with a working constructor without parameters",

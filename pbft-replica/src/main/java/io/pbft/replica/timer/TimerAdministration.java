@@ -3,6 +3,7 @@ package io.pbft.replica.timer;
 import io.pbft.checkpoint.State;
 import io.pbft.checkpoint.StateView;
 import io.pbft.crypto.Bytes;
+import io.pbft.protocol.MachineErrors;
 import io.pbft.protocol.membership.AdminResult;
 import io.pbft.protocol.membership.TimerCancellation;
 import io.pbft.protocol.membership.TimerInfo;
@@ -166,6 +167,7 @@ public final class TimerAdministration {
                             .phase()
                     != null;
         } catch (RuntimeException e) {
+            MachineErrors.rethrow(e);
             return false;
         }
     }

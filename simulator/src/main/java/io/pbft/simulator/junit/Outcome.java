@@ -4,6 +4,7 @@ import io.pbft.checkpoint.State;
 import io.pbft.checkpoint.StateView;
 import io.pbft.crypto.Bytes;
 import io.pbft.protocol.Limits;
+import io.pbft.protocol.MachineErrors;
 import io.pbft.replica.Operation;
 import io.pbft.replica.StateMachine;
 import io.pbft.replica.VersionedService;
@@ -87,7 +88,7 @@ record Outcome(
             Bytes result = requireWithinSizeLimit(call.apply(overlay));
             return new Outcome(result, Optional.empty(), overlay.changes(), overlay.events(), false);
         } catch (Exception e) {
-            return failed(e);
+            return failed(operation, e);
         } catch (Error e) {
             throw new Halting(operation, e);
         }
@@ -102,13 +103,18 @@ record Outcome(
                     List.of(),
                     false);
         } catch (Exception e) {
-            return failed(e);
+            return failed(operation, e);
         } catch (Error e) {
             throw new Halting(operation, e);
         }
     }
 
-    private static Outcome failed(Exception e) {
+    private static Outcome failed(Operation operation, Exception e) {
+        try {
+            MachineErrors.rethrow(e);
+        } catch (VirtualMachineError wrapped) {
+            throw new Halting(operation, wrapped);
+        }
         return new Outcome(Bytes.EMPTY, Optional.of(failureText(e)), new TreeMap<>(), List.of(), e instanceof TooLong);
     }
 

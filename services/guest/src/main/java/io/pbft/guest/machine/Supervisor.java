@@ -9,6 +9,7 @@ import io.pbft.guest.wire.GuestRequest;
 import io.pbft.guest.wire.GuestStatus;
 import io.pbft.guest.wire.LaunchSpec;
 import io.pbft.guest.wire.StepResult;
+import io.pbft.protocol.MachineErrors;
 import io.pbft.replica.Operation;
 import java.util.List;
 import java.util.SortedSet;
@@ -180,6 +181,7 @@ final class Supervisor {
         } catch (StorageFailure e) {
             throw e;
         } catch (RuntimeException e) {
+            MachineErrors.rethrow(e);
             // Failing the operation would make every retry replay the whole log and fail again.
             listener.emulatorFailed(name, e);
             cache.load(progress);
