@@ -1,8 +1,6 @@
 package io.pbft.protocol.service;
 
-import com.fasterxml.jackson.core.JsonFactory;
 import com.fasterxml.jackson.core.JsonParser;
-import com.fasterxml.jackson.core.StreamReadConstraints;
 import com.fasterxml.jackson.core.StreamReadFeature;
 import com.fasterxml.jackson.databind.DeserializationFeature;
 import com.fasterxml.jackson.databind.JsonNode;
@@ -42,18 +40,8 @@ final class EvolvingJsonFormat<T> implements Format<T> {
     private final JsonFormat<T> binding;
 
     EvolvingJsonFormat(Class<T> type, boolean tolerant) {
-        // Jackson's table of field names rejects input with many hash collisions, and its hash has a random seed.
-        JsonFactory factory = JsonFactory.builder()
-                .disable(JsonFactory.Feature.CANONICALIZE_FIELD_NAMES)
+        JsonMapper.Builder builder = JsonFormat.canonicalMapper(JsonLimits.factory(DEPTH_MAX, Integer.MAX_VALUE))
                 .enable(StreamReadFeature.STRICT_DUPLICATE_DETECTION)
-                .streamReadConstraints(StreamReadConstraints.builder()
-                        .maxNestingDepth(DEPTH_MAX)
-                        .maxNumberLength(2 * NUMBER_CHARS_MAX)
-                        .maxNameLength(Integer.MAX_VALUE)
-                        .maxStringLength(Integer.MAX_VALUE)
-                        .build())
-                .build();
-        JsonMapper.Builder builder = JsonFormat.canonicalMapper(factory)
                 .disable(DeserializationFeature.FAIL_ON_MISSING_CREATOR_PROPERTIES)
                 .disable(DeserializationFeature.FAIL_ON_UNKNOWN_PROPERTIES)
                 .addModule(JsonRecords.omitEmptyComponents());
@@ -71,6 +59,10 @@ final class EvolvingJsonFormat<T> implements Format<T> {
 
     @Override
     public Bytes encode(T value) {
+        return JsonLimits.withEnoughStack(() -> write(value));
+    }
+
+    private Bytes write(T value) {
         Bytes bytes = binding.encode(value);
         try {
             // A value beyond the limits could be stored but never read. Only a map can repeat a field.
@@ -85,16 +77,22 @@ final class EvolvingJsonFormat<T> implements Format<T> {
 
     @Override
     public T decode(Bytes bytes) {
+        return JsonLimits.withEnoughStack(() -> read(bytes));
+    }
+
+    private T read(Bytes bytes) {
+        String text;
         JsonNode tree;
         try {
+            text = isPlain(bytes) ? bytes.toUtf8() : checkedText(bytes);
             // Reading the tree checks the syntax too.
-            tree = mapper.readTree(isPlain(bytes) ? bytes.toUtf8() : checkedText(bytes));
+            tree = mapper.readTree(text);
         } catch (IOException e) {
             throw new IllegalArgumentException("Cannot decode " + typeName + ". The input must be " + SYNTAX, e);
         }
         schema.check(tree);
         // The tree has rounded its numbers to doubles, so bind the original input.
-        return binding.decode(bytes);
+        return binding.bind(text);
     }
 
     /** Returns true only for ASCII without escapes that cannot exceed a limit, even if its strings were tokens. */

@@ -1,6 +1,7 @@
 package io.pbft.protocol.service;
 
 import io.pbft.crypto.Bytes;
+import io.pbft.protocol.MachineErrors;
 
 /** A format that consists of an encoding function and a decoding function. */
 record FunctionFormat<T>(String typeName, Format.Step<T, Bytes> encoder, Format.Step<Bytes, T> decoder)
@@ -19,6 +20,7 @@ record FunctionFormat<T>(String typeName, Format.Step<T, Bytes> encoder, Format.
         try {
             return step.apply(from);
         } catch (Exception e) {
+            MachineErrors.rethrow(e);
             // Omit the cause's message, because it may come from a library whose version differs between replicas.
             throw new IllegalArgumentException("this is no " + typeName, e);
         }

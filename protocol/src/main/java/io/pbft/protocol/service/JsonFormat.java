@@ -3,6 +3,7 @@ package io.pbft.protocol.service;
 import com.fasterxml.jackson.annotation.JsonCreator;
 import com.fasterxml.jackson.annotation.JsonTypeInfo;
 import com.fasterxml.jackson.core.JsonFactory;
+import com.fasterxml.jackson.core.JsonParser;
 import com.fasterxml.jackson.core.JsonProcessingException;
 import com.fasterxml.jackson.core.StreamWriteFeature;
 import com.fasterxml.jackson.databind.DeserializationFeature;
@@ -15,6 +16,7 @@ import com.fasterxml.jackson.databind.exc.ValueInstantiationException;
 import com.fasterxml.jackson.databind.json.JsonMapper;
 import com.fasterxml.jackson.databind.jsontype.NamedType;
 import io.pbft.crypto.Bytes;
+import io.pbft.protocol.MachineErrors;
 import java.io.IOException;
 import java.lang.reflect.Executable;
 import java.util.List;
@@ -38,6 +40,10 @@ final class JsonFormat<T> implements Format<T> {
     @JsonTypeInfo(use = JsonTypeInfo.Id.NAME, property = "type")
     private interface TypePropertyMixIn {}
 
+    private interface ParserSource {
+        JsonParser open() throws IOException;
+    }
+
     JsonFormat(Class<T> type, JsonMapper mapper, boolean canonical) {
         this.typeName = type.getSimpleName();
         this.reader = mapper.readerFor(type);
@@ -47,13 +53,13 @@ final class JsonFormat<T> implements Format<T> {
 
     static <T> JsonFormat<T> legacyDialect(Class<T> type) {
         JsonFormat<T> format = uncheckedDialect(type);
-        JsonTypeCheck.checkLegacy(type, strictMapper(new JsonFactory()).build());
+        JsonTypeCheck.checkLegacy(type, strictMapper(newFactory()).build());
         return format;
     }
 
     static <T> JsonFormat<T> uncheckedDialect(Class<T> type) {
         requireReadable(type);
-        JsonMapper.Builder mapper = strictMapper(new JsonFactory())
+        JsonMapper.Builder mapper = strictMapper(newFactory())
                 .enable(DeserializationFeature.FAIL_ON_NULL_CREATOR_PROPERTIES)
                 .addModule(OrderedSetSerializer.forUnstableSets());
         if (type.isSealed()) {
@@ -65,17 +71,21 @@ final class JsonFormat<T> implements Format<T> {
     }
 
     static <T> JsonFormat<T> canonicalDialect(Class<T> type) {
-        JsonMapper.Builder mapper = canonicalMapper(new JsonFactory());
+        JsonMapper.Builder mapper = canonicalMapper(newFactory());
         addSealedTypes(mapper, type);
         return new JsonFormat<>(type, mapper.build(), true);
     }
 
     /** Checks the type, then registers and returns the sealed types that it can reach, each with its subtypes. */
     static Map<Class<?>, List<Class<?>>> addSealedTypes(JsonMapper.Builder mapper, Class<?> type) {
-        Map<Class<?>, List<Class<?>>> sealedTypes = JsonTypeCheck.checkCanonical(
-                type, canonicalMapper(new JsonFactory()).build());
+        Map<Class<?>, List<Class<?>>> sealedTypes =
+                JsonTypeCheck.checkCanonical(type, canonicalMapper(newFactory()).build());
         sealedTypes.forEach((parent, subtypes) -> addSubtypes(mapper, parent, subtypes));
         return sealedTypes;
+    }
+
+    private static JsonFactory newFactory() {
+        return JsonLimits.factory(JsonLimits.DEPTH_MAX, JsonLimits.NAME_LENGTH_MAX);
     }
 
     private static JsonMapper.Builder strictMapper(JsonFactory factory) {
@@ -85,7 +95,8 @@ final class JsonFormat<T> implements Format<T> {
                 .enable(DeserializationFeature.FAIL_ON_MISSING_CREATOR_PROPERTIES)
                 .disable(DeserializationFeature.ACCEPT_FLOAT_AS_INT)
                 .disable(MapperFeature.ALLOW_COERCION_OF_SCALARS)
-                .enable(SerializationFeature.ORDER_MAP_ENTRIES_BY_KEYS);
+                .enable(SerializationFeature.ORDER_MAP_ENTRIES_BY_KEYS)
+                .addModule(JsonDeserializers.module());
     }
 
     static JsonMapper.Builder canonicalMapper(JsonFactory factory) {
@@ -123,12 +134,17 @@ final class JsonFormat<T> implements Format<T> {
 
     @Override
     public Bytes encode(T value) {
+        return JsonLimits.withEnoughStack(() -> write(value));
+    }
+
+    private Bytes write(T value) {
         if (canonical && value == null) {
             throw new IllegalArgumentException("Cannot encode null as " + typeName + ".");
         }
         try {
             return Bytes.wrap(writer.writeValueAsBytes(value));
         } catch (JsonProcessingException e) {
+            MachineErrors.rethrow(e);
             String reason = e.getCause() instanceof JsonRecords.NullComponentException missing
                     ? missing.getMessage()
                     : "this " + typeName + " cannot be written as JSON";
@@ -138,12 +154,22 @@ final class JsonFormat<T> implements Format<T> {
 
     @Override
     public T decode(Bytes bytes) {
-        try {
-            T value = reader.readValue(bytes.toByteArray());
+        return JsonLimits.withEnoughStack(() -> read(() -> JsonInput.parser(bytes.toByteArray(), reader)));
+    }
+
+    /** Decodes text that the caller has checked. The caller also provides the stack. */
+    T bind(String text) {
+        return read(() -> reader.createParser(text));
+    }
+
+    private T read(ParserSource source) {
+        try (JsonParser parser = source.open()) {
+            T value = reader.readValue(parser);
             if (value != null) {
                 return value;
             }
         } catch (IOException e) {
+            MachineErrors.rethrow(e);
             // Only the application's messages are passed on, because another replica may run another Jackson or JDK.
             Throwable cause = canonical && !(e instanceof ValueInstantiationException) ? null : e.getCause();
             String reason = cause != null && cause.getClass() == IllegalArgumentException.class

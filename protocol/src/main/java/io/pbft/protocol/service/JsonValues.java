@@ -31,26 +31,46 @@ import java.util.Base64;
 import java.util.List;
 import java.util.Optional;
 import java.util.function.Function;
+import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
 /** Adds {@link Bytes}, {@link Optional} and {@code java.time} values to canonical JSON. */
 final class JsonValues {
+    private static final String DATE = "(\\d{4}|\\+\\d{5,10}|-\\d{4,10})-\\d\\d-\\d\\d";
+    private static final String SECONDS = ":\\d\\d(\\.\\d{0,9})?";
+    private static final String TIME = "\\d\\d:\\d\\d(" + SECONDS + ")?";
+    private static final String OFFSET = "(Z|[-+]\\d\\d(:\\d\\d){1,2})";
+
     /** ZonedDateTime and ZoneId are absent because parsing them depends on each JDK's time zone database. */
     private static final List<TextType<?>> TEXT_TYPES = List.of(
             new TextType<>(
                     Bytes.class,
                     bytes -> Base64.getEncoder().encodeToString(bytes.toByteArray()),
                     text -> Bytes.wrap(Base64.getDecoder().decode(text))),
-            new TextType<>(Instant.class, Instant::toString, Instant::parse),
-            new TextType<>(Duration.class, Duration::toString, Duration::parse),
-            new TextType<>(Period.class, Period::toString, Period::parse),
-            new TextType<>(LocalDate.class, LocalDate::toString, LocalDate::parse),
-            new TextType<>(LocalTime.class, LocalTime::toString, LocalTime::parse),
-            new TextType<>(LocalDateTime.class, LocalDateTime::toString, LocalDateTime::parse),
-            new TextType<>(OffsetTime.class, OffsetTime::toString, OffsetTime::parse),
-            new TextType<>(OffsetDateTime.class, OffsetDateTime::toString, OffsetDateTime::parse));
+            time(Instant.class, Instant::parse, DATE + "T\\d\\d:\\d\\d" + SECONDS + OFFSET),
+            time(Duration.class, Duration::parse, "[-+]?P(#D)?(T(#H)?(#M)?(#([.,]\\d{0,9})?S)?)?"),
+            time(Period.class, Period::parse, "[-+]?P(#Y)?(#M)?(#W)?(#D)?"),
+            time(LocalDate.class, LocalDate::parse, DATE),
+            time(LocalTime.class, LocalTime::parse, TIME),
+            time(LocalDateTime.class, LocalDateTime::parse, DATE + "T" + TIME),
+            time(OffsetTime.class, OffsetTime::parse, TIME + OFFSET),
+            time(OffsetDateTime.class, OffsetDateTime::parse, DATE + "T" + TIME + "(Z|[-+]\\d\\d(:\\d\\d){0,2})"));
 
     private JsonValues() {}
+
+    /**
+     * Restricts a type to the grammar of Java 17, because later JDKs accept more, such as the offset +0200. The JDK checks only
+     * the ranges of the fields. In the grammar, # stands for a signed integer.
+     */
+    private static <T> TextType<T> time(Class<T> type, Function<String, T> parse, String grammar) {
+        Pattern pattern = Pattern.compile(grammar.replace("#", "[-+]?\\d++"), Pattern.CASE_INSENSITIVE);
+        return new TextType<>(type, Object::toString, text -> {
+            if (!pattern.matcher(text).matches()) {
+                throw new DateTimeException("The text does not match " + pattern);
+            }
+            return parse.apply(text);
+        });
+    }
 
     /** Returns whether canonical JSON adds support for this type, as a string. */
     static boolean isEncodedAsString(Class<?> type) {

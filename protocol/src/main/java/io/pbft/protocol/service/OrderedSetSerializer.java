@@ -31,6 +31,9 @@ import org.jspecify.annotations.Nullable;
 
 /** Writes the elements of a set in the order of their encoded bytes. Jackson's own serializer encodes each element. */
 final class OrderedSetSerializer extends ContainerSerializer<Collection<?>> implements ContextualSerializer {
+    /** Release 0.5.0 did not limit nested sets, but a default stack overflowed before this depth. */
+    private static final int DEPTH_MAX = 4 * JsonLimits.DEPTH_MAX;
+
     private final JavaType type;
     private final JsonSerializer<Object> standardSerializer;
 
@@ -76,6 +79,12 @@ final class OrderedSetSerializer extends ContainerSerializer<Collection<?>> impl
 
     @Override
     public void serialize(Collection<?> set, JsonGenerator out, SerializerProvider provider) throws IOException {
+        // Each element has its own generator, which does not know the depth of the set.
+        Object outer = provider.getAttribute(OrderedSetSerializer.class);
+        int depth =
+                (outer == null ? 0 : (Integer) outer) + out.getOutputContext().getNestingDepth();
+        JsonLimits.requireDepth(depth, DEPTH_MAX);
+        provider.setAttribute(OrderedSetSerializer.class, depth);
         List<Bytes> elements = new ArrayList<>(set.size());
         ByteArrayOutputStream buffer = new ByteArrayOutputStream();
         for (Object element : set) {
@@ -85,6 +94,7 @@ final class OrderedSetSerializer extends ContainerSerializer<Collection<?>> impl
             }
             elements.add(Bytes.copyOf(buffer.toByteArray(), 1, buffer.size() - 1)); // without the brackets
         }
+        provider.setAttribute(OrderedSetSerializer.class, outer);
         Collections.sort(elements);
         out.writeStartArray();
         for (Bytes element : elements) {

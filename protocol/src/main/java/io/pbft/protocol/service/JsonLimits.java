@@ -1,0 +1,90 @@
+package io.pbft.protocol.service;
+
+import com.fasterxml.jackson.core.JsonFactory;
+import com.fasterxml.jackson.core.StreamReadConstraints;
+import com.fasterxml.jackson.core.StreamWriteConstraints;
+import com.fasterxml.jackson.core.exc.StreamConstraintsException;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionException;
+import java.util.function.Supplier;
+
+/**
+ * Fixes the limits of the JSON formats, and provides the stack that they require.
+ *
+ * <p>Jackson recurses, and {@link #DEPTH_MAX} levels overflow a default stack until the JIT compiler has shrunk the frames.
+ * The limit cannot be lowered, because ledgers may contain such values. A format therefore abandons a call at {@link
+ * #CALLER_DEPTH_MAX} levels and repeats it on a thread with a large stack.
+ */
+final class JsonLimits {
+    // These three are the defaults of Jackson 2.22, which release 0.5.0 used.
+    static final int DEPTH_MAX = 1_000;
+    static final int NUMBER_DIGITS_MAX = 1_000;
+    static final int NAME_LENGTH_MAX = 50_000;
+
+    private static final int CALLER_DEPTH_MAX = 64;
+    private static final long LARGE_STACK_BYTES = 64L << 20;
+
+    private JsonLimits() {}
+
+    /** An error, so that neither Jackson nor an application's serializer wraps it. */
+    private static final class StackTooSmall extends Error {
+        StackTooSmall() {
+            super(null, null, false, false);
+        }
+    }
+
+    private static final class LargeStackThread extends Thread {
+        LargeStackThread(Runnable work) {
+            super(null, work, "pbft-deep-json", LARGE_STACK_BYTES);
+        }
+    }
+
+    /** Returns a factory whose parsers and generators must run inside {@link #withEnoughStack}. */
+    @SuppressWarnings("deprecation") // Applications on Jackson 2.16 and 2.17 lack the newer constructor.
+    static JsonFactory factory(int depthMax, int nameLengthMax) {
+        return JsonFactory.builder()
+                // Jackson's table of field names rejects input with many hash collisions, and its hash has a random
+                // seed.
+                .disable(JsonFactory.Feature.CANONICALIZE_FIELD_NAMES)
+                .streamReadConstraints(
+                        new StreamReadConstraints(depthMax, -1, NUMBER_DIGITS_MAX, Integer.MAX_VALUE, nameLengthMax) {
+                            @Override
+                            public void validateNestingDepth(int depth) throws StreamConstraintsException {
+                                requireDepth(depth, depthMax);
+                            }
+                        })
+                .streamWriteConstraints(new StreamWriteConstraints(DEPTH_MAX) {
+                    @Override
+                    public void validateNestingDepth(int depth) throws StreamConstraintsException {
+                        requireDepth(depth, DEPTH_MAX);
+                    }
+                })
+                .build();
+    }
+
+    static void requireDepth(int depth, int depthMax) throws StreamConstraintsException {
+        if (depth > depthMax) {
+            throw new StreamConstraintsException("The value has more than " + depthMax + " levels.");
+        }
+        if (depth > CALLER_DEPTH_MAX && !(Thread.currentThread() instanceof LargeStackThread)) {
+            throw new StackTooSmall();
+        }
+    }
+
+    /** Runs work that has no side effects. An interrupt does not end the wait, because it would change the result. */
+    static <T> T withEnoughStack(Supplier<T> work) {
+        try {
+            return work.get();
+        } catch (StackTooSmall tooDeep) {
+            try {
+                return CompletableFuture.supplyAsync(work, task -> new LargeStackThread(task).start())
+                        .join();
+            } catch (CompletionException e) {
+                if (e.getCause() instanceof Error error) {
+                    throw error;
+                }
+                throw e.getCause() instanceof RuntimeException failure ? failure : e;
+            }
+        }
+    }
+}
