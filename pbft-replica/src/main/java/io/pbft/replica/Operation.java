@@ -6,6 +6,7 @@ import io.pbft.protocol.BuiltInService;
 import io.pbft.protocol.Limits;
 import io.pbft.protocol.Rights;
 import io.pbft.protocol.governance.Ownership;
+import java.nio.ByteBuffer;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -24,7 +25,8 @@ import java.util.Set;
  * @param client the ID of the client, authenticated by its signature
  * @param seq the sequence number of the batch; for a query, the last executed sequence number
  * @param timeMillis the agreed time in milliseconds since 1970, which never decreases and is identical on all replicas
- * @param seed 32 bytes that are identical on all replicas and were unpredictable when the operation was sent
+ * @param seed 32 bytes that are identical on all replicas and for all operations of a batch. Use {@link #newRandom} for
+ *     values that must differ between operations
  * @param rights the permissions that administrators granted the client. They are identical on all replicas, and the
  *     application decides how to enforce them
  * @param resultBytesMax the size of the largest result that the client can receive, which is identical on all replicas.
@@ -35,6 +37,8 @@ import java.util.Set;
  * @param disabledServices the built-in services that {@link io.pbft.replica.service.Services} must reject. A layer
  *     passes them on if it derives its operations with the {@code with} methods. The set must be immutable
  * @param ownership internal; use {@link #organization} and {@link #organizations}
+ * @param position distinguishes the operations of a batch for {@link #newRandom}. It is the operation's index in its batch,
+ *     followed by the argument of each call of {@link #nested}, as four-byte big-endian numbers. It is empty for a query
  */
 public record Operation(
         Bytes payload,
@@ -46,7 +50,34 @@ public record Operation(
         int resultBytesMax,
         Set<Integer> revokedClients,
         Set<BuiltInService> disabledServices,
-        Ownership ownership) {
+        Ownership ownership,
+        Bytes position) {
+    /** Creates an operation without a position. */
+    public Operation(
+            Bytes payload,
+            int client,
+            long seq,
+            long timeMillis,
+            Digest seed,
+            Rights rights,
+            int resultBytesMax,
+            Set<Integer> revokedClients,
+            Set<BuiltInService> disabledServices,
+            Ownership ownership) {
+        this(
+                payload,
+                client,
+                seq,
+                timeMillis,
+                seed,
+                rights,
+                resultBytesMax,
+                revokedClients,
+                disabledServices,
+                ownership,
+                Bytes.EMPTY);
+    }
+
     /** Creates an operation in a cluster without disabled services or organizations. */
     public Operation(
             Bytes payload,
@@ -117,6 +148,40 @@ public record Operation(
         return ownership.organizations();
     }
 
+    /**
+     * Returns a generator whose values are identical on all replicas, and differ for each ordered operation, including those of
+     * bundles and timers. Call this method once and pass the generator on, because each call starts the same sequence again.
+     *
+     * <p>The values suit IDs, but neither secrets nor lotteries. They derive from the digest of the batch, so the primary can
+     * choose among many outcomes, and every replica and reader of the ledger can compute them. A client can predict them if it
+     * guesses the batch and its time, which is easy on an idle cluster. The values of a query are always predictable.
+     *
+     * <p>Releases before 0.6.0 lack this method. Upgrade all replicas before you activate code that calls it.
+     */
+    public OperationRandom newRandom() {
+        return new OperationRandom(this);
+    }
+
+    /**
+     * Returns a copy with its own {@linkplain #newRandom random values}. A layer that runs several operations for one calls
+     * this method with a different index for each. Negative indexes are reserved for timers.
+     */
+    public Operation nested(int index) {
+        Bytes step = Bytes.wrap(ByteBuffer.allocate(Integer.BYTES).putInt(index).array());
+        return new Operation(
+                payload,
+                client,
+                seq,
+                timeMillis,
+                seed,
+                rights,
+                resultBytesMax,
+                revokedClients,
+                disabledServices,
+                ownership,
+                position.concat(step));
+    }
+
     public Operation withPayload(Bytes other) {
         return new Operation(
                 other,
@@ -128,7 +193,8 @@ public record Operation(
                 resultBytesMax,
                 revokedClients,
                 disabledServices,
-                ownership);
+                ownership,
+                position);
     }
 
     /** Returns a copy for a different client, whose owner becomes the {@link #organization}. */
@@ -143,7 +209,8 @@ public record Operation(
                 resultBytesMax,
                 revokedClients,
                 disabledServices,
-                ownership);
+                ownership,
+                position);
     }
 
     public Operation withSeq(long other) {
@@ -157,12 +224,23 @@ public record Operation(
                 resultBytesMax,
                 revokedClients,
                 disabledServices,
-                ownership);
+                ownership,
+                position);
     }
 
     public Operation withTimeMillis(long other) {
         return new Operation(
-                payload, client, seq, other, seed, rights, resultBytesMax, revokedClients, disabledServices, ownership);
+                payload,
+                client,
+                seq,
+                other,
+                seed,
+                rights,
+                resultBytesMax,
+                revokedClients,
+                disabledServices,
+                ownership,
+                position);
     }
 
     public Operation withSeed(Digest other) {
@@ -176,7 +254,8 @@ public record Operation(
                 resultBytesMax,
                 revokedClients,
                 disabledServices,
-                ownership);
+                ownership,
+                position);
     }
 
     public Operation withRights(Rights other) {
@@ -190,12 +269,23 @@ public record Operation(
                 resultBytesMax,
                 revokedClients,
                 disabledServices,
-                ownership);
+                ownership,
+                position);
     }
 
     public Operation withResultBytesMax(int other) {
         return new Operation(
-                payload, client, seq, timeMillis, seed, rights, other, revokedClients, disabledServices, ownership);
+                payload,
+                client,
+                seq,
+                timeMillis,
+                seed,
+                rights,
+                other,
+                revokedClients,
+                disabledServices,
+                ownership,
+                position);
     }
 
     /** Returns a copy for tests, in which every client belongs to this organization. */
@@ -221,7 +311,8 @@ public record Operation(
                 resultBytesMax,
                 revokedClients,
                 disabledServices,
-                other);
+                other,
+                position);
     }
 
     /** Keeps the text of release 0.4.0, because a service may include it in an error message, which is replicated. */

@@ -149,16 +149,17 @@ final class OperationRunner {
             }
             useActiveJars();
             Operation operation = new Operation(
-                    call.operation(),
-                    call.client(),
-                    batch.seq(),
-                    batch.timeMillis(),
-                    batch.seed(),
-                    call.permissions(),
-                    budgetMeter.availableBytes(call.client()),
-                    batch.revokedClients(),
-                    settings.disabledBehindLayers(),
-                    batch.ownership());
+                            call.operation(),
+                            call.client(),
+                            batch.seq(),
+                            batch.timeMillis(),
+                            batch.seed(),
+                            call.permissions(),
+                            budgetMeter.availableBytes(call.client()),
+                            batch.revokedClients(),
+                            settings.disabledBehindLayers(),
+                            batch.ownership())
+                    .nested(position);
             results.add(apply(operation, budgetMeter, events));
         }
         return results;
@@ -358,11 +359,12 @@ final class OperationRunner {
             // Replicas that have the version produce a different result, so this replica must halt instead of replying.
             throw new ConfigException("this build", "", String.valueOf(e.getMessage()));
         } catch (Exception e) {
+            String text = FailureText.describe(e);
             // A storage failure is not an application error. It halts the replica when the view ends.
             if (!(e instanceof StorageFailure)) {
                 onFailure.accept(new OperationFailure(kind, seq, client, e));
             }
-            return new Input.Result(Outcome.FAILED, Bytes.utf8(FailureText.describe(e)));
+            return new Input.Result(Outcome.FAILED, Bytes.utf8(text));
         }
     }
 }

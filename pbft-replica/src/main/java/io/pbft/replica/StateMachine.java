@@ -10,8 +10,8 @@ import java.util.Optional;
 /**
  * The replicated application. Every replica runs the same operations in the same order on the same state, so {@link
  * #apply} and {@link #query} must be deterministic and depend only on their arguments. Use {@link
- * Operation#timeMillis()} instead of a clock and {@link Operation#seed()} for randomness. Do not use threads, keep
- * state in fields, or depend on the iteration order of a hash table.
+ * Operation#timeMillis()} instead of a clock and {@link Operation#newRandom()} for randomness. Do not use threads,
+ * keep state in fields, or depend on the iteration order of a hash table.
  *
  * <p>A field may cache data of the state only if every call validates it against the state, for example with a stored
  * digest. A rollback or a state transfer changes the state without notice, and the cache must never affect a result.
@@ -19,7 +19,8 @@ import java.util.Optional;
  * <p>If a method throws an exception, the operation is rolled back and the client receives the outcome FAILED with the
  * exception's message. That message must therefore be deterministic too. For JDK exceptions other than {@link
  * IllegalArgumentException} and {@link IllegalStateException}, the client receives only the class name, because their
- * messages differ between Java versions. An {@link Error} halts the replica.
+ * messages differ between Java versions. An {@link Error} halts the replica, and so does an exception that wraps a
+ * {@link VirtualMachineError}. Never catch a stack overflow, because it may not occur on the other replicas.
  *
  * <p>The replica calls the state machine from one thread at a time.
  */

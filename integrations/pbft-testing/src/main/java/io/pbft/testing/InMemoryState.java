@@ -3,6 +3,7 @@ package io.pbft.testing;
 import io.pbft.checkpoint.State;
 import io.pbft.checkpoint.store.MemoryStateStore;
 import io.pbft.crypto.Bytes;
+import io.pbft.protocol.MachineErrors;
 import io.pbft.protocol.Rights;
 import io.pbft.protocol.governance.Ownership;
 import io.pbft.replica.Operation;
@@ -31,7 +32,8 @@ import java.util.function.Function;
  * }</pre>
  *
  * <p>{@link #apply}, {@link #query} and {@link #activate} behave like a replica: if the state machine throws, its writes
- * and events are rolled back. The exception then reaches the test unchanged. Not thread-safe.
+ * and events are rolled back. The exception then reaches the test unchanged, unless it wraps a {@link
+ * VirtualMachineError}, which would halt a replica. Not thread-safe.
  */
 public final class InMemoryState implements State {
     /** An event that was emitted and not rolled back. */
@@ -44,6 +46,7 @@ public final class InMemoryState implements State {
     private final Map<Integer, String> owners = new TreeMap<>();
     private final Map<Integer, Rights> permissions = new TreeMap<>();
     private final Set<Integer> revoked = new TreeSet<>();
+    private int appliedCount;
 
     /** Creates an empty state. */
     public InMemoryState() {}
@@ -89,13 +92,14 @@ public final class InMemoryState implements State {
                 operation.resultBytesMax(),
                 revoked.isEmpty() ? operation.revokedClients() : Collections.unmodifiableSet(new TreeSet<>(revoked)),
                 operation.disabledServices(),
-                organizations.isEmpty() ? operation.ownership() : new Ownership(List.copyOf(organizations), owners));
+                organizations.isEmpty() ? operation.ownership() : new Ownership(List.copyOf(organizations), owners),
+                operation.position());
     }
 
-    /** Executes an operation and returns its result. */
+    /** Executes an operation and returns its result. Each call has different {@linkplain Operation#newRandom random values}. */
     public Bytes apply(StateMachine machine, Operation operation) {
-        return runAtomically(
-                true, state -> OperationView.requireResultWithinLimit(machine.apply(inContext(operation), state)));
+        Operation ordered = inContext(operation).nested(appliedCount++);
+        return runAtomically(true, state -> OperationView.requireResultWithinLimit(machine.apply(ordered, state)));
     }
 
     /** Executes a read-only query and returns its result. */
@@ -164,6 +168,9 @@ public final class InMemoryState implements State {
             succeeded = true;
             view.events().forEach(event -> events.add(new Event(event.key(), event.body())));
             return result;
+        } catch (RuntimeException e) {
+            MachineErrors.rethrow(e);
+            throw e;
         } finally {
             view.end(succeeded);
         }

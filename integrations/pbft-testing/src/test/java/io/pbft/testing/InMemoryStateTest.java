@@ -3,10 +3,13 @@ package io.pbft.testing;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.pbft.checkpoint.State;
+import io.pbft.checkpoint.StateView;
 import io.pbft.crypto.Bytes;
 import io.pbft.protocol.Limits;
 import io.pbft.replica.Operation;
 import io.pbft.replica.Releases;
+import io.pbft.replica.StateMachine;
 import org.junit.jupiter.api.Test;
 
 class InMemoryStateTest {
@@ -51,5 +54,32 @@ class InMemoryStateTest {
                 .hasMessageContaining("\"bank\", not \"shop\"");
         assertThatThrownBy(() -> state.activate(Ledger.releases("bank"), "bank", 3))
                 .hasMessageContaining("only versions [1, 2]");
+    }
+
+    private static final class Drawing implements StateMachine {
+        @Override
+        public Bytes apply(Operation operation, State state) {
+            return operation.newRandom().nextBytes(16);
+        }
+
+        @Override
+        public Bytes query(Operation operation, StateView state) {
+            throw new IllegalArgumentException("invalid", new StackOverflowError());
+        }
+    }
+
+    @Test
+    void repeatedOperationGetsDifferentButReproducibleRandomValues() {
+        InMemoryState fresh = new InMemoryState();
+        Operation operation = Operation.of(Bytes.EMPTY);
+        assertThat(fresh.apply(new Drawing(), operation))
+                .isNotEqualTo(fresh.apply(new Drawing(), operation))
+                .isEqualTo(new InMemoryState().apply(new Drawing(), operation));
+    }
+
+    @Test
+    void wrappedStackOverflowIsNoOrdinaryFailure() {
+        assertThatThrownBy(() -> new InMemoryState().query(new Drawing(), Operation.of(Bytes.EMPTY)))
+                .isInstanceOf(StackOverflowError.class);
     }
 }

@@ -64,7 +64,8 @@ public final class Bundles implements StateMachine {
         // Check the size after each result, so that an oversized bundle fails before all results are in memory.
         long left = Limits.RESULT_BYTES_MAX;
         for (Bytes part : parts) {
-            Bytes result = run.apply(operation.withPayload(part).withResultBytesMax(Math.max(0, space)));
+            Bytes result = run.apply(
+                    operation.nested(results.size()).withPayload(part).withResultBytesMax(Math.max(0, space)));
             space -= result.size();
             left -= result.size();
             if (left < 0) {

@@ -60,11 +60,16 @@ public final class Timers implements StateMachine {
         List<TimerTable.DueTimer> all = table.dueTimers(operation.timeMillis(), FIRED_PER_OPERATION_MAX);
         int before = all.isEmpty() ? 0 : table.emittedBytes(operation.seq());
         int emitted = before;
+        int index = 0;
         for (TimerTable.DueTimer due : all) {
             if (emitted + TIMER_EMITTED_BYTES_MAX > EMITTED_BYTES_MAX) {
                 break;
             }
-            emitted += state.sizeLimit().chargeTo(due.client(), () -> fireTimer(due, operation, state));
+            // The same operation can fire the timers of a second layer inside a named service, which sees a shorter
+            // payload.
+            Operation now =
+                    operation.nested(--index).nested(operation.payloadView().size());
+            emitted += state.sizeLimit().chargeTo(due.client(), () -> fireTimer(due, now, state));
         }
         if (emitted > before) {
             table.emittedBytes(operation.seq(), emitted);

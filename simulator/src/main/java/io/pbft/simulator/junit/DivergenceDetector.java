@@ -83,6 +83,7 @@ final class DivergenceDetector {
     /** Identifies an operation in the log. */
     static Bytes position(Bytes wrapped, Operation operation) {
         return Bytes.utf8(operation.seq() + " " + operation.timeMillis() + " " + operation.client() + " ")
+                .concat(operation.position())
                 .concat(wrapped);
     }
 

@@ -249,6 +249,7 @@ final class UserApplication implements Application {
         private StateMachine machine;
         private List<StateMachine> copies;
         private long seq;
+        private int position;
         private long timeMillis;
         private boolean anySucceeded;
         private Optional<String> firstFailure = Optional.empty();
@@ -278,6 +279,7 @@ final class UserApplication implements Application {
         @Override
         public Optional<KeyModel.Response> apply(
                 Effect.Execute batch, Effect.OperationCall call, ResultBudget.Meter meter) {
+            position = batch.seq() == seq ? position + 1 : 0;
             seq = batch.seq();
             timeMillis = batch.timeMillis();
             if (call.client() >= Administrators.FIRST_ID) {
@@ -295,16 +297,17 @@ final class UserApplication implements Application {
                 return Optional.empty();
             }
             Operation operation = new Operation(
-                    unwrap(call.operation()),
-                    call.client(),
-                    batch.seq(),
-                    batch.timeMillis(),
-                    batch.seed(),
-                    call.permissions(),
-                    meter.availableBytes(call.client()),
-                    batch.revokedClients(),
-                    Set.of(),
-                    batch.ownership());
+                            unwrap(call.operation()),
+                            call.client(),
+                            batch.seq(),
+                            batch.timeMillis(),
+                            batch.seed(),
+                            call.permissions(),
+                            meter.availableBytes(call.client()),
+                            batch.revokedClients(),
+                            Set.of(),
+                            batch.ownership())
+                    .nested(position);
             rollout.ifPresent(
                     jars -> jars.onReplayedOperation(DivergenceDetector.position(call.operation(), operation)));
             Outcome outcome;

@@ -264,6 +264,22 @@ class SimulatedClusterTest {
     }
 
     @Test
+    void wrappedStackOverflowIsReportedAsAHalt() {
+        SimulatedCluster wrapping = cluster(() -> new NondeterministicMachine((machine, operation) -> {
+            throw new IllegalArgumentException("invalid", new StackOverflowError());
+        }));
+        assertThatThrownBy(() -> wrapping.check(3, 3))
+                .hasMessageContaining("ends in java.lang.StackOverflowError: a replica halts for that");
+    }
+
+    @Test
+    void randomValuesOfAnOperationAreEqualOnReplicasAndInTheReplay() {
+        SimulatedCluster drawing = cluster(() -> new NondeterministicMachine((machine, operation) ->
+                operation.payload().isEmpty() ? "" : operation.newRandom().nextUuid()));
+        assertThat(drawing.check(1, 5).seeds()).isEqualTo(5);
+    }
+
+    @Test
     void generatorFailureIsReportedWithSeed() {
         SimulatedCluster broken = SimulatedCluster.of(Account::new).operations((number, random) -> {
             throw new IllegalArgumentException("no operation " + number);

@@ -19,7 +19,9 @@ final class PublicApi {
             Map.entry("io.pbft.client.admin", WHOLE),
             Map.entry("io.pbft.client.kv", WHOLE),
             Map.entry("io.pbft.client.service", WHOLE),
-            Map.entry("io.pbft.replica", Set.of("Operation", "Releases", "StateMachine", "VersionedService")),
+            Map.entry(
+                    "io.pbft.replica",
+                    Set.of("Operation", "OperationRandom", "Releases", "StateMachine", "VersionedService")),
             Map.entry("io.pbft.replica.service", WHOLE),
             Map.entry("io.pbft.replica.kv", WHOLE),
             Map.entry(
