@@ -59,10 +59,6 @@ final class EvolvingJsonFormat<T> implements Format<T> {
 
     @Override
     public Bytes encode(T value) {
-        return JsonLimits.withEnoughStack(() -> write(value));
-    }
-
-    private Bytes write(T value) {
         Bytes bytes = binding.encode(value);
         try {
             // A value beyond the limits could be stored but never read. Only a map can repeat a field.
@@ -77,10 +73,6 @@ final class EvolvingJsonFormat<T> implements Format<T> {
 
     @Override
     public T decode(Bytes bytes) {
-        return JsonLimits.withEnoughStack(() -> read(bytes));
-    }
-
-    private T read(Bytes bytes) {
         String text;
         JsonNode tree;
         try {

@@ -94,7 +94,8 @@ final class JsonDeserializers {
             } else if (c == '=' && padded) {
                 return "Unexpected padding character ('=')" + place + "padding only legal as 3rd or 4th character";
             }
-            // One bit for each char: whether it is defined in Unicode 13, as in Java 17, and is no control character.
+            // Jackson quotes a character only if the JDK's version of Unicode defines it. This table has one bit for
+            // each char, with the answers of Java 17. PrintableCharsTest verifies and regenerates it.
             try (InputStream in = Objects.requireNonNull(Uuids.class.getResourceAsStream("printable-chars.bin"))) {
                 boolean printable = (in.readAllBytes()[c / Byte.SIZE] & (1 << (c % Byte.SIZE))) != 0;
                 return "Illegal character " + (printable ? "'" + c + "' " : "") + code + " in base64 content";

@@ -157,7 +157,7 @@ final class JsonFormat<T> implements Format<T> {
         return JsonLimits.withEnoughStack(() -> read(() -> JsonInput.parser(bytes.toByteArray(), reader)));
     }
 
-    /** Decodes text that the caller has checked. The caller also provides the stack. */
+    /** Decodes text that the caller has checked, and that has at most {@link JsonLimits#CALLER_DEPTH_MAX} levels. */
     T bind(String text) {
         return read(() -> reader.createParser(text));
     }

@@ -25,7 +25,10 @@ import java.util.regex.Pattern;
  */
 final class JsonInput {
     private static final int FAULT = -1;
+
+    /** Jackson 2.22 decoded UTF-32 in blocks of this size, and parsed no part of a block with an invalid code point. */
     private static final int PARSER_BUFFER_CHARS = 4_000;
+
     private static final Pattern ESCAPE = Pattern.compile("\\\\(?:u(.{4})|.)", Pattern.DOTALL);
 
     private final byte[] bytes;

@@ -21,7 +21,9 @@ final class JsonLimits {
     static final int NUMBER_DIGITS_MAX = 1_000;
     static final int NAME_LENGTH_MAX = 50_000;
 
-    private static final int CALLER_DEPTH_MAX = 64;
+    /** Equals the limit of {@link EvolvingJsonFormat}, whose valid values therefore never leave the caller's thread. */
+    static final int CALLER_DEPTH_MAX = 128;
+
     private static final long LARGE_STACK_BYTES = 64L << 20;
 
     private JsonLimits() {}
@@ -39,12 +41,11 @@ final class JsonLimits {
         }
     }
 
-    /** Returns a factory whose parsers and generators must run inside {@link #withEnoughStack}. */
+    /** Returns a factory whose parsers and generators can exceed {@link #CALLER_DEPTH_MAX} only in {@link #withEnoughStack}. */
     @SuppressWarnings("deprecation") // Applications on Jackson 2.16 and 2.17 lack the newer constructor.
     static JsonFactory factory(int depthMax, int nameLengthMax) {
         return JsonFactory.builder()
-                // Jackson's table of field names rejects input with many hash collisions, and its hash has a random
-                // seed.
+                // Jackson's table of field names has a random seed, and rejects input with many hash collisions.
                 .disable(JsonFactory.Feature.CANONICALIZE_FIELD_NAMES)
                 .streamReadConstraints(
                         new StreamReadConstraints(depthMax, -1, NUMBER_DIGITS_MAX, Integer.MAX_VALUE, nameLengthMax) {

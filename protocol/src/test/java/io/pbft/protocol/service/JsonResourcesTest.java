@@ -52,10 +52,10 @@ class JsonResourcesTest {
         assertThatIllegalArgumentException().isThrownBy(() -> format.decode(json("{'v':{'%FFa':1}}")));
     }
 
-    /** A third of the default stack, which no state of the JIT compiler makes large enough for Jackson's recursion. */
+    /** Half of the default stack, which no state of the JIT compiler makes large enough for Jackson's recursion. */
     private static void onSmallStack(Runnable test) throws InterruptedException, ExecutionException {
         FutureTask<Void> task = new FutureTask<>(test, null);
-        new Thread(null, task, "small-stack", 320 << 10).start();
+        new Thread(null, task, "small-stack", 512 << 10).start();
         task.get();
     }
 
@@ -109,10 +109,28 @@ class JsonResourcesTest {
         Format<Rich> format = Format.canonicalJson(Rich.class);
         Thread.currentThread().interrupt();
         try {
-            assertThat(format.decode(json("<100*{'type':'Chain','v':>null<100*}>")))
+            assertThat(format.decode(json("<200*{'type':'Chain','v':>null<200*}>")))
                     .isInstanceOf(Chain.class);
         } finally {
             assertThat(Thread.interrupted()).isTrue();
+        }
+    }
+
+    record Traced(Optional<Traced> v) {
+        static final ThreadLocal<List<Traced>> CREATED = ThreadLocal.withInitial(ArrayList::new);
+
+        Traced {
+            CREATED.get().add(this);
+        }
+    }
+
+    @Test
+    void deepestStrictValueIsCreatedOnTheCallersThread() {
+        try {
+            Format.strictJson(Traced.class).decode(json("<127*{'v':>{}<127*}>"));
+            assertThat(Traced.CREATED.get().size()).isEqualTo(128);
+        } finally {
+            Traced.CREATED.remove();
         }
     }
 
