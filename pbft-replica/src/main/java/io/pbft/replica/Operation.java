@@ -7,10 +7,13 @@ import io.pbft.protocol.Limits;
 import io.pbft.protocol.Rights;
 import io.pbft.protocol.governance.Ownership;
 import java.nio.ByteBuffer;
+import java.util.Arrays;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Optional;
 import java.util.Set;
+import org.jspecify.annotations.Nullable;
 
 /**
  * A client operation and its execution context. Replicas create operations, and state machine tests can create their
@@ -37,8 +40,8 @@ import java.util.Set;
  * @param disabledServices the built-in services that {@link io.pbft.replica.service.Services} must reject. A layer
  *     passes them on if it derives its operations with the {@code with} methods. The set must be immutable
  * @param ownership internal; use {@link #organization} and {@link #organizations}
- * @param position distinguishes the operations of a batch for {@link #newRandom}. It is the operation's index in its batch,
- *     followed by the argument of each call of {@link #nested}, as four-byte big-endian numbers. It is empty for a query
+ * @param position internal; distinguishes the operations of a batch for {@link #newRandom}. It is the operation's index in its
+ *     batch, followed by the indexes that layers add, as four-byte big-endian numbers. {@link #equals} ignores it
  */
 public record Operation(
         Bytes payload,
@@ -52,7 +55,10 @@ public record Operation(
         Set<BuiltInService> disabledServices,
         Ownership ownership,
         Bytes position) {
-    /** Creates an operation without a position. */
+    /** Replaces the position while {@link #newRandom} is unavailable. No real position has this length. */
+    private static final Bytes RANDOM_INACTIVE = Bytes.utf8("-");
+
+    /** Creates an operation without a position. A layer must use the {@code with} methods, which preserve the position. */
     public Operation(
             Bytes payload,
             int client,
@@ -156,18 +162,44 @@ public record Operation(
      * choose among many outcomes, and every replica and reader of the ledger can compute them. A client can predict them if it
      * guesses the batch and its time, which is easy on an idle cluster. The values of a query are always predictable.
      *
-     * <p>Releases before 0.6.0 lack this method. Upgrade all replicas before you activate code that calls it.
+     * <p>Releases before 0.6.0 lack this method. In a pinned jar, it therefore fails on all replicas until the cluster has
+     * feature level 4. Other code halts a replica of an earlier release.
      */
     public OperationRandom newRandom() {
+        requireRandomActive();
         return new OperationRandom(this);
     }
 
     /**
      * Returns a copy with its own {@linkplain #newRandom random values}. A layer that runs several operations for one calls
-     * this method with a different index for each. Negative indexes are reserved for timers.
+     * this method with a different index for each. Negative indexes are reserved for timers. A pinned jar needs the
+     * same feature level as for {@link #newRandom}.
      */
     public Operation nested(int index) {
+        requireRandomActive();
+        return withIndex(index);
+    }
+
+    /** Throws the same error as release 0.5.0, so that a jar's exception handlers behave identically on both releases. */
+    private void requireRandomActive() {
+        if (position.equals(RANDOM_INACTIVE)) {
+            throw new NoSuchMethodError("This jar uses random values, which need feature level 4. Upgrade all replicas,"
+                    + " and run: pbft upgrade activate --service pbft-features=4");
+        }
+    }
+
+    /** Internal. Like {@link #nested}, but for the layers that jars of earlier releases use, so it never fails. */
+    public Operation withIndex(int index) {
         Bytes step = Bytes.wrap(ByteBuffer.allocate(Integer.BYTES).putInt(index).array());
+        return position.equals(RANDOM_INACTIVE) ? this : withPosition(position.concat(step));
+    }
+
+    /** Internal. Returns a copy whose {@link #newRandom} and {@link #nested} fail as in release 0.5.0. */
+    public Operation withoutRandom() {
+        return withPosition(RANDOM_INACTIVE);
+    }
+
+    private Operation withPosition(Bytes other) {
         return new Operation(
                 payload,
                 client,
@@ -179,7 +211,7 @@ public record Operation(
                 revokedClients,
                 disabledServices,
                 ownership,
-                position.concat(step));
+                other);
     }
 
     public Operation withPayload(Bytes other) {
@@ -313,6 +345,31 @@ public record Operation(
                 disabledServices,
                 other,
                 position);
+    }
+
+    private List<Object> comparedComponents() {
+        return Arrays.asList(
+                payload,
+                client,
+                seq,
+                timeMillis,
+                seed,
+                rights,
+                resultBytesMax,
+                revokedClients,
+                disabledServices,
+                ownership);
+    }
+
+    @Override
+    public boolean equals(@Nullable Object other) {
+        return other instanceof Operation that && comparedComponents().equals(that.comparedComponents());
+    }
+
+    /** Keeps the value of release 0.5.0, because a service may derive a result from it. */
+    @Override
+    public int hashCode() {
+        return comparedComponents().stream().mapToInt(Objects::hashCode).reduce(0, (hash, next) -> 31 * hash + next);
     }
 
     /** Keeps the text of release 0.4.0, because a service may include it in an error message, which is replicated. */

@@ -12,6 +12,7 @@ import io.pbft.protocol.governance.Action;
 import io.pbft.protocol.governance.GrantedClients;
 import io.pbft.protocol.membership.AdminOperation;
 import io.pbft.protocol.membership.AdminResult;
+import io.pbft.protocol.membership.Feature;
 import io.pbft.protocol.membership.FeatureLevel;
 import io.pbft.protocol.membership.LayerChecks;
 import io.pbft.protocol.membership.ServiceChange;
@@ -99,6 +100,7 @@ final class OperationRunner {
         if (pinned != null || !settings.jars().isEmpty()) {
             retryWithJar(() -> {
                 requirePinnedServices().use(settings.jars());
+                requirePinnedServices().setRandomActive(settings.isActive(Feature.OPERATION_RANDOM));
                 return true;
             });
         }

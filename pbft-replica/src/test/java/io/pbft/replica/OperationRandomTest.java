@@ -8,8 +8,10 @@ import io.pbft.checkpoint.StateView;
 import io.pbft.checkpoint.store.MemoryStateStore;
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Digest;
+import io.pbft.protocol.BuiltInService;
 import io.pbft.protocol.Outcome;
 import io.pbft.protocol.Rights;
+import io.pbft.protocol.governance.Ownership;
 import io.pbft.protocol.service.Bundle;
 import io.pbft.protocol.service.Service;
 import io.pbft.protocol.service.Timer;
@@ -21,6 +23,7 @@ import io.pbft.replica.service.Timers;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Set;
 import java.util.UUID;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
@@ -42,6 +45,30 @@ class OperationRandomTest {
         assertThat(random.nextInt(1_000)).isEqualTo(668);
         assertThat(random.nextUuid()).hasToString("420f9afb-9676-4d56-a9f9-b7f762fc9385");
         assertThatIllegalArgumentException().isThrownBy(() -> random.nextInt(0));
+    }
+
+    @Test
+    void equalityAndHashCodeAreThoseOfRelease050() {
+        record Released(
+                Bytes payload,
+                int client,
+                long seq,
+                long timeMillis,
+                Digest seed,
+                Rights rights,
+                int resultBytesMax,
+                Set<Integer> revokedClients,
+                Set<BuiltInService> disabledServices,
+                Ownership ownership) {}
+        Operation plain =
+                new Operation(SEED.toBytes(), 1, 2, 3, SEED, Rights.ALL, 4, Set.of(5), Set.of(), Ownership.NONE);
+        Released released =
+                new Released(SEED.toBytes(), 1, 2, 3, SEED, Rights.ALL, 4, Set.of(5), Set.of(), Ownership.NONE);
+
+        assertThat(plain.nested(1))
+                .isEqualTo(plain)
+                .isNotEqualTo(plain.withSeq(9))
+                .hasSameHashCodeAs(released);
     }
 
     @Test

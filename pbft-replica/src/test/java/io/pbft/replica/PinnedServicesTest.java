@@ -16,6 +16,7 @@ import io.pbft.protocol.Outcome;
 import io.pbft.protocol.Rights;
 import io.pbft.protocol.governance.Action;
 import io.pbft.protocol.membership.AdminOperation;
+import io.pbft.protocol.membership.FeatureLevel;
 import io.pbft.protocol.membership.JarChange;
 import io.pbft.protocol.membership.ServiceChange;
 import io.pbft.protocol.service.Bundle;
@@ -86,6 +87,12 @@ class PinnedServicesTest {
             state.put(operation.payload(), Bytes.EMPTY);
             if (operation.payload().toUtf8().equals("crash")) {
                 throw new NoClassDefFoundError("Library");
+            }
+            if (operation.payload().toUtf8().equals("random")) {
+                operation.newRandom();
+            }
+            if (operation.payload().toUtf8().equals("nested")) {
+                operation.nested(0);
             }
             if (operation.payload().toUtf8().equals("unprintable")) {
                 throw new UnprintableException();
@@ -178,6 +185,19 @@ class PinnedServicesTest {
                 .map(entry ->
                         new StateView.Entry(entry.getKey(), entry.getValue().orElseThrow()))
                 .toList();
+    }
+
+    @Test
+    void randomValuesFailAsInRelease050UntilTheFeatureLevelIsRaised() {
+        assertThat(run(add(), write("random"), write("nested"))).containsExactly(DONE, ERROR, ERROR);
+        for (String key : List.of("random", "timed")) {
+            Bytes timer = Timer.SERVICE.encode(new Timer.Set(key, Duration.ofMillis(1), Bytes.utf8(key)));
+            run(new Effect.OperationCall(0, named(timer), Rights.ALL));
+        }
+        assertThat(run(write("a"))).containsExactly("1: a timed");
+
+        assertThat(run(activateRelease(FeatureLevel.SERVICE, 3, 4), write("random"), write("nested")))
+                .containsExactly(DONE, "1: a random timed", "1: a nested random timed");
     }
 
     @Test

@@ -101,7 +101,8 @@ class JarLifecycleTest {
             JsonNode services = Json.parse(run(Stream.concat(command.stream(), Stream.of("--dir", a, "--json"))
                             .toArray()))
                     .path("services");
-            assertThat(services.findValuesAsText("name")).containsExactly("echo", "etcd", "guest", "zookeeper");
+            assertThat(services.findValuesAsText("name"))
+                    .containsExactly("echo", "etcd", "guest", "pbft-features", "zookeeper");
             assertThat(services.get(0).path("sha256").asText()).isEqualTo(TestJars.sha256(second));
         }
 

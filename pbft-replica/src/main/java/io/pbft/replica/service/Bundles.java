@@ -65,7 +65,7 @@ public final class Bundles implements StateMachine {
         long left = Limits.RESULT_BYTES_MAX;
         for (Bytes part : parts) {
             Bytes result = run.apply(
-                    operation.nested(results.size()).withPayload(part).withResultBytesMax(Math.max(0, space)));
+                    operation.withIndex(results.size()).withPayload(part).withResultBytesMax(Math.max(0, space)));
             space -= result.size();
             left -= result.size();
             if (left < 0) {

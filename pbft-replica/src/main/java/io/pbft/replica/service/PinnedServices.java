@@ -36,6 +36,8 @@ public final class PinnedServices {
 
     private volatile List<JarVersion> jarsInUse = List.of();
 
+    private boolean randomActive = true;
+
     PinnedServices(JarStore store) {
         this.store = store;
     }
@@ -85,15 +87,24 @@ public final class PinnedServices {
         jarsInUse = active;
     }
 
+    /** Internal. Sets whether the jars may call {@link Operation#newRandom}, which replicas of release 0.5.0 lack. */
+    public void setRandomActive(boolean active) {
+        randomActive = active;
+    }
+
+    private Operation forJar(Operation operation) {
+        return randomActive ? operation : operation.withoutRandom();
+    }
+
     private LoadedService load(JarVersion version) {
         if (version.isRetired()) {
-            return new LoadedService(version, null, PinnedServices.class.getClassLoader());
+            return new LoadedService(this, version, null, PinnedServices.class.getClassLoader());
         }
         PinnedJar jar = store.require(version);
         try {
             ServiceProvider provider = newProvider(jar);
             ClassLoader loader = provider.getClass().getClassLoader();
-            return new LoadedService(version, JarCode.run(loader, () -> create(version, jar, provider)), loader);
+            return new LoadedService(this, version, JarCode.run(loader, () -> create(version, jar, provider)), loader);
         } catch (RuntimeException e) {
             // The jar has worked at its activation, so the cause may be local and must not become a result.
             throw new ConfigException(
@@ -180,16 +191,17 @@ public final class PinnedServices {
     }
 
     /** A service with its state machine, which is null if the service was retired. */
-    private record LoadedService(JarVersion jar, @Nullable StateMachine machine, ClassLoader loader)
+    private record LoadedService(
+            PinnedServices host, JarVersion jar, @Nullable StateMachine machine, ClassLoader loader)
             implements StateMachine {
         @Override
         public Bytes apply(Operation operation, State state) {
-            return JarCode.run(loader, () -> requireActive().apply(operation, state));
+            return JarCode.run(loader, () -> requireActive().apply(host.forJar(operation), state));
         }
 
         @Override
         public Bytes query(Operation operation, StateView state) {
-            return JarCode.run(loader, () -> requireActive().query(operation, state));
+            return JarCode.run(loader, () -> requireActive().query(host.forJar(operation), state));
         }
 
         private StateMachine requireActive() {

@@ -65,10 +65,10 @@ public final class Timers implements StateMachine {
             if (emitted + TIMER_EMITTED_BYTES_MAX > EMITTED_BYTES_MAX) {
                 break;
             }
-            // The same operation can fire the timers of a second layer inside a named service, which sees a shorter
-            // payload.
-            Operation now =
-                    operation.nested(--index).nested(operation.payloadView().size());
+            // The size distinguishes this layer from one inside a named service, which sees a shorter payload.
+            Operation now = operation
+                    .withIndex(--index)
+                    .withIndex(operation.payloadView().size());
             emitted += state.sizeLimit().chargeTo(due.client(), () -> fireTimer(due, now, state));
         }
         if (emitted > before) {

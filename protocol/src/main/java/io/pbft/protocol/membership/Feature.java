@@ -38,7 +38,10 @@ public enum Feature {
     EXTENDED_CHARTER(Release.V0_5, Charter.EXTENDED_FEATURE),
 
     /** Bundles and timers cannot reach a disabled service. {@link LayerChecks} describes its activation. */
-    LAYER_CHECKS(Release.V0_5);
+    LAYER_CHECKS(Release.V0_5),
+
+    /** Pinned jars can draw random values from an operation. Before the activation, that fails as in release 0.5.0. */
+    OPERATION_RANDOM(Release.V0_6);
 
     private final Release release;
     private final String reportedName;

@@ -177,6 +177,12 @@ final class UserApplication implements Application {
             return machine.pinnedServices();
         }
 
+        /** A simulated cluster ID has no generation, but the jars should run as in a new cluster. */
+        private StateMachine withCurrentFeatures() {
+            pinnedServices().ifPresent(jars -> jars.setRandomActive(true));
+            return machine;
+        }
+
         private int versionThatRan(Operation operation, Optional<Bytes> position) {
             return rollout.map(jars -> jars.takeVersionThatRan(replicaName, correct, operation.seq(), position))
                     .orElse(0);
@@ -185,7 +191,7 @@ final class UserApplication implements Application {
         @Override
         public Bytes apply(Operation wrapped, State state) {
             Operation operation = unwrap(wrapped);
-            Outcome outcome = Outcome.ofApply(machine, operation, state);
+            Outcome outcome = Outcome.ofApply(withCurrentFeatures(), operation, state);
             int version =
                     versionThatRan(operation, Optional.of(DivergenceDetector.position(wrapped.payload(), operation)));
             Outcome trial = inUnusualLocale(() -> Outcome.ofApply(newInstance(version), operation, state));
@@ -224,7 +230,7 @@ final class UserApplication implements Application {
             queriesByClient
                     .computeIfAbsent(operation.client(), client -> new TreeMap<>())
                     .put(operation.seq(), operation);
-            Outcome outcome = Outcome.ofQuery(machine, operation, state);
+            Outcome outcome = Outcome.ofQuery(withCurrentFeatures(), operation, state);
             int version = versionThatRan(operation, Optional.empty());
             Outcome trial = inUnusualLocale(() -> Outcome.ofQuery(newInstance(version), operation, state));
             divergences.compare(operation, outcome, replicaName, trial, "a new instance elsewhere");

@@ -19,6 +19,7 @@ import java.util.random.RandomGenerator;
 public final class RolloutScenario {
     private static final Bytes KEY = Bytes.utf8("log");
     private static final Bytes GET = Bytes.utf8("get");
+    static final Bytes RANDOM = Bytes.utf8("random");
 
     private RolloutScenario() {}
 
@@ -72,6 +73,9 @@ public final class RolloutScenario {
         public Bytes apply(Operation operation, State state) {
             if (operation.payload().equals(GET)) {
                 return query(operation, state);
+            }
+            if (operation.payload().equals(RANDOM)) {
+                return operation.newRandom().nextBytes(4);
             }
             if (operation.payload().isEmpty() || operation.payload().get(0) > '0' + version) {
                 throw new IllegalArgumentException("version " + version + " has no such operation");

@@ -73,6 +73,17 @@ class RolloutTest {
     }
 
     @Test
+    void jarsHaveRandomValuesWithoutAnActivation() {
+        SimResult result = SimulatedCluster.ofJars(jar(1))
+                .operations((number, random) -> Service.prefix("log").concat(RolloutScenario.RANDOM))
+                .runner("")
+                .run(SimOptions.parse(List.of("--ops", "3")), true);
+
+        assertThat(result.violations()).isEmpty();
+        assertThat(result.trace()).doesNotContain("refused");
+    }
+
+    @Test
     void versionsMustBeConsecutive() {
         assertThatThrownBy(() -> SimulatedCluster.ofJars(jar(1), jar(3))).hasMessageContaining("consecutive");
         assertThatThrownBy(() -> SimulatedCluster.ofJars(jar(1), jar(1))).hasMessageContaining("consecutive");
