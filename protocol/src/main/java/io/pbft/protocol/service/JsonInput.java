@@ -47,12 +47,27 @@ final class JsonInput {
     }
 
     static JsonParser parser(byte[] bytes, ObjectReader reader) throws IOException {
+        if (isPlain(bytes)) {
+            return reader.createParser(new String(bytes, StandardCharsets.US_ASCII));
+        }
         JsonInput input = new JsonInput(bytes);
         if (!input.decode()) {
             input.text.append('\\');
         }
         JsonParser parser = reader.createParser(input.text.toString());
         return input.notBase64.isEmpty() && input.notText.isEmpty() ? parser : input.new IrregularStrings(parser);
+    }
+
+    /** Returns true only for ASCII without escapes that cannot exceed a limit, which needs no conversion. */
+    private static boolean isPlain(byte[] bytes) {
+        int digits = 0;
+        for (byte next : bytes) {
+            if (next <= 0 || next == '\\') {
+                return false;
+            }
+            digits += next >= '0' && next <= '9' ? 1 : 0;
+        }
+        return digits <= JsonLimits.NUMBER_DIGITS_MAX && bytes.length <= JsonLimits.NAME_LENGTH_MAX;
     }
 
     /** Detects the encoding from a byte order mark or from the zeros of the first character. Returns false at a fault. */
