@@ -131,7 +131,11 @@ public record JournalPlan(
     }
 
     RecoveredBatches summarize(List<LedgerEntry> entries) {
-        return new RecoveredBatches(summaries(executed), summaries(omitted), entries);
+        long lowestView = executed.stream()
+                .mapToLong(each -> each.certificate().view())
+                .min()
+                .orElse(0);
+        return new RecoveredBatches(summaries(executed), summaries(omitted), entries, lowestView);
     }
 
     static List<RecoveredBatches.Summary> summaries(List<PreparedBatch> batches) {

@@ -133,7 +133,8 @@ public record SuccessorState(
         JournalPlan plan = all.until(named.lastSeq());
         RecoveredBatches found = plan.summarize(List.of());
         if (!found.executed().equals(named.recovered().executed())
-                || (isFounder && !found.omitted().equals(named.recovered().omitted()))) {
+                || (isFounder && !found.omitted().equals(named.recovered().omitted()))
+                || (isFounder && found.lowestView() < named.recovered().lowestView())) {
             List<RecoveredBatches.Summary> held = new ArrayList<>(found.executed());
             held.addAll(found.omitted());
             throw CliException.failed("the journals do not match the genesis. They hold "

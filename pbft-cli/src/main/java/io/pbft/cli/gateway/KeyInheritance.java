@@ -1,12 +1,14 @@
 package io.pbft.cli.gateway;
 
 import io.pbft.cli.support.CliException;
+import io.pbft.client.Receipt;
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Digest;
 import io.pbft.protocol.Predecessor;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.Optional;
+import java.util.function.Predicate;
 
 /**
  * Decides whether a gateway may start with the idempotency keys of a different cluster or client, or without any.
@@ -39,15 +41,14 @@ record KeyInheritance(Optional<Predecessor> predecessor, Optional<Choice> choice
     }
 
     /**
-     * Returns the sequence number up to which this cluster is known to contain the operations of a different owner. A
-     * successor starts above this number, so the number also covers the keys that the predecessor had inherited.
+     * Returns a test for the receipts of a different owner whose operations this cluster is known to contain.
      *
      * @throws CliException if the keys may belong to an unrelated cluster
      */
-    long inheritedSeq(Path directory, Digest storedOwner, int client) {
+    Predicate<Receipt> inheritedReceipts(Path directory, Digest storedOwner, int client) {
         if (predecessor.isPresent()
                 && storedOwner.equals(owner(predecessor.get().clusterId(), client))) {
-            return predecessor.get().checkpoint().seq();
+            return receipt -> isInherited(receipt, predecessor.get());
         }
         if (!choice.equals(Optional.of(Choice.ADOPT))) {
             throw CliException.usage("the idempotency keys in " + directory + " belong to a different cluster or"
@@ -55,6 +56,21 @@ record KeyInheritance(Optional<Predecessor> predecessor, Optional<Choice> choice
                     + " for example after a restore, start it once with --earlier-keys adopt. Do not use an empty"
                     + " directory instead, because retries would execute again");
         }
-        return 0;
+        return receipt -> false;
+    }
+
+    /**
+     * A successor starts above its predecessor's last sequence number, so the checkpoint also covers the keys that the
+     * predecessor had inherited. The later batches had only prepared. If the founders had few journals, a later view may
+     * have committed different batches, so a receipt from such a view proves nothing.
+     */
+    private static boolean isInherited(Receipt receipt, Predecessor old) {
+        long seq = receipt.leaf().seq();
+        return seq <= old.checkpoint().seq()
+                || (seq <= old.lastSeq()
+                        && receipt.trees().stream()
+                                .flatMap(tree -> tree.signatories().stream())
+                                .allMatch(signer ->
+                                        signer.view() <= old.recovered().lowestView()));
     }
 }

@@ -27,6 +27,7 @@ import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
 import java.util.function.LongSupplier;
+import java.util.function.Predicate;
 import java.util.function.Supplier;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
@@ -168,7 +169,7 @@ final class KeyedOperations implements AutoCloseable {
         this.log = new SegmentLog(directory, firstOwner, retention, clock, (record, at) -> load(config, record, at));
         if (!log.owner().equals(owner)) {
             try {
-                inherit(clusterId, inheritance.inheritedSeq(directory, log.owner(), config.clientId()));
+                inherit(clusterId, inheritance.inheritedReceipts(directory, log.owner(), config.clientId()));
                 log.changeOwner(owner);
             } catch (RuntimeException e) {
                 log.close();
@@ -216,7 +217,7 @@ final class KeyedOperations implements AutoCloseable {
      * and no request is sent again, because its session is gone. Every key is logged again, so that the outage does not
      * count against its retention. After a crash, the next start repeats this with the same result.
      */
-    private void inherit(Digest clusterId, long inheritedSeq) {
+    private void inherit(Digest clusterId, Predicate<Receipt> inherited) {
         String advice = ". Read the state before you send the operation with a new Idempotency-Key";
         int unknown = pending.size();
         for (Digest key : List.copyOf(outcomes.keySet())) {
@@ -224,8 +225,7 @@ final class KeyedOperations implements AutoCloseable {
             Stored stored = Stored.decode(record);
             Optional<Receipt> missing = stored.answer()
                     .receipt()
-                    .filter(receipt -> !receipt.clusterId().equals(clusterId)
-                            && receipt.leaf().seq() > inheritedSeq);
+                    .filter(receipt -> !receipt.clusterId().equals(clusterId) && !inherited.test(receipt));
             if (missing.isPresent()) {
                 unknown++;
                 String error = "cluster " + missing.get().clusterId().toHex() + " answered this operation at sequence"

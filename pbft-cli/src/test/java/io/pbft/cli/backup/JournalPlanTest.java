@@ -70,6 +70,18 @@ class JournalPlanTest {
     }
 
     @Test
+    void summaryNamesTheLowestViewOfAnyExecutedCertificate() throws IOException {
+        BackupFile.Header stale =
+                header(64, prepared(0, 65, Batch.NULL), prepared(1, 66, batch(1)), prepared(0, 68, batch(2)));
+
+        assertThat(plan(stale).summarize(List.of()).lowestView()).isZero();
+        assertThat(plan(stale, header(64, prepared(1, 65, Batch.NULL)))
+                        .summarize(List.of())
+                        .lowestView())
+                .isEqualTo(1);
+    }
+
+    @Test
     void laterCheckpointOfAnotherSurvivorIsNotIgnored() {
         assertThatThrownBy(() -> plan(header(64), header(128))).hasMessageContaining("the later checkpoint 128");
     }

@@ -13,7 +13,15 @@ import io.pbft.client.ClientConfig;
 import io.pbft.client.Receipt;
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Digest;
+import io.pbft.crypto.Signature;
 import io.pbft.protocol.ClusterConfig;
+import io.pbft.protocol.Outcome;
+import io.pbft.protocol.Predecessor;
+import io.pbft.protocol.ReplyLeaf;
+import io.pbft.protocol.governance.RecoveredBatches;
+import io.pbft.protocol.message.Checkpoint;
+import io.pbft.protocol.message.CheckpointCertificate;
+import io.pbft.protocol.message.Signed;
 import java.io.IOException;
 import java.io.InputStream;
 import java.net.InetAddress;
@@ -24,6 +32,8 @@ import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
+import java.util.function.Predicate;
+import java.util.stream.LongStream;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Tag;
@@ -36,6 +46,7 @@ import org.junit.jupiter.api.io.TempDir;
 @Timeout(value = 240, threadMode = Timeout.ThreadMode.SEPARATE_THREAD)
 class KeyInheritanceTest {
     private static final Duration DAY = Duration.ofDays(1);
+    private static final Signature UNCHECKED = Signature.copyOf(new byte[Signature.SIZE], 0, Signature.SIZE);
 
     @TempDir
     private Path root;
@@ -156,6 +167,33 @@ class KeyInheritanceTest {
         start(cluster.shop, cluster.client(), skipped, Optional.of(Choice.ADOPT));
         assertThat(pay(2).get("outcome").asText()).isEqualTo("unknown");
         assertThat(Stream.of(1, 2, 3, 4, 5).map(this::executions)).containsExactly(1, 0, 0, 1, 0);
+    }
+
+    private static Receipt receipt(long seq, long... views) {
+        List<Receipt.Signatory> signatories = LongStream.of(views)
+                .mapToObj(view -> new Receipt.Signatory(0, view, UNCHECKED))
+                .toList();
+        return new Receipt(
+                Digest.ZERO,
+                new ReplyLeaf(1, 1, 1, seq, 0, Digest.ZERO, Outcome.EXECUTED, Digest.ZERO),
+                Bytes.EMPTY,
+                Bytes.EMPTY,
+                List.of(new Receipt.Tree(1, 0, List.of(), signatories)));
+    }
+
+    @Test
+    void recoveredBatchesKeepTheirAnswersUnlessALaterViewMayHaveReplacedThem() {
+        RecoveredBatches journal = new RecoveredBatches(
+                List.of(new RecoveredBatches.Summary(66, Digest.ZERO, 1)), List.of(), List.of(), 3);
+        CheckpointCertificate checkpoint = new CheckpointCertificate(
+                64, Digest.ZERO, List.of(new Signed<>(new Checkpoint(64, Digest.ZERO, 0), UNCHECKED)));
+        Predecessor old = new Predecessor(Digest.ZERO, checkpoint, 0, Digest.ZERO, List.of(), journal);
+        Predicate<Receipt> inherited = new KeyInheritance(Optional.of(old), Optional.empty())
+                .inheritedReceipts(data, KeyInheritance.owner(Digest.ZERO, 1), 1);
+
+        assertThat(inherited)
+                .accepts(receipt(64, 4, 4), receipt(66, 2, 3))
+                .rejects(receipt(67, 3, 3), receipt(66, 3, 4));
     }
 
     @Test

@@ -12,9 +12,12 @@ import java.util.List;
  * which were left out. Null requests are not listed.
  *
  * @param entries the entries with which the executed batches continue the old ledger, if there is one
+ * @param lowestView the lowest view in which an executed batch or null request prepared, or 0 if there is none. The
+ *     executed batches agree with everything that committed up to this view, but a later view may have replaced them
  */
-public record RecoveredBatches(List<Summary> executed, List<Summary> omitted, List<LedgerEntry> entries) {
-    public static final RecoveredBatches NONE = new RecoveredBatches(List.of(), List.of(), List.of());
+public record RecoveredBatches(
+        List<Summary> executed, List<Summary> omitted, List<LedgerEntry> entries, long lowestView) {
+    public static final RecoveredBatches NONE = new RecoveredBatches(List.of(), List.of(), List.of(), 0);
 
     /** Identifies a batch, and counts its operations. */
     public record Summary(long seq, Digest digest, int operations) {}
@@ -43,6 +46,7 @@ public record RecoveredBatches(List<Summary> executed, List<Summary> omitted, Li
         }
         out.u32(entries.size());
         entries.forEach(entry -> entry.put(out));
+        out.i64(lowestView);
     }
 
     public static RecoveredBatches read(WireReader in) {
@@ -52,8 +56,9 @@ public record RecoveredBatches(List<Summary> executed, List<Summary> omitted, Li
         for (int left = in.u32("entries", executed.size()); left > 0; left--) {
             entries.add(LedgerEntry.read(in));
         }
+        long lowestView = in.i64("lowestView");
         in.requireEnd();
-        return new RecoveredBatches(executed, omitted, entries);
+        return new RecoveredBatches(executed, omitted, entries, lowestView);
     }
 
     private static List<Summary> readSummaries(WireReader in) {
