@@ -124,6 +124,7 @@ final class CallTracker {
                     case FAST_READ -> new Input.Read(ticket, call.operation, true);
                     case STALE_READ -> new Input.Read(ticket, call.operation, false);
                     case FAST_RESULT_ONLY_READ -> new Input.Read(ticket, call.operation, true, false);
+                    case NEVER_ORDERED_READ -> new Input.Read(ticket, call.operation, true, false, false);
                 });
     }
 

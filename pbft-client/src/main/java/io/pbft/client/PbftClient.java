@@ -206,6 +206,11 @@ public final class PbftClient implements AutoCloseable {
         return startCall(operation, toCallKind(mode), deadline, false);
     }
 
+    /** Internal. Submits a linearizable read that is repeated instead of being ordered, so that it can change nothing. */
+    public CompletableFuture<Reply> readWithoutOrdering(Bytes operation, Duration deadline) {
+        return startCall(operation, PendingCall.Kind.NEVER_ORDERED_READ, deadline, false);
+    }
+
     private static PendingCall.Kind toCallKind(ReadMode mode) {
         return switch (mode) {
             case ORDERED -> PendingCall.Kind.ORDERED_READ;
@@ -316,7 +321,7 @@ public final class PbftClient implements AutoCloseable {
     private static ReadMode toReadMode(PendingCall.Kind kind) {
         return switch (kind) {
             case OPERATION, ORDERED_READ -> ReadMode.ORDERED;
-            case FAST_READ, FAST_RESULT_ONLY_READ -> ReadMode.FAST;
+            case FAST_READ, FAST_RESULT_ONLY_READ, NEVER_ORDERED_READ -> ReadMode.FAST;
             case STALE_READ -> ReadMode.STALE;
         };
     }

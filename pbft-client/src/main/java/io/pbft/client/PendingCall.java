@@ -12,7 +12,8 @@ final class PendingCall extends CompletableFuture<Reply> {
         ORDERED_READ,
         FAST_READ,
         STALE_READ,
-        FAST_RESULT_ONLY_READ
+        FAST_RESULT_ONLY_READ,
+        NEVER_ORDERED_READ
     }
 
     final Bytes operation;

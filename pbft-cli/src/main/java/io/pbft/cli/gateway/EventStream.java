@@ -18,21 +18,28 @@ import java.time.Instant;
 import java.util.List;
 import java.util.concurrent.Future;
 import java.util.concurrent.TimeUnit;
+import java.util.function.BooleanSupplier;
 
 /**
  * Writes one subscription as server-sent events. The client's callbacks wait for each write, so the events for a slow
  * reader stay at the replicas.
  */
 final class EventStream implements Follower<Emitted> {
+    /** This failure is a replicated result, so its text never changes. */
+    static final String NO_SUCH_SERVICE = "this cluster has no service of that name";
+
     private static final long HEARTBEAT_NANOS = TimeUnit.SECONDS.toNanos(5);
 
     private final Exchange exchange;
     private final Payloads.Style style;
+    private final BooleanSupplier serviceIsMissing;
     private volatile long lastHeartbeatNanos = System.nanoTime() - HEARTBEAT_NANOS;
 
-    EventStream(Exchange exchange, Payloads.Style style) {
+    /** @param serviceIsMissing waits for the cluster, and is called only if the stream would start without an event */
+    EventStream(Exchange exchange, Payloads.Style style, BooleanSupplier serviceIsMissing) {
         this.exchange = exchange;
         this.style = style;
+        this.serviceIsMissing = serviceIsMissing;
     }
 
     Following subscribe(PbftClient client, String service, Bytes prefix, Place after) {
@@ -45,7 +52,6 @@ final class EventStream implements Follower<Emitted> {
      * the subscription. Runs on the event loop.
      */
     void serve(Following following, Duration timeout) {
-        exchange.expectStream();
         Runnable refuse = () ->
                 exchange.refuse(new RequestException(503, "too few replicas answered the subscription. Retry later"));
         Future<?> refusal = exchange.eventLoop().schedule(refuse, timeout.toNanos(), TimeUnit.NANOSECONDS);
@@ -106,7 +112,9 @@ final class EventStream implements Follower<Emitted> {
      */
     @Override
     public void onQuiet(Place place, Instant asOf) {
-        if (System.nanoTime() - lastHeartbeatNanos >= HEARTBEAT_NANOS) {
+        if (!exchange.status.isDone() && serviceIsMissing.getAsBoolean()) {
+            exchange.refuse(new RequestException(404, NO_SUCH_SERVICE + ". Check the name, or activate the service"));
+        } else if (System.nanoTime() - lastHeartbeatNanos >= HEARTBEAT_NANOS) {
             lastHeartbeatNanos = System.nanoTime();
             exchange.sendEvents("id: " + place + "\nevent: position\ndata:\n\n", false)
                     .join();

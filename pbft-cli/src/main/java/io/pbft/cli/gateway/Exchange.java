@@ -18,6 +18,7 @@ import io.netty.handler.codec.http.HttpUtil;
 import io.netty.handler.codec.http.HttpVersion;
 import io.netty.handler.codec.http.LastHttpContent;
 import io.pbft.crypto.Bytes;
+import io.pbft.protocol.Place;
 import java.io.ByteArrayOutputStream;
 import java.nio.charset.StandardCharsets;
 import java.time.Instant;
@@ -36,6 +37,7 @@ import org.jspecify.annotations.Nullable;
 @SuppressWarnings("FutureReturnValueIgnored") // A failed write closes the connection, which finishes the exchange.
 final class Exchange {
     static final String JSON = "application/json";
+    static final String EVENTS = "text/event-stream";
 
     /** A body that a route has requested. Other bodies are discarded. */
     private record Upload(ByteArrayOutputStream content, int bytesMax, Consumer<Bytes> receiver) {}
@@ -52,6 +54,7 @@ final class Exchange {
     private final SocketChannel channel;
     private final Runnable onProgress;
     private @Nullable Upload upload;
+    private @Nullable Place resumedAfter;
     private boolean keepAlive;
     private boolean malformed;
     private boolean received;
@@ -155,7 +158,13 @@ final class Exchange {
     }
 
     void send(int code, ObjectNode document) {
-        send(code, JSON, Payloads.toLine(document) + "\n");
+        String line = Payloads.toLine(document) + "\n";
+        if (code == 503 && resumedAfter != null) {
+            // An EventSource stops for good at this status, but reconnects after a stream. The ID keeps its position.
+            send(200, EVENTS, "id: " + resumedAfter + "\nevent: end\ndata: " + line + "\n");
+        } else {
+            send(code, JSON, line);
+        }
     }
 
     void send(int code, String type, String text) {
@@ -169,9 +178,14 @@ final class Exchange {
         });
     }
 
-    /** Announces a stream, which ends as soon as its reader disconnects. */
-    void expectStream() {
-        stream = true;
+    /**
+     * Announces a stream, which ends as soon as its reader disconnects.
+     *
+     * @param resumedAfter the position of an EventSource that reconnects, or null for any other reader
+     */
+    void expectStream(@Nullable Place resumedAfter) {
+        this.stream = true;
+        this.resumedAfter = resumedAfter;
     }
 
     /** Appends server-sent events, and returns a future that completes when they have been written or dropped. */
@@ -184,7 +198,7 @@ final class Exchange {
                 HttpUtil.setTransferEncodingChunked(
                         response, !request.protocolVersion().equals(HttpVersion.HTTP_1_0));
                 keepAlive = false;
-                writeHead(200, "text/event-stream");
+                writeHead(200, EVENTS);
             }
             if (ended) {
                 written.complete(null);

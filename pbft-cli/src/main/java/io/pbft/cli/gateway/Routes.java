@@ -217,13 +217,27 @@ final class Routes {
         Place after =
                 parse(400, () -> Place.parse(resumed.isEmpty() ? parameters.getOrDefault("after", "now") : resumed));
         Bytes prefix = Bytes.wrap(parameters.getOrDefault("prefix", "").getBytes(StandardCharsets.ISO_8859_1));
+        boolean reconnects = !resumed.isEmpty() && exchange.header("Accept").contains(Exchange.EVENTS);
+        exchange.expectStream(reconnects ? after : null);
         if (streams.size() >= STREAMS_MAX) {
             throw new RequestException(
                     503, "the gateway already serves its limit of " + STREAMS_MAX + " event streams");
         }
         streams.add(exchange);
-        EventStream stream = new EventStream(exchange, style(parameters));
+        EventStream stream = new EventStream(exchange, style(parameters), () -> !reconnects && isMissing(service));
         stream.serve(parse(400, () -> stream.subscribe(operations.client(), service, prefix, after)), timeout);
+    }
+
+    /** Sends an empty query, because no list includes the services that have no version. Returns false if in doubt. */
+    private boolean isMissing(String service) {
+        return !service.isEmpty()
+                && operations
+                        .client()
+                        .readWithoutOrdering(
+                                Payloads.prefix(service), timeout.dividedBy(2).plusMillis(1))
+                        .handle((reply, failure) ->
+                                failure != null && EventStream.NO_SUCH_SERVICE.equals(failure.getMessage()))
+                        .join();
     }
 
     /**

@@ -208,6 +208,8 @@ class GatewayTest {
                 "nonsense\r\n\r\n",
                 rawPost("count/operations", "Transfer-Encoding: chunked", "3\r\ncut\r\nzz\r\n"),
                 rawPost("count/operations", "Transfer-Encoding: gzip", ""),
+                rawPost("count/operations", "Transfer-Encoding: chunked\r\nContent-Length: 3", "0\r\n\r\n"),
+                rawPost("count/operations", "Content-Length: 3\r\nContent-Length: 0", "cut"),
                 rawPost("count/operations", "Content-Length: -3", "cut"),
                 rawPost("count/operations", "Content-Length: 3\r\nLarge: " + "x".repeat(100_000), "cut"))) {
             assertThat(exchange(malformed + valid)).startsWith("HTTP/1.1 400").containsOnlyOnce("\"outcome\"");
@@ -234,6 +236,30 @@ class GatewayTest {
         assertThat(get("/health/ready", "Host: any")).startsWith("HTTP/1.1 503");
         assertThat(get("/health/live", "Host: any")).startsWith("HTTP/1.1 200");
         assertThat(statusOfStream("Host: localhost")).isEqualTo("503");
+        assertReconnectingEventSourceIsToldToRetry();
+    }
+
+    private void assertReconnectingEventSourceIsToldToRetry() throws IOException {
+        String accept = "Accept: text/event-stream";
+        String resumed = "Last-Event-ID: 1.0";
+        assertThat(statusOfStream("Host: localhost", accept)).isEqualTo("503");
+        assertThat(statusOfStream("Host: localhost", resumed)).isEqualTo("503");
+        try (Socket socket = open("GET /v1/events", "Host: localhost", "Connection: close", accept, resumed)) {
+            assertThat(new String(socket.getInputStream().readAllBytes(), StandardCharsets.UTF_8))
+                    .startsWith("HTTP/1.1 200")
+                    .contains("Content-Type: text/event-stream", "\r\n\r\nid: 1.0\nevent: end\ndata: {\"outcome\"")
+                    .endsWith("}\n\n");
+        }
+    }
+
+    @Test
+    void streamOfAMissingServiceIsRefused() throws IOException {
+        start(PATIENT);
+        for (String target : List.of("ehco/events", "ehco/events?after=now&prefix=a", "count/events")) {
+            try (Socket socket = open("GET /v1/services/" + target, "Host: localhost")) {
+                assertThat(status(socket)).as(target).isEqualTo(target.startsWith("count") ? "200" : "404");
+            }
+        }
     }
 
     @Test
@@ -251,6 +277,7 @@ class GatewayTest {
                     assertThat(status(reader)).as("round " + round).isEqualTo("200");
                 }
                 assertThat(statusOfStream("Host: localhost")).isEqualTo("503");
+                assertReconnectingEventSourceIsToldToRetry();
             } finally {
                 for (Socket reader : readers) {
                     reader.close();

@@ -175,7 +175,7 @@ public final class ClientCore {
             batcher.resubmit(resubmit, tick, out);
         } else if (input instanceof Input.Read read) {
             if (admitCall(read.ticket(), read.operation(), out)) {
-                reads.submit(read.ticket(), read.operation(), read.linearizable(), read.needsExactSeq());
+                reads.submit(read);
             }
         } else if (input instanceof Input.Received received) {
             onMessage(received.message(), out);

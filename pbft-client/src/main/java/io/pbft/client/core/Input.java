@@ -38,8 +38,14 @@ public sealed interface Input {
      * @param ticket identifies the call in later inputs and effects; must exceed every earlier ticket
      * @param linearizable true for a linearizable read, false if a stale result is acceptable
      * @param needsExactSeq false if a lower bound for {@link AgreedRead#seq} is acceptable
+     * @param mayBeOrdered false if the operation could be a write. Such a read is repeated instead of being ordered
      */
-    record Read(long ticket, Bytes operation, boolean linearizable, boolean needsExactSeq) implements Input {
+    record Read(long ticket, Bytes operation, boolean linearizable, boolean needsExactSeq, boolean mayBeOrdered)
+            implements Input {
+        public Read(long ticket, Bytes operation, boolean linearizable, boolean needsExactSeq) {
+            this(ticket, operation, linearizable, needsExactSeq, true);
+        }
+
         /** A stale read accepts a lower bound, because it must complete on replicas that have stopped in different states. */
         public Read(long ticket, Bytes operation, boolean linearizable) {
             this(ticket, operation, linearizable, linearizable);

@@ -43,6 +43,10 @@ final class UnorderedReads {
     private final TreeMap<Long, ReadInFlight> inFlight = new TreeMap<>();
 
     private final TreeMap<Long, Long> nonceOfTicket = new TreeMap<>();
+
+    /** The reads that must not be ordered, by ticket. They are blocked instead, and so are sent again. */
+    private final TreeMap<Long, QueuedRead> neverOrdered = new TreeMap<>();
+
     private long lastNonce;
     private long fallbackCount;
 
@@ -72,6 +76,13 @@ final class UnorderedReads {
         return fallbackCount;
     }
 
+    void submit(Input.Read read) {
+        submit(read.ticket(), read.operation(), read.linearizable(), read.needsExactSeq());
+        if (!read.mayBeOrdered()) {
+            neverOrdered.put(read.ticket(), queue.get(read.ticket()));
+        }
+    }
+
     void submit(long ticket, Bytes operation, boolean upToDate, boolean needsExactSeq) {
         queue.put(ticket, new QueuedRead(operation, upToDate, needsExactSeq && !isAdministrator()));
     }
@@ -83,6 +94,7 @@ final class UnorderedReads {
 
     /** Abandons a read, and returns whether the ticket belonged to one. */
     boolean abandon(long ticket) {
+        neverOrdered.remove(ticket);
         Long sent = nonceOfTicket.get(ticket);
         if (sent != null) {
             removeInFlight(sent);
@@ -112,8 +124,7 @@ final class UnorderedReads {
                 continue;
             }
             if (reachable < needed) {
-                fallbackCount++;
-                orderingFallback.order(entry.getKey(), read.operation());
+                order(entry.getKey(), read.operation());
                 continue;
             }
             int fullResultReplica = replicas.nextFullResultReplica(resultDelays);
@@ -163,6 +174,7 @@ final class UnorderedReads {
         Optional<AgreedRead> agreed = read.agreedRead(replicas.quorum());
         boolean immediate = read.kind == ReadInFlight.Kind.IMMEDIATE;
         if (agreed.isPresent()) {
+            neverOrdered.remove(read.ticket);
             immediateReads.onCompleted(read, agreed.get(), tick);
             removeInFlight(immediate ? read.nonce + 1 : read.nonce);
             replicas.recordResultSize(agreed.get().result().size());
@@ -260,8 +272,17 @@ final class UnorderedReads {
                 read.fullResultReplica,
                 1 + replicas.distanceMillis() / config.get().tickMillis());
         removeInFlight(read.nonce);
-        fallbackCount++;
-        orderingFallback.order(read.ticket, read.operation);
+        order(read.ticket, read.operation);
+    }
+
+    private void order(long ticket, Bytes operation) {
+        QueuedRead repeated = neverOrdered.get(ticket);
+        if (repeated != null) {
+            blocked.put(ticket, repeated);
+        } else {
+            fallbackCount++;
+            orderingFallback.order(ticket, operation);
+        }
     }
 
     private void removeInFlight(long readNonce) {

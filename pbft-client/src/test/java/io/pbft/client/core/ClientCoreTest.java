@@ -1018,6 +1018,26 @@ class ClientCoreTest {
         assertThat(onlyRequest(step(new Input.Read(2, OP, true))).operations()).containsExactly(OP);
     }
 
+    @Test
+    void readThatMustNotBeOrderedIsRepeatedUntilItCompletesOrIsAbandoned() {
+        step(new Input.Read(1, OP, true, false, false));
+        assertThat(ticks(config.readTimeoutTicks()))
+                .contains(new Effect.SendUnsigned(0, new ReadRequest(NONCE + 2, true, true, OP)));
+        step(new Input.ConnectionChanged(2, false));
+        assertThat(step(new Input.ConnectionChanged(3, false))).isEmpty();
+        step(new Input.ConnectionChanged(2, true));
+        receive(0, read(3, 7, "value"));
+        receive(1, read(3, 7, "value"));
+        assertThat(receive(2, read(3, 7, "value")))
+                .hasOnlyElementsOfType(Effect.CompleteRead.class)
+                .hasSize(1);
+
+        step(new Input.ConnectionChanged(2, false));
+        assertThat(step(new Input.Read(2, OP, true, false, false))).isEmpty();
+        assertThat(step(new Input.AbandonCall(2))).containsExactly(new Effect.FailCall(2, CallFailure.READ_UNANSWERED));
+        assertThat(core.report().readFallbacks()).isZero();
+    }
+
     /** Starts like a real client, with a session probe and a first connection. */
     private Request startConnecting() {
         IntStream.range(1, 4).forEach(replica -> step(new Input.ConnectionChanged(replica, false)));
