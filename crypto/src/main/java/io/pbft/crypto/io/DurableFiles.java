@@ -31,7 +31,7 @@ import java.util.regex.Pattern;
  * <p>{@code replace} and {@code create} write a temporary file with a unique name next to the target, fsync it, give it
  * the target's name and fsync the directory. Readers, concurrent writers and crashes therefore never expose partial
  * content. The file has the given attributes from its creation, belongs to the current user, and is never written
- * through a symbolic link. Only a crash leaves the temporary file behind, and a later write of the target deletes it.
+ * through a symbolic link. Only a crash leaves the temporary file behind, and a later write in its directory deletes it.
  *
  * <p>An interrupt fails only the streaming of a {@link Content}. All other methods complete and leave the flag set.
  */
@@ -42,6 +42,9 @@ public final class DurableFiles {
 
     /** A temporary file that has not changed for this long is assumed to have lost its writer. */
     private static final Duration ABANDONED_AFTER = Duration.ofHours(1);
+
+    /** Matches the temporary file of any target, because a target with a date in its name is never written again. */
+    private static final Pattern TEMPORARY_NAME = Pattern.compile(".+\\.[0-9a-f-]{36}\\.new");
 
     private DurableFiles() {}
 
@@ -191,11 +194,12 @@ public final class DurableFiles {
     }
 
     private static void deleteAbandoned(Path file) {
-        Pattern name = Pattern.compile(Pattern.quote(file.getFileName() + ".") + "[0-9a-f-]{36}\\.new");
         Instant limit = Instant.now().minus(ABANDONED_AFTER);
         try (DirectoryStream<Path> siblings = Files.newDirectoryStream(parent(file))) {
             for (Path sibling : siblings) {
-                if (name.matcher(String.valueOf(sibling.getFileName())).matches()
+                if (TEMPORARY_NAME
+                                .matcher(String.valueOf(sibling.getFileName()))
+                                .matches()
                         && Files.getLastModifiedTime(sibling).toInstant().isBefore(limit)) {
                     Files.delete(sibling);
                 }

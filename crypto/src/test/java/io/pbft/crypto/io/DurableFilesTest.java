@@ -116,6 +116,7 @@ class DurableFilesTest {
     @Test
     void onlyAbandonedTemporaryFilesAreDeleted() throws IOException {
         Files.setLastModifiedTime(old("file." + UUID.randomUUID() + ".new"), FileTime.fromMillis(0));
+        Files.setLastModifiedTime(old("monday." + UUID.randomUUID() + ".new"), FileTime.fromMillis(0));
         Path foreign = Files.setLastModifiedTime(old("file.mine.new"), FileTime.fromMillis(0));
         DurableFiles.replace(directory.resolve("file"), NEW);
         assertThat(files()).containsExactlyInAnyOrder(directory.resolve("file"), foreign);

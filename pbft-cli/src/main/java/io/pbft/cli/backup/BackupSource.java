@@ -117,6 +117,12 @@ record BackupSource(int replica, BackupFile.Header header, StateSnapshot state, 
         CertifiedCheckpoint first = queryCheckpoint(port);
         CommitHorizon atStart = first.horizon();
         if (atStart == null) {
+            // The checkpoint that the query has triggered can be restored without executing any code.
+            while (secondsSince(started) < HORIZON_WAIT_SECONDS_MAX
+                    && (queryCheckpoint(port).decodeCertificate().seq() < first.executed()
+                            || journaledCheckpointSeq(replicaFolder, cluster) < first.executed())) {
+                pause();
+            }
             throw new IOException("it runs a release before 0.6.0");
         }
         if (first.decodeCertificate().seq() < first.executed()) {
@@ -140,7 +146,7 @@ record BackupSource(int replica, BackupFile.Header header, StateSnapshot state, 
                     return source.get();
                 }
             }
-            long seconds = TimeUnit.NANOSECONDS.toSeconds(System.nanoTime() - started);
+            long seconds = secondsSince(started);
             ReplicaStatus status = LocalAdminClient.get(port, "/status", TIMEOUT, ReplicaStatus.class);
             if (!new StatusResult(id, status, "").isServing()) {
                 throw new IOException("its state is " + status.state());
@@ -153,6 +159,18 @@ record BackupSource(int replica, BackupFile.Header header, StateSnapshot state, 
             }
             pause();
         }
+    }
+
+    /** A replica reports a checkpoint shortly before its journal has the certificate. */
+    private static long journaledCheckpointSeq(ReplicaFolder replicaFolder, ClusterConfig cluster) {
+        List<JournalEntry> entries = SegmentJournal.readWithoutLock(replicaFolder.path(), loss -> {});
+        return BackupHeaders.stableCheckpoint(
+                        entries, replicaFolder.newest(cluster).era())
+                .seq();
+    }
+
+    private static long secondsSince(long nanos) {
+        return TimeUnit.NANOSECONDS.toSeconds(System.nanoTime() - nanos);
     }
 
     private static boolean endsEra(CheckpointCertificate stable, long era) {

@@ -21,6 +21,7 @@ import io.pbft.replica.server.disk.BackupFile;
 import java.io.BufferedInputStream;
 import java.io.IOException;
 import java.io.PrintWriter;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
@@ -106,7 +107,9 @@ public final class ExportCommand implements Callable<Integer> {
             }
             KnownEras known = KnownEras.loadBeside(directory.configFile(), directory.readNewestConfig());
             PrintWriter err = spec.commandLine().getErr();
-            new BackupCheck.Reader(Optional.of(known), journal, Path.of("."), err)
+            // The system's temporary directory is the second choice, because it is often small or in memory.
+            Path work = Path.of(Files.isWritable(Path.of(".")) ? "." : System.getProperty("java.io.tmpdir"));
+            new BackupCheck.Reader(Optional.of(known), journal, work, err)
                     .read(in, "exported", entry -> {
                         if (!entry.system() && entry.key().startsWith(beginning)) {
                             print(out, entry.key(), entry.value());

@@ -24,7 +24,7 @@ public final class JournalOptions {
             names = "--replay-until",
             paramLabel = "SEQ",
             description = "Leave out the journal's operations after this sequence number, even if they were"
-                    + " acknowledged (default: execute all).")
+                    + " acknowledged (default: execute all, or none for an embedded replica).")
     Optional<Long> lastSeq = Optional.empty();
 
     /** Returns a copy with further backups and jars, for commands that have their own options for them. */
@@ -34,6 +34,13 @@ public final class JournalOptions {
                 Stream.concat(otherBackups.stream(), backups.stream()).toList();
         copy.services = Stream.concat(services.stream(), jars.stream()).toList();
         copy.lastSeq = lastSeq;
+        return copy;
+    }
+
+    /** Returns a copy that executes the batches up to {@code seq}. */
+    JournalOptions until(long seq) {
+        JournalOptions copy = with(List.of(), List.of());
+        copy.lastSeq = Optional.of(seq);
         return copy;
     }
 

@@ -4,6 +4,7 @@ import io.pbft.cli.cluster.KnownEras;
 import io.pbft.cli.support.CliException;
 import io.pbft.cli.support.InputFile;
 import io.pbft.crypto.Ed25519;
+import io.pbft.etcd.store.EtcdMachine;
 import io.pbft.protocol.ClusterConfig;
 import io.pbft.protocol.Era;
 import io.pbft.protocol.Verifier;
@@ -29,11 +30,16 @@ import java.util.stream.Stream;
  * decides each sequence number, so the journals of a quorum yield every committed batch.
  *
  * @param era the configuration in which the batches prepared
+ * @param journals the journals that have a batch after the checkpoint
  * @param executed the batches to execute, without a gap. The last one is not a null request
  * @param omitted the batches after a gap or after the operator's limit
  */
 public record JournalPlan(
-        BackupFile.Header header, ClusterConfig era, List<PreparedBatch> executed, List<PreparedBatch> omitted) {
+        BackupFile.Header header,
+        ClusterConfig era,
+        List<BackupJournal> journals,
+        List<PreparedBatch> executed,
+        List<PreparedBatch> omitted) {
     /**
      * Verifies the checkpoint and the journals.
      *
@@ -57,12 +63,14 @@ public record JournalPlan(
         List<BackupJournal> journals = new ArrayList<>(List.of(header.journal()));
         options.otherBackups.forEach(file -> journals.add(readOther(file, header)));
         long checkpoint = header.checkpoint().seq();
+        journals.removeIf(journal ->
+                journal.batches().stream().allMatch(each -> each.certificate().seq() <= checkpoint));
         List<PreparedBatch> all = journals.stream()
                 .flatMap(journal -> journal.batches().stream())
                 .filter(prepared -> prepared.certificate().seq() > checkpoint)
                 .toList();
         if (all.isEmpty()) {
-            return new JournalPlan(header, header.cluster(), List.of(), List.of());
+            return new JournalPlan(header, header.cluster(), List.of(), List.of(), List.of());
         }
         long number = Era.of(all.get(0).certificate().view());
         ClusterConfig era = new KnownEras(header.cluster(), trusted, List.of())
@@ -86,11 +94,22 @@ public record JournalPlan(
             }
             bySeq.merge(certificate.seq(), prepared, PreparedBatch::orHigherView);
         }
-        long end = checkpoint;
-        while (bySeq.containsKey(end + 1)) {
-            end++;
+        long limit = options.lastSeq.orElse(isEmbedded(journals) ? checkpoint : Long.MAX_VALUE);
+        List<PreparedBatch> ordered = List.copyOf(bySeq.values());
+        int count = 0;
+        for (int i = 0; checkpoint + i < limit && bySeq.containsKey(checkpoint + i + 1); i++) {
+            count = ordered.get(i).batch().requests().isEmpty() ? count : i + 1;
         }
-        return split(header, era, List.copyOf(bySeq.values()), Math.min(end, options.lastSeq.orElse(end)));
+        return new JournalPlan(
+                header, era, journals, ordered.subList(0, count), ordered.subList(count, ordered.size()));
+    }
+
+    /**
+     * Returns whether a replica ran a state machine that may differ from the built-in one in unknown ways. Since release
+     * 0.3.0, {@code pbft replica} always hosts the etcd service.
+     */
+    static boolean isEmbedded(List<BackupJournal> journals) {
+        return journals.stream().anyMatch(journal -> !journal.services().contains(EtcdMachine.SERVICE));
     }
 
     /** Reads only the header, because the backup with the latest checkpoint supplies the state. */
@@ -109,20 +128,6 @@ public record JournalPlan(
         } catch (IOException e) {
             throw file.readError(e);
         }
-    }
-
-    private static JournalPlan split(BackupFile.Header header, ClusterConfig era, List<PreparedBatch> all, long limit) {
-        int count = 0;
-        for (int i = 0; i < all.size() && all.get(i).certificate().seq() <= limit; i++) {
-            count = all.get(i).batch().requests().isEmpty() ? count : i + 1;
-        }
-        return new JournalPlan(header, era, all.subList(0, count), all.subList(count, all.size()));
-    }
-
-    /** Returns a plan that leaves out the batches after {@code seq}. */
-    JournalPlan until(long seq) {
-        return split(
-                header, era, Stream.concat(executed.stream(), omitted.stream()).toList(), Math.min(seq, lastSeq()));
     }
 
     /** Returns the sequence number of the resulting state. */

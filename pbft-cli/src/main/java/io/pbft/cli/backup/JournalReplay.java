@@ -8,17 +8,19 @@ import io.pbft.checkpoint.store.StateStore;
 import io.pbft.checkpoint.tree.StateEntry;
 import io.pbft.cli.run.BuiltInServices;
 import io.pbft.cli.service.ServiceFiles;
+import io.pbft.cli.service.ServiceJar;
 import io.pbft.cli.support.CliException;
 import io.pbft.cli.support.Failures;
 import io.pbft.crypto.Digest;
-import io.pbft.etcd.store.EtcdMachine;
 import io.pbft.protocol.governance.RecoveredBatches;
 import io.pbft.protocol.ledger.LedgerEntry;
 import io.pbft.replica.OperationFailure;
 import io.pbft.replica.ReplayDriver;
 import io.pbft.replica.StateMachine;
 import io.pbft.replica.ledger.replay.ReplayBackup;
+import io.pbft.replica.server.config.ServiceBuild;
 import io.pbft.replica.server.disk.BackupFile;
+import io.pbft.replica.server.disk.BackupJournal;
 import io.pbft.replica.server.disk.BackupJournal.PreparedBatch;
 import io.pbft.replica.service.MissingJarError;
 import java.io.IOException;
@@ -65,11 +67,12 @@ public final class JournalReplay {
             checkpoint.sendTo(sink);
             return;
         }
-        StateMachine machine = ServiceFiles.of(options.services).forReplay(BuiltInServices.of(plan.era()));
+        plan.executed().forEach(this::requireMatchingRegistry);
+        ServiceFiles files = ServiceFiles.of(options.services);
         Path work = Files.createTempDirectory(parent, "pbft-journal-");
         try {
             ReplayBackup.write(checkpoint, work, plan.header().checkpoint().seq(), ReplayBackup.NO_EDIT);
-            Digest root = executeAll(machine, work);
+            Digest root = executeAll(files, work);
             try (StateSnapshot state =
                     StateSnapshot.open(work, false, plan.lastSeq(), root).orElseThrow()) {
                 for (Iterator<StateEntry> all = state.entries(); all.hasNext(); ) {
@@ -81,13 +84,26 @@ public final class JournalReplay {
         }
     }
 
-    private Digest executeAll(StateMachine machine, Path work) {
+    /** A batch lists client keys only if the registry is active. Execution silently skips any other batch. */
+    private void requireMatchingRegistry(PreparedBatch prepared) {
+        boolean hasKeys = !prepared.batch().keys().isEmpty();
+        if (!prepared.batch().requests().isEmpty()
+                && hasKeys != plan.era().administrators().exist()) {
+            throw CliException.usage("cannot execute the journal, because 'pbft upgrade activate' added administrators,"
+                    + " and only one of the journal and cluster.json reflects that. Use the latest cluster.json,"
+                    + " restart a quorum and back up again, or "
+                    + limitAdvice(prepared.certificate().seq()));
+        }
+    }
+
+    private Digest executeAll(ServiceFiles files, Path work) {
+        StateMachine machine = files.forReplay(BuiltInServices.of(plan.era()));
         try (StateStore store = LmdbStateStore.open(work, callbacks::add, failure -> {
             throw failure;
         })) {
             ReplayDriver driver = new ReplayDriver(plan.era(), plan.era(), store, machine);
             driver.setFailureListener(failures::add);
-            requireServices(machine, driver);
+            plan.journals().forEach(journal -> requireCode(journal, files, machine, driver));
             for (PreparedBatch prepared : plan.executed()) {
                 execute(driver, prepared, work);
                 awaitCheckpoint(driver, store);
@@ -96,30 +112,32 @@ public final class JournalReplay {
                 driver.takeExtraCheckpoint();
                 awaitCheckpoint(driver, store);
             }
-            // Only an embedded or very old replica lacks this built-in service, and its code may be unlike ours.
-            boolean mayBeEmbedded = !plan.header().journal().services().contains(EtcdMachine.SERVICE);
-            if (mayBeEmbedded && options.services.isEmpty() && !failures.isEmpty()) {
-                throw missingCode("a custom state machine", failures.get(0).seq());
+            if (JournalPlan.isEmbedded(plan.journals()) && !failures.isEmpty()) {
+                throw CliException.usage("cannot execute the journal, because an operation fails here that may have"
+                        + " succeeded in the replicas' own state machine. Restart a quorum and back up again, or "
+                        + limitAdvice(failures.get(0).seq()));
             }
             return store.durableRoot();
         }
     }
 
-    /** Without its service, an acknowledged operation would merely fail. */
-    private void requireServices(StateMachine machine, ReplayDriver driver) {
-        Set<String> missing = new TreeSet<>(plan.header().journal().services());
-        machine.versionedServices().forEach(service -> missing.remove(service.name()));
-        driver.jars().forEach(jar -> missing.remove(jar.service()));
-        if (!missing.isEmpty()) {
-            throw missingCode(
-                    "the services " + printable(missing),
-                    plan.header().checkpoint().seq() + 1);
+    /** With missing or different code, an acknowledged operation would fail or have a different result. */
+    private void requireCode(BackupJournal journal, ServiceFiles files, StateMachine machine, ReplayDriver driver) {
+        Set<String> services = new TreeSet<>(journal.services());
+        List<ServiceBuild> builds = new ArrayList<>(journal.builds());
+        machine.versionedServices().forEach(service -> services.remove(service.name()));
+        files.releasesJars()
+                .forEach(jar -> builds.removeAll(ServiceJar.load(jar).builds()));
+        driver.jars().forEach(pinned -> {
+            services.remove(pinned.service());
+            builds.removeIf(build -> build.name().equals(pinned.service()));
+        });
+        if (!services.isEmpty() || !builds.isEmpty()) {
+            throw CliException.usage("cannot execute the journal, because the replicas ran "
+                    + (builds.isEmpty() ? "the services " + printable(services) : ServiceBuild.describe(builds))
+                    + ". Pass the jars with --replay-service. If there are none, "
+                    + limitAdvice(plan.header().checkpoint().seq() + 1));
         }
-    }
-
-    private static CliException missingCode(String code, long seq) {
-        return CliException.usage("cannot execute the journal, because the replicas ran " + code
-                + ". Pass the jars with --replay-service. If there are none, " + limitAdvice(seq));
     }
 
     private void execute(ReplayDriver driver, PreparedBatch prepared, Path work) {
@@ -128,7 +146,7 @@ public final class JournalReplay {
         var unused = slow.completeOnTimeout(null, SLOW_BATCH_SECONDS, TimeUnit.SECONDS)
                 .thenRun(() -> {
                     err.println("pbft: sequence number " + seq
-                            + " is still executing. If it never returns, end this command," + " delete " + work
+                            + " is still executing. If it never returns, end this command, delete " + work
                             + ", and " + limitAdvice(seq));
                     err.flush();
                 });
@@ -175,6 +193,12 @@ public final class JournalReplay {
     /** Returns a sentence for each way in which the result of a finished replay may lack an acknowledged write. */
     public List<String> warnings() {
         List<String> warnings = new ArrayList<>(plan.describeOmitted());
+        if (!warnings.isEmpty() && plan.executed().isEmpty() && JournalPlan.isEmbedded(plan.journals())) {
+            warnings.add("The journal is left out by default, because the replicas were embedded or ran a release"
+                    + " before 0.3.0. To keep its writes, restart a quorum and back up again. If their code was exactly"
+                    + " the built-in services and the jars of --replay-service, use --replay-until with the last"
+                    + " sequence number instead.");
+        }
         if (!failures.isEmpty()) {
             warnings.add(Failures.pluralize(failures.size(), "operation") + " of the journal failed, the first at"
                     + " sequence number " + failures.get(0).seq() + " with "

@@ -79,12 +79,13 @@ public record SuccessorState(
         Path backup = sources.backup();
         try (DataInputStream in = new DataInputStream(new InputFile(backup).open())) {
             BackupFile.Header header = readHeader(in, genesis);
+            Optional<Predecessor> named = genesis.era().predecessor();
+            JournalOptions options =
+                    named.map(old -> sources.journal().until(old.lastSeq())).orElse(sources.journal());
             JournalPlan plan = trusted.isPresent()
-                    ? JournalPlan.verify(header, trusted, sources.journal())
-                    : JournalPlan.of(header, List.of(header.cluster()), sources.journal());
-            if (genesis.era().predecessor().isPresent()) {
-                plan = limitToGenesis(plan, genesis.era().predecessor().get(), trusted.isPresent());
-            }
+                    ? JournalPlan.verify(header, trusted, options)
+                    : JournalPlan.of(header, List.of(header.cluster()), options);
+            named.ifPresent(old -> requireSameBatches(plan, old, trusted.isPresent()));
             // Only an installation owns the parent directory.
             if (trusted.isEmpty()) {
                 deleteInterruptedCopies(parent);
@@ -129,8 +130,7 @@ public record SuccessorState(
     }
 
     /** A founder also checks the omitted batches, so that the builder cannot conceal a batch of the founder's disk. */
-    private static JournalPlan limitToGenesis(JournalPlan all, Predecessor named, boolean isFounder) {
-        JournalPlan plan = all.until(named.lastSeq());
+    private static void requireSameBatches(JournalPlan plan, Predecessor named, boolean isFounder) {
         RecoveredBatches found = plan.summarize(List.of());
         if (!found.executed().equals(named.recovered().executed())
                 || (isFounder && !found.omitted().equals(named.recovered().omitted()))
@@ -140,9 +140,8 @@ public record SuccessorState(
             throw CliException.failed("the journals do not match the genesis. They hold "
                     + (held.isEmpty() ? "no operations" : RecoveredBatches.describe(held)) + ", but it continues "
                     + named.describe() + ". The builder and every founder must pass the backups of all survivors,"
-                    + " with --other-backup. Only the builder passes --replay-until");
+                    + " with --other-backup");
         }
-        return plan;
     }
 
     private static SuccessorState write(

@@ -23,6 +23,8 @@ import io.pbft.replica.server.disk.BackupJournal;
 import io.pbft.replica.server.disk.BackupJournal.PreparedBatch;
 import java.io.DataOutputStream;
 import java.io.IOException;
+import java.io.PrintWriter;
+import java.io.StringWriter;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -98,6 +100,15 @@ class JournalPlanTest {
                 .hasMessageContaining("did not sign");
     }
 
+    @Test
+    void batchFromBeforeTheRegistryIsNotSkippedSilently() throws IOException {
+        JournalPlan plan = plan(header(64, prepared(0, 65, batch(1))));
+        JournalReplay replay = new JournalReplay(plan, new JournalOptions(), new PrintWriter(new StringWriter()));
+
+        assertThatThrownBy(() -> replay.run(sink -> {}, temp, entry -> {}))
+                .hasMessageContainingAll("added administrators", "--replay-until 64");
+    }
+
     private JournalPlan plan(BackupFile.Header main, BackupFile.Header... others) throws IOException {
         List<Path> files = new ArrayList<>();
         for (BackupFile.Header other : others) {
@@ -116,7 +127,7 @@ class JournalPlanTest {
                 new CheckpointCertificate(seq, Digest.ZERO, List.of()),
                 0,
                 List.of(),
-                new BackupJournal(List.of(batches), List.of(), Optional.empty()));
+                new BackupJournal(List.of(batches), List.of("etcd"), List.of(), Optional.empty()));
     }
 
     private Batch batch(long number) {

@@ -9,6 +9,8 @@ import io.pbft.replica.server.ReplicaFolder;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.io.TempDir;
@@ -33,8 +35,12 @@ class ReleasedJournalTest {
 
         assertThat(ClusterFixture.run("backup", "--dir", dir, "--id", 0, backup))
                 .contains("Its journal adds");
-        assertThat(ClusterFixture.run("export", "--dir", dir, "--backup", backup))
-                .contains("last-before-kill");
+        // Before release 0.3.0, the data directory does not show whether the replica was embedded.
+        List<Object> export = new ArrayList<>(List.of("export", "--dir", dir, "--backup", backup));
+        if (version < 3) {
+            export.add("--replay-until=" + Long.MAX_VALUE);
+        }
+        assertThat(ClusterFixture.run(export.toArray())).contains("last-before-kill");
         CommandRun limited = CommandRun.of("export", "--dir", dir, "--backup", backup, "--replay-until", 0);
         assertThat(limited.out()).contains("greeting").doesNotContain("last-before-kill");
         assertThat(limited.err()).contains("is left out");

@@ -11,6 +11,7 @@ import io.pbft.cli.Eventually;
 import io.pbft.cli.PbftProcess;
 import io.pbft.cli.run.BuiltInServices;
 import io.pbft.cli.service.ServiceFiles;
+import io.pbft.cli.service.ServiceJar;
 import io.pbft.cli.service.TestJars;
 import io.pbft.cli.support.Json;
 import io.pbft.client.ClientConfig;
@@ -22,6 +23,10 @@ import io.pbft.replica.Operation;
 import io.pbft.replica.StateMachine;
 import io.pbft.replica.server.NewCluster;
 import io.pbft.replica.server.ReplicaServer;
+import io.pbft.replica.server.config.JarServices;
+import io.pbft.replica.server.disk.BackupFile;
+import java.io.DataInputStream;
+import java.io.DataOutputStream;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.PrintWriter;
@@ -98,7 +103,7 @@ class SurvivorBackupTest {
     }
 
     @Test
-    void restartedSurvivorWithoutAQuorumIsNotUpToDateButKeepsItsJournal() {
+    void restartedSurvivorWithoutAQuorumIsNotUpToDateButKeepsItsJournal() throws IOException {
         // The quorum now needs the COMMIT of replica 3.
         replicas.remove(2).close();
         put("acknowledged");
@@ -108,7 +113,13 @@ class SurvivorBackupTest {
 
         assertThat(backUp(3, "last").required("upToDate").asBoolean()).isFalse();
         assertThat(export("last", "--replay-service", jar).out()).contains("acknowledged");
-        assertThat(export("last").err()).contains("the replicas ran the services [echo]");
+        assertThat(export("last").err()).contains("the replicas ran echo [1]");
+        // Only the other backup has a journal that names the jar.
+        copyWithoutJournal("last", "checkpoint");
+        Path patched = TestJars.of(temp, TestJars.Patched.class);
+        CommandRun wrongJar = export("checkpoint", "--other-backup", temp.resolve("last"), "--replay-service", patched);
+        assertThat(wrongJar.exit()).isEqualTo(2);
+        assertThat(wrongJar.err()).contains("the replicas ran echo [1]");
     }
 
     @Test
@@ -219,9 +230,23 @@ class SurvivorBackupTest {
         assertThat(export("restored.backup").out()).contains("early", "acknowledged");
     }
 
+    private void copyWithoutJournal(String from, String to) throws IOException {
+        try (DataInputStream in = new DataInputStream(Files.newInputStream(temp.resolve(from)));
+                DataOutputStream out = new DataOutputStream(Files.newOutputStream(temp.resolve(to)))) {
+            BackupFile.Header head = BackupFile.readHeader(in);
+            BackupFile.writeHeader(
+                    out,
+                    new BackupFile.Header(head.cluster(), head.checkpoint(), head.entryCount(), head.eraProofPages()));
+            in.transferTo(out);
+        }
+    }
+
     private void start(int id) {
         StateMachine machine = ServiceFiles.of(List.of(jar, pinnedJars)).forReplay(BuiltInServices.of(cluster));
-        replicas.put(id, ReplicaServer.fromDirectory(dir, id, machine));
+        replicas.put(
+                id,
+                ReplicaServer.fromDirectory(
+                        dir, id, new JarServices(machine, ServiceJar.load(jar).builds(), false)));
     }
 
     private void put(String key) {

@@ -144,7 +144,8 @@ public record JarServices(StateMachine machine, List<ServiceBuild> builds, boole
                 .toList();
     }
 
-    private static Optional<List<ServiceBuild>> recordedBuilds(ReplicaFolder folder) {
+    /** Returns the jars of the replica's last start, other than pinned ones. */
+    public static Optional<List<ServiceBuild>> recordedBuilds(ReplicaFolder folder) {
         if (!Files.exists(recordedBuildsFile(folder))) {
             return Optional.empty();
         }

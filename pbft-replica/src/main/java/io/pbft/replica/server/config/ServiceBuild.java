@@ -22,7 +22,7 @@ public record ServiceBuild(String name, String digest, List<Integer> versions) {
         versions = List.copyOf(versions);
     }
 
-    static String format(List<ServiceBuild> builds) {
+    public static String format(List<ServiceBuild> builds) {
         return builds.stream().map(ServiceBuild::text).collect(Collectors.joining(","));
     }
 
@@ -32,7 +32,7 @@ public record ServiceBuild(String name, String digest, List<Integer> versions) {
     }
 
     /** Parses the result of {@link #format}, or returns empty if the text is malformed. */
-    static Optional<List<ServiceBuild>> parse(String text) {
+    public static Optional<List<ServiceBuild>> parse(String text) {
         List<String> parts = text.isEmpty() ? List.of() : List.of(text.split(",", -1));
         if (!parts.stream().allMatch(TEXT_PATTERN.asMatchPredicate())) {
             return Optional.empty();
@@ -72,7 +72,7 @@ public record ServiceBuild(String name, String digest, List<Integer> versions) {
     }
 
     /** Describes builds for use in a message. */
-    static String describe(List<ServiceBuild> builds) {
+    public static String describe(List<ServiceBuild> builds) {
         return builds.isEmpty()
                 ? "no service jar"
                 : builds.stream()

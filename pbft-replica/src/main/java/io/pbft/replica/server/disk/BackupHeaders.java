@@ -15,6 +15,7 @@ import io.pbft.protocol.proof.EraProofChain;
 import io.pbft.replica.core.replicated.StoredSuccessions;
 import io.pbft.replica.server.ProofFiles;
 import io.pbft.replica.server.ReplicaFolder;
+import io.pbft.replica.server.config.JarServices;
 import io.pbft.replica.server.config.ServiceIdentity;
 import java.nio.file.Files;
 import java.util.Iterator;
@@ -75,6 +76,7 @@ public final class BackupHeaders {
         BackupJournal journal = new BackupJournal(
                 BackupJournal.preparedAfter(head.checkpoint().seq(), era, entries),
                 List.copyOf(ServiceIdentity.read(folder).services().keySet()),
+                JarServices.recordedBuilds(folder).orElse(List.of()),
                 transition);
         return new BackupFile.Header(
                 head.cluster(), head.checkpoint(), head.entryCount(), head.eraProofPages(), journal);

@@ -12,6 +12,7 @@ import io.pbft.protocol.message.Proposal;
 import io.pbft.protocol.proof.EraHistory;
 import io.pbft.protocol.proof.EraProofChain;
 import io.pbft.protocol.wire.WireReader;
+import io.pbft.replica.server.config.ServiceBuild;
 import java.io.DataInputStream;
 import java.io.DataOutputStream;
 import java.io.IOException;
@@ -26,11 +27,15 @@ import java.util.TreeMap;
  * The batches that a replica's journal holds after the checkpoint of a backup. Nothing in it is verified.
  *
  * @param services the names of the versioned services that the replica ran, so that a replay can detect missing code
+ * @param builds the jars that the replica ran, other than pinned ones
  * @param transition the proof of the batches' era, if the previous era signed the checkpoint
  */
 public record BackupJournal(
-        List<PreparedBatch> batches, List<String> services, Optional<EraProofChain.ProofResponse> transition) {
-    public static final BackupJournal EMPTY = new BackupJournal(List.of(), List.of(), Optional.empty());
+        List<PreparedBatch> batches,
+        List<String> services,
+        List<ServiceBuild> builds,
+        Optional<EraProofChain.ProofResponse> transition) {
+    public static final BackupJournal EMPTY = new BackupJournal(List.of(), List.of(), List.of(), Optional.empty());
 
     /** A batch with the certificate on which the replica based its COMMIT. */
     public record PreparedBatch(PreparedCertificate certificate, Batch batch) {
@@ -68,6 +73,7 @@ public record BackupJournal(
 
     void write(DataOutputStream out) throws IOException {
         out.writeUTF(String.join(",", services));
+        out.writeUTF(ServiceBuild.format(builds));
         if (transition.isPresent()) {
             EraHistory.write(out, transition.get());
         } else {
@@ -82,9 +88,10 @@ public record BackupJournal(
 
     static BackupJournal read(DataInputStream in) throws IOException {
         String services = in.readUTF();
+        Optional<List<ServiceBuild>> builds = ServiceBuild.parse(in.readUTF());
         Optional<EraProofChain.ProofResponse> transition = EraHistory.read(in);
         int count = in.readInt();
-        if (count < 1 || count > 2 * Limits.WINDOW_MAX) {
+        if (builds.isEmpty() || count < 1 || count > 2 * Limits.WINDOW_MAX) {
             throw new BackupFile.InvalidBackupException("its journal is damaged");
         }
         List<PreparedBatch> batches = new ArrayList<>();
@@ -92,6 +99,7 @@ public record BackupJournal(
             PreparedCertificate certificate = Codec.decodePreparedCertificate(Bytes.wrap(BackupFile.readSection(in)));
             batches.add(new PreparedBatch(certificate, Batch.read(new WireReader(BackupFile.readSection(in)))));
         }
-        return new BackupJournal(batches, services.isEmpty() ? List.of() : List.of(services.split(",")), transition);
+        return new BackupJournal(
+                batches, services.isEmpty() ? List.of() : List.of(services.split(",")), builds.get(), transition);
     }
 }

@@ -1,0 +1,137 @@
+package io.pbft.cli.backup;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import com.fasterxml.jackson.databind.node.ObjectNode;
+import com.sun.net.httpserver.HttpServer;
+import io.pbft.checkpoint.State;
+import io.pbft.checkpoint.StateView;
+import io.pbft.cli.ClusterFixture;
+import io.pbft.cli.CommandRun;
+import io.pbft.cli.Eventually;
+import io.pbft.cli.PbftProcess;
+import io.pbft.cli.cluster.LocalAdminClient;
+import io.pbft.cli.support.Json;
+import io.pbft.client.ClientConfig;
+import io.pbft.client.PbftClient;
+import io.pbft.crypto.Bytes;
+import io.pbft.replica.Operation;
+import io.pbft.replica.StateMachine;
+import io.pbft.replica.server.NewCluster;
+import io.pbft.replica.server.ReplicaFolder;
+import io.pbft.replica.server.ReplicaServer;
+import io.pbft.replica.server.admin.AdminEndpoint;
+import java.io.IOException;
+import java.net.InetSocketAddress;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.api.io.TempDir;
+
+/** Backs up replicas whose state machine the commands lack. Only a quorum runs, so each replica votes for every write. */
+@Tag("slow")
+@Timeout(PbftProcess.TIMEOUT_SECONDS)
+class EmbeddedBackupTest {
+    private final List<ReplicaServer> replicas = new ArrayList<>();
+
+    @TempDir
+    private Path temp;
+
+    private Path dir;
+    private Path backup;
+
+    /** Stores each operation as a key. */
+    private static final class Words implements StateMachine {
+        @Override
+        public Bytes apply(Operation operation, State state) {
+            state.put(operation.payload(), Bytes.utf8("1"));
+            return Bytes.EMPTY;
+        }
+
+        @Override
+        public Bytes query(Operation operation, StateView state) {
+            return Bytes.EMPTY;
+        }
+    }
+
+    @BeforeEach
+    void start() {
+        dir = temp.resolve("cluster");
+        backup = temp.resolve("backup");
+        NewCluster.local(4).in(dir);
+        List.of(0, 1, 2).forEach(id -> replicas.add(ReplicaServer.fromDirectory(dir, id, new Words())));
+        write("early");
+    }
+
+    @AfterEach
+    void stop() {
+        replicas.forEach(ReplicaServer::close);
+        replicas.clear();
+    }
+
+    @Test
+    void journalIsListedInsteadOfBeingExecutedWithOtherCode() throws IOException {
+        ClusterFixture.run("backup", "--dir", dir, "--id", 0, temp.resolve("first"));
+        write("late");
+        stop();
+        ClusterFixture.run("backup", "--dir", dir, "--id", 0, backup);
+
+        CommandRun export = CommandRun.of("export", "--dir", dir, "--backup", backup);
+        assertThat(export.exit()).as(export.err()).isZero();
+        assertThat(export.out()).contains("early").doesNotContain("late");
+        assertThat(export.err()).contains("is left out, with operations", "were embedded");
+        JsonNode restored = Json.parse(ClusterFixture.run("restore", "--dir", temp.resolve("new"), "--json", backup));
+        assertThat(restored.required("omitted")).isNotEmpty();
+
+        Path jars = Files.createDirectory(temp.resolve("jars"));
+        CommandRun forced = CommandRun.of(
+                "export", "--dir", dir, "--backup", backup, "--replay-service", jars, "--replay-until", Long.MAX_VALUE);
+        assertThat(forced.exit()).isEqualTo(2);
+        assertThat(forced.err()).contains("an operation fails here");
+    }
+
+    @Test
+    void runningReplicaOfAnEarlierReleaseStillYieldsANewCheckpoint() throws IOException {
+        Path addressFile = ReplicaFolder.of(dir, 0).admin();
+        AdminEndpoint.Address real = AdminEndpoint.readAddress(addressFile);
+        HttpServer withoutHorizon = HttpServer.create(new InetSocketAddress("127.0.0.1", 0), 0);
+        withoutHorizon.createContext("/checkpoint", exchange -> {
+            Duration timeout = Duration.ofSeconds(PbftProcess.TIMEOUT_SECONDS);
+            ObjectNode response = LocalAdminClient.get(real.port(), "/checkpoint", timeout, ObjectNode.class);
+            response.remove("horizon");
+            exchange.sendResponseHeaders(200, 0);
+            exchange.getResponseBody().write(response.toString().getBytes(StandardCharsets.UTF_8));
+            exchange.close();
+        });
+        withoutHorizon.start();
+        try {
+            int port = withoutHorizon.getAddress().getPort();
+            Files.writeString(
+                    addressFile,
+                    Json.object().put("pid", real.pid()).put("port", port).toString());
+            JsonNode report = Json.parse(ClusterFixture.run("backup", "--dir", dir, "--id", 0, "--json", backup));
+            assertThat(report.required("upToDate").asBoolean()).isFalse();
+        } finally {
+            withoutHorizon.stop(0);
+        }
+        assertThat(ClusterFixture.run("export", "--dir", dir, "--backup", backup))
+                .contains("early");
+    }
+
+    private void write(String word) {
+        try (PbftClient client = PbftClient.connect(ClientConfig.fromDirectory(dir, 0))) {
+            long seq = client.call(Bytes.utf8(word)).seq();
+            Eventually.holds(
+                    "replica 0 executes", () -> replicas.get(0).status().lastExecuted() >= seq);
+        }
+    }
+}
