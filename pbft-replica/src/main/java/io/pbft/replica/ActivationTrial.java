@@ -26,19 +26,27 @@ import io.pbft.replica.core.replicated.SystemEntry;
 import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
+import java.util.Set;
+import java.util.function.Consumer;
 import java.util.function.Supplier;
+import java.util.stream.Collectors;
+import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Internal. Runs an activation and queries on a stored state with the same code as a replica, as if the activation had been
- * approved. It takes no checkpoint, so its writes end with the open store. Not thread-safe.
+ * Internal. Runs activations, operations and queries on a stored state with the same code as a replica, as if the
+ * activations had been approved. It takes no checkpoint, so its writes end with the open store. Not thread-safe.
  */
 public final class ActivationTrial {
+    private static final int CLIENTS_MIN = 3;
+    private static final long OPERATION_INTERVAL_MILLIS = 1_000;
+
     private final StateStore store;
     private final ActiveSettings settings;
     private final OperationRunner runner;
     private final Ownership ownership;
-    private final long timeMillis;
+    private long seq;
+    private long timeMillis;
     private @Nullable Exception failure;
 
     /** The result of a call, and the exception that caused it if the call failed. */
@@ -46,17 +54,46 @@ public final class ActivationTrial {
 
     /** @param era the configuration under which the store's checkpoint was certified */
     public ActivationTrial(ClusterConfig era, StateStore store, StateMachine machine) {
+        this(era.clusterId(), era.era().genesisJars(), store, machine, () -> storedOwnership(era, store));
+    }
+
+    /** Creates a trial without a configuration, in which client {@code i} belongs to organization {@code i}. */
+    public ActivationTrial(
+            Digest clusterId,
+            List<JarVersion> genesisJars,
+            List<String> organizations,
+            StateStore store,
+            StateMachine machine) {
+        this(
+                clusterId,
+                genesisJars,
+                store,
+                machine,
+                () -> new Ownership(
+                        organizations,
+                        IntStream.range(0, organizations.size())
+                                .boxed()
+                                .collect(Collectors.toMap(id -> id, organizations::get))));
+    }
+
+    private ActivationTrial(
+            Digest clusterId,
+            List<JarVersion> genesisJars,
+            StateStore store,
+            StateMachine machine,
+            Supplier<Ownership> owners) {
         SystemEntry.requireKnown(store.systemEntries());
         this.store = store;
-        this.settings = new ActiveSettings(store, era.clusterId(), era.era().genesisJars());
+        this.settings = new ActiveSettings(store, clusterId, genesisJars);
         this.runner = new OperationRunner(machine, store, settings, failed -> failure = failed.cause());
-        Ownership agreed = storedOwnership(era, store);
+        Ownership agreed = owners.get();
         // Queries come from client 0, which must have an organization even if it was revoked.
         this.ownership = new Ownership(
                 agreed.organizations(),
                 agreed.owners(),
                 agreed.organizations().stream().findFirst(),
                 GrantedClients.NONE);
+        this.seq = store.durableSeq();
         this.timeMillis = Execution.agreedTimeMillis(store.systemEntries());
         runner.useActiveJars();
     }
@@ -104,7 +141,7 @@ public final class ActivationTrial {
 
     private Call activate(AdminOperation operation) {
         Effect.Execute batch = new Effect.Execute(
-                store.durableSeq() + 1,
+                seq + 1,
                 timeMillis,
                 Digest.ZERO,
                 List.of(new Effect.OperationCall(Administrators.FIRST_ID, operation.encode())),
@@ -117,9 +154,31 @@ public final class ActivationTrial {
         }
     }
 
+    /** Reports the writes of each later call that succeeds. */
+    public void trackWrites(Consumer<List<StateWrite>> listener) {
+        runner.trackWrites((position, writes) -> listener.accept(writes));
+    }
+
+    /** Executes an operation in its own batch. The clients alternate, and have all permissions. */
+    public Call apply(Bytes operation) {
+        seq++;
+        timeMillis += OPERATION_INTERVAL_MILLIS;
+        int client = (int) (seq % Math.max(CLIENTS_MIN, organizations().size()));
+        Digest seed = Digest.of(Bytes.utf8(Long.toString(seq)));
+        Effect.Execute batch = new Effect.Execute(
+                seq,
+                timeMillis,
+                seed,
+                List.of(new Effect.OperationCall(client, operation)),
+                ResultBudget.UNBOUNDED,
+                Set.of(),
+                ownership,
+                seed);
+        return call(() -> runner.run(batch).get(0));
+    }
+
     public Call query(Bytes query) {
-        return call(() -> runner.query(
-                new Effect.RunQuery(0, 0, store.durableSeq(), timeMillis, true, query, Rights.ALL, ownership)));
+        return call(() -> runner.query(new Effect.RunQuery(0, 0, seq, timeMillis, true, query, Rights.ALL, ownership)));
     }
 
     private Call call(Supplier<Input.Result> work) {

@@ -19,17 +19,26 @@ import java.util.stream.Stream;
  * The jar that {@code pbft service try} examines, which is either pinned or has {@code Releases}.
  *
  * @param builds the services in the jar
+ * @param locations this jar and the values of {@code --service}
  * @param installed the jars of a replica that has installed this jar
  */
-record CandidateJar(Path file, Optional<PinnedJar> pinned, List<ServiceBuild> builds, ServiceFiles installed) {
-    static CandidateJar read(Path file, ServiceFiles current) {
+record CandidateJar(
+        Path file,
+        Optional<PinnedJar> pinned,
+        List<ServiceBuild> builds,
+        List<Path> locations,
+        ServiceFiles installed) {
+    static CandidateJar read(Path file, List<Path> currentJars) {
+        ServiceFiles current = ServiceFiles.of(currentJars);
+        List<Path> locations =
+                Stream.concat(currentJars.stream(), Stream.of(file)).toList();
         if (PinnedJar.isPinned(file)) {
             PinnedJar jar = ServiceFiles.readPinned(file);
             current.store().add(jar);
             JarVersion version = jar.version();
             ServiceBuild build =
                     new ServiceBuild(version.service(), version.digest().toHex(), List.of(version.version()));
-            return new CandidateJar(file, Optional.of(jar), List.of(build), current);
+            return new CandidateJar(file, Optional.of(jar), List.of(build), locations, current);
         }
         // A jar with Releases replaces its predecessor on the replicas, so its own copies of the old versions must run.
         List<ServiceBuild> builds = ServiceJar.load(file).builds();
@@ -38,7 +47,11 @@ record CandidateJar(Path file, Optional<PinnedJar> pinned, List<ServiceBuild> bu
                         names(builds), names(ServiceJar.load(other).builds())));
         List<Path> releases = Stream.concat(others, Stream.of(file)).toList();
         return new CandidateJar(
-                file, Optional.empty(), builds, new ServiceFiles(current.store(), current.pinnedFiles(), releases));
+                file,
+                Optional.empty(),
+                builds,
+                locations,
+                new ServiceFiles(current.store(), current.pinnedFiles(), releases));
     }
 
     /** Returns the state machine of a replica, with every jar in a new class loader. */

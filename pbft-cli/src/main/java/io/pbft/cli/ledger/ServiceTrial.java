@@ -3,6 +3,8 @@ package io.pbft.cli.ledger;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.pbft.checkpoint.StorageFailure;
 import io.pbft.checkpoint.durable.LmdbStateStore;
+import io.pbft.cli.determinism.JvmComparison;
+import io.pbft.cli.determinism.Workload;
 import io.pbft.cli.text.Literal;
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Digest;
@@ -22,11 +24,12 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Objects;
 import java.util.Optional;
 import java.util.Random;
 import java.util.stream.LongStream;
 
-/** Activates one service of a jar twice on the same stored state, and reports the findings. */
+/** Activates one service of a jar twice on the same stored state, compares it between JVMs, and reports the findings. */
 final class ServiceTrial {
     private static final int SAMPLE_QUERIES = 100;
 
@@ -38,6 +41,9 @@ final class ServiceTrial {
     private final ObjectNode json;
     private final int version;
 
+    /** The version of a jar with {@code Releases} that is active in the stored state. */
+    private int activeRelease;
+
     /** A sample query's result, of which only the digest is retained. */
     private record Answer(Bytes query, Digest result, Optional<Exception> failure) {}
 
@@ -46,6 +52,7 @@ final class ServiceTrial {
             Optional<ActivationTrial.Call> activation,
             MigrationChanges changes,
             ClusterSettings settings,
+            List<String> organizations,
             List<Answer> answers) {
         List<Object> replicatedEffects() {
             return List.of(
@@ -73,7 +80,7 @@ final class ServiceTrial {
                 .put("version", version);
     }
 
-    void run(long pauseMillisMax) {
+    void run(long pauseMillisMax, boolean comparesJvms) throws InterruptedException {
         report.line("service", build.name() + ", version " + version);
         try {
             Run first = activateAndQuery();
@@ -81,7 +88,9 @@ final class ServiceTrial {
                 Run second = activateAndQuery();
                 // In the second run the service's code is as cold as on a replica, and the code of pbft is warm.
                 reportPause(second.pause(), pauseMillisMax);
-                reportDeterminism(first.replicatedEffects().equals(second.replicatedEffects()));
+                if (reportDeterminism(first.replicatedEffects().equals(second.replicatedEffects())) && comparesJvms) {
+                    compareJvms(first);
+                }
                 reportQueries(first.answers());
             }
         } catch (MissingJarError | StorageFailure notTheJar) {
@@ -122,7 +131,7 @@ final class ServiceTrial {
                     answers.add(new Answer(query, Digest.of(call.result().content()), call.failure()));
                 }
             }
-            return new Run(activation, changes, trial.settings(), answers);
+            return new Run(activation, changes, trial.settings(), trial.organizations(), answers);
         }
     }
 
@@ -142,6 +151,7 @@ final class ServiceTrial {
             throw new IncompatibleJarException(
                     "version " + active + " is active, but the jar has only " + build.versions());
         }
+        activeRelease = active;
         return active == version ? Optional.empty() : Optional.of(trial.activate(build.name(), active, version));
     }
 
@@ -205,7 +215,7 @@ final class ServiceTrial {
         }
     }
 
-    private void reportDeterminism(boolean same) {
+    private boolean reportDeterminism(boolean same) {
         json.put("deterministic", same);
         report.line("  second run", same ? "same changes and results" : "differs");
         if (!same) {
@@ -214,6 +224,32 @@ final class ServiceTrial {
                     "two runs produced different changes, events or results, so replicas would"
                             + " diverge. Look for clocks, random numbers and the iteration order of hash tables");
         }
+        return same;
+    }
+
+    private void compareJvms(Run run) throws InterruptedException {
+        Workload workload = new Workload(
+                cluster.clusterId(),
+                run.organizations(),
+                cluster.era().genesisJars(),
+                jar.locations(),
+                jar.installed().releasesJars());
+        workload.startFrom(directory);
+        if (jar.pinned().isPresent()) {
+            workload.activate(jar.pinned().get().version());
+        } else if (run.activation().isPresent()) {
+            workload.activate(build.name(), activeRelease, version);
+        }
+        workload.addSamples(jar.newProvider(build.name()), 0, Workload.SAMPLES);
+        JvmComparison comparison = JvmComparison.run(
+                workload,
+                Objects.requireNonNull(directory.getParent()),
+                JvmComparison.STEP_TIMEOUT.plus(run.pause().multipliedBy(10)));
+        comparison.warnings().forEach(warning -> report.warn(build.name() + ": " + warning));
+        json.put("deterministic", comparison.difference().isEmpty());
+        String agreement = comparison.warnings().isEmpty() ? "same changes and results" : "not fully compared";
+        report.line("  other JVMs", comparison.difference().isPresent() ? "differ" : agreement);
+        comparison.difference().ifPresent(difference -> fault("NONDETERMINISTIC", difference));
     }
 
     /** A sample may name a key that does not exist, so a rejection is a fault only if the active version answers it. */

@@ -12,6 +12,7 @@ import java.util.List;
 final class TrialReport {
     private final ObjectNode document = Json.object();
     private final ArrayNode faults = document.putArray("faults");
+    private final ArrayNode warnings = document.putArray("warnings");
     private final List<String> lines = new ArrayList<>();
 
     ObjectNode json() {
@@ -27,6 +28,10 @@ final class TrialReport {
         faults.addObject().put("code", code).put("message", message);
     }
 
+    void warn(String message) {
+        warnings.add(message);
+    }
+
     boolean hasFaults() {
         return !faults.isEmpty();
     }
@@ -38,6 +43,7 @@ final class TrialReport {
         }
         // The messages of the jar's code must not imitate further lines of the report.
         lines.forEach(line -> out.println(TerminalText.escapeLine(line)));
+        warnings.forEach(warning -> out.println(TerminalText.escapeLine("Warning: " + warning.asText())));
         faults.forEach(fault -> out.println(
                 TerminalText.escapeLine("Fault: " + fault.path("message").asText())));
         out.println(hasFaults() ? "The jar failed the trial." : "The jar passed the trial.");

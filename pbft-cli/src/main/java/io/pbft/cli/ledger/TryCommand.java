@@ -4,7 +4,6 @@ import io.pbft.checkpoint.io.Directories;
 import io.pbft.cli.backup.JournalOptions;
 import io.pbft.cli.backup.JournalPlan;
 import io.pbft.cli.backup.JournalReplay;
-import io.pbft.cli.service.ServiceFiles;
 import io.pbft.cli.support.CliException;
 import io.pbft.cli.support.Exit;
 import io.pbft.cli.support.InputFile;
@@ -91,6 +90,10 @@ public final class TryCommand implements Callable<Integer> {
     @Option(names = "--json", description = "Print the report as JSON.")
     private boolean json;
 
+    /** For tests of the other checks, because two more JVMs take several seconds. */
+    @Option(names = "--skip-jvm-comparison", hidden = true, description = "Run the jar only in this JVM.")
+    private boolean skipsJvms;
+
     @Mixin
     private JournalOptions journal;
 
@@ -103,7 +106,7 @@ public final class TryCommand implements Callable<Integer> {
         }
         pauseMillisMax.ifPresent(millis -> CliException.checkRange("--max-pause", millis, 0, Integer.MAX_VALUE));
         NativeProvider.register();
-        CandidateJar jar = CandidateJar.read(jarFile, ServiceFiles.of(currentJars));
+        CandidateJar jar = CandidateJar.read(jarFile, currentJars);
         String kind = jar.pinned().isPresent() ? "pinned" : "releases";
         String digest = jar.builds().get(0).digest();
         report.json().put("kind", kind).put("sha256", digest).putArray("services");
@@ -118,8 +121,11 @@ public final class TryCommand implements Callable<Integer> {
         }
         try {
             Path state = temporary.resolve("state");
-            LedgerOptions.reportFailures(() -> ledger.isPresent() ? replay(jar, state) : Optional.of(restore(state)))
-                    .ifPresent(cluster -> tryServices(jar, cluster, state));
+            Optional<ClusterConfig> cluster = LedgerOptions.reportFailures(
+                    () -> ledger.isPresent() ? replay(jar, state) : Optional.of(restore(state)));
+            if (cluster.isPresent()) {
+                tryServices(jar, cluster.get(), state);
+            }
         } catch (MissingJarError e) {
             throw CliException.usage("cannot try the jar: " + e.getMessage(), e);
         } finally {
@@ -129,10 +135,10 @@ public final class TryCommand implements Callable<Integer> {
         return report.hasFaults() ? Exit.NEGATIVE_RESULT : Exit.OK;
     }
 
-    private void tryServices(CandidateJar jar, ClusterConfig cluster, Path state) {
+    private void tryServices(CandidateJar jar, ClusterConfig cluster, Path state) throws InterruptedException {
         for (ServiceBuild build : jar.builds()) {
             new ServiceTrial(jar, build, cluster, state, report)
-                    .run(pauseMillisMax.orElse(cluster.parameters().requestTimeoutMillis()));
+                    .run(pauseMillisMax.orElse(cluster.parameters().requestTimeoutMillis()), !skipsJvms);
         }
     }
 

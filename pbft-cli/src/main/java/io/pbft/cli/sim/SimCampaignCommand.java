@@ -58,11 +58,13 @@ final class SimCampaignCommand implements Callable<Integer> {
                 options,
                 new PrintStream(System.err, true, StandardCharsets.UTF_8),
                 service.runner(options.baseOptions().parties().sortedNames()));
+        JarFindings findings = service.examine(options.baseOptions(), result.allPassed());
         if (options.baseOptions().output().json()) {
-            Json.print(spec.commandLine().getOut(), result.toJson());
+            Json.print(spec.commandLine().getOut(), findings.addTo(result.toJson()));
         } else {
             spec.commandLine().getOut().println(result.count("ok") + " of " + result.count("seeds") + " seeds passed");
+            findings.print(spec.commandLine().getOut(), spec.commandLine().getErr());
         }
-        return result.allPassed() ? Exit.OK : Exit.NEGATIVE_RESULT;
+        return result.allPassed() && findings.passed() ? Exit.OK : Exit.NEGATIVE_RESULT;
     }
 }

@@ -121,7 +121,7 @@ public final class SimCommand implements Callable<Integer> {
     private Runner runner = Runner.BUILT_IN;
 
     @Override
-    public Integer call() {
+    public Integer call() throws InterruptedException {
         SimOptions options =
                 SimArguments.parse(SimOptions::parse, spec.commandLine().getUnmatchedArguments());
         runner = service.runner(options.parties().sortedNames());
@@ -139,9 +139,10 @@ public final class SimCommand implements Callable<Integer> {
                         Minimizer.minimize(result, Minimizer.RUNS_MAX, next -> run(next, false), this::printMinimized))
                 : Optional.empty();
         options.output().reportFile().ifPresent(file -> write("--report", file, renderHtmlReport(result, smallest)));
+        JarFindings findings = service.examine(options, !failed);
         PrintWriter out = spec.commandLine().getOut();
         if (options.output().json()) {
-            ObjectNode json = toJson(result);
+            ObjectNode json = findings.addTo(toJson(result));
             smallest.ifPresent(found -> {
                 ObjectNode minimized = json.putObject("minimized");
                 minimized.put("runs", found.runCount());
@@ -157,9 +158,10 @@ public final class SimCommand implements Callable<Integer> {
                         + (found.runLimitReached() ? " (the limit):" : ":"));
                 print(found.result(), out);
             });
+            findings.print(out, spec.commandLine().getErr());
         }
         out.flush();
-        return result.verdict() == SimResult.Verdict.OK ? Exit.OK : Exit.NEGATIVE_RESULT;
+        return !failed && findings.passed() ? Exit.OK : Exit.NEGATIVE_RESULT;
     }
 
     private SimResult run(SimOptions options, boolean keepTrace) {

@@ -1,10 +1,14 @@
 package io.pbft.cli.sim;
 
+import io.pbft.cli.determinism.JvmComparison;
+import io.pbft.cli.determinism.Workload;
 import io.pbft.cli.service.ServiceFiles;
 import io.pbft.cli.service.ServiceJar;
 import io.pbft.cli.service.ServiceOptions;
 import io.pbft.cli.support.CliException;
 import io.pbft.crypto.Bytes;
+import io.pbft.crypto.Digest;
+import io.pbft.protocol.membership.ClusterIds;
 import io.pbft.protocol.service.Service;
 import io.pbft.replica.StateMachine;
 import io.pbft.replica.kv.KvStateMachine;
@@ -14,6 +18,7 @@ import io.pbft.replica.service.PinnedJar;
 import io.pbft.replica.service.ServiceProvider;
 import io.pbft.replica.service.Services;
 import io.pbft.simulator.Runner;
+import io.pbft.simulator.SimOptions;
 import io.pbft.simulator.junit.SimulatedCluster;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -61,10 +66,7 @@ final class SimServiceOption {
             throw CliException.usage(
                     "--service: only pinned jars can be simulated together. Simulate a jar with Releases by itself");
         }
-        JarStore store = sorted.store();
-        List<PinnedJar> jars = store.versions().stream()
-                .flatMap(version -> store.find(version.digest()).stream())
-                .toList();
+        List<PinnedJar> jars = pinnedJars(sorted.store());
         SimulatedCluster cluster;
         List<ServiceProvider> providers = new ArrayList<>();
         try {
@@ -75,6 +77,57 @@ final class SimServiceOption {
         }
         addSamples(cluster, providers, organizations);
         return cluster.runner(files.stream().map(ServiceOptions::toCommandLine).collect(Collectors.joining()));
+    }
+
+    private static List<PinnedJar> pinnedJars(JarStore store) {
+        return store.versions().stream()
+                .flatMap(version -> store.find(version.digest()).stream())
+                .toList();
+    }
+
+    /** Examines the jars that {@link #runner} has accepted. A failed simulation needs no comparison of JVMs. */
+    JarFindings examine(SimOptions options, boolean simulationPassed) throws InterruptedException {
+        if (files.isEmpty() || !simulationPassed) {
+            return JarFindings.NONE;
+        }
+        JvmComparison comparison = JvmComparison.run(
+                workload(options), Path.of(System.getProperty("java.io.tmpdir")), JvmComparison.STEP_TIMEOUT);
+        return new JarFindings(comparison.difference(), comparison.warnings());
+    }
+
+    /** Returns a workload that starts from an empty state, and activates the versions one at a time. */
+    private Workload workload(SimOptions options) {
+        ServiceFiles sorted = ServiceFiles.of(files);
+        List<PinnedJar> pinned = pinnedJars(sorted.store());
+        Workload workload = new Workload(
+                ClusterIds.ofGenesis(Digest.ZERO),
+                options.parties().sortedNames(),
+                pinned.stream().limit(1).map(PinnedJar::version).toList(),
+                files,
+                sorted.releasesJars());
+        long count = Math.max(Workload.SAMPLES, options.operationCount());
+        for (int i = 0; i < pinned.size(); i++) {
+            if (i > 0) {
+                workload.activate(pinned.get(i).version());
+            }
+            workload.addSamples(pinned.get(i).newProvider(), options.seed() + i, count);
+        }
+        for (Path file : sorted.releasesJars()) {
+            ServiceJar jar = ServiceJar.load(file);
+            for (int service = 0; service < jar.builds().size(); service++) {
+                ServiceBuild build = jar.builds().get(service);
+                for (int i = 0; i < build.versions().size(); i++) {
+                    if (i > 0) {
+                        workload.activate(
+                                build.name(),
+                                build.versions().get(i - 1),
+                                build.versions().get(i));
+                    }
+                    workload.addSamples(jar.providers().get(service), options.seed() + i, count);
+                }
+            }
+        }
+        return workload;
     }
 
     private void addSamples(SimulatedCluster cluster, List<ServiceProvider> providers, List<String> organizations) {

@@ -15,6 +15,7 @@ import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Optional;
+import java.util.Set;
 import java.util.random.RandomGenerator;
 import java.util.zip.ZipEntry;
 import java.util.zip.ZipOutputStream;
@@ -139,6 +140,35 @@ public final class TrialJars {
         @Override
         public void migrate(State state) {
             state.emit(Bytes.utf8("at"), Bytes.utf8(Long.toString(System.nanoTime())));
+        }
+    }
+
+    /** Has a deterministic migration, but its third sample operation stores the order of a set. */
+    public static final class StoresASet extends Notes {
+        @Override
+        public Bytes apply(Operation operation, State state) {
+            if (operation.payload().toUtf8().equals("tag2")
+                    && state.get(Bytes.utf8("a")).isPresent()) {
+                state.put(Bytes.utf8("tags"), Bytes.utf8(String.join(",", Set.of("red", "blue"))));
+            }
+            return Bytes.EMPTY;
+        }
+
+        @Override
+        public Optional<Bytes> sampleOperation(long number, RandomGenerator random) {
+            return Optional.of(request(name(), "tag" + number));
+        }
+    }
+
+    public static final class MigratesToASet extends Legacy {
+        @Override
+        public StateMachine create() {
+            return Releases.of(name(), 1, this)
+                    .with(
+                            2,
+                            this,
+                            state -> state.put(
+                                    Bytes.utf8("a"), Bytes.utf8(Set.of(1, 2).toString())));
         }
     }
 

@@ -49,6 +49,8 @@ class TryCommandTest {
     private static Path legacy;
     private static Map<Path, Digest> inputs;
 
+    private boolean comparesJvms;
+
     @BeforeAll
     static void runCluster(@TempDir Path directory) throws Exception {
         temp = directory;
@@ -123,11 +125,14 @@ class TryCommandTest {
         assertThat(work).isEmptyDirectory();
     }
 
-    private static CommandRun attempt(Path jar, Object... options) {
+    private CommandRun attempt(Path jar, Object... options) {
         List<Object> words = new ArrayList<>(List.of("service", "try", jar, "--work-dir", work));
         words.addAll(List.of(options));
         if (!words.contains("--max-pause")) {
             words.addAll(List.of("--max-pause", Integer.MAX_VALUE));
+        }
+        if (!comparesJvms) {
+            words.add("--skip-jvm-comparison");
         }
         return CommandRun.of(words.toArray());
     }
@@ -140,11 +145,11 @@ class TryCommandTest {
         return report;
     }
 
-    private static JsonNode onBackup(Path jar, String... faults) {
+    private JsonNode onBackup(Path jar, String... faults) {
         return report(attempt(jar, "--backup", backup, "--service", notes, "--json"), faults);
     }
 
-    private static JsonNode onLedger(Path jar, String... faults) {
+    private JsonNode onLedger(Path jar, String... faults) {
         return report(
                 attempt(
                         jar,
@@ -167,12 +172,15 @@ class TryCommandTest {
     @Test
     void reportsTheSameChangesOfAnUpgradeOnTheBackupAndTheLedger() throws IOException {
         Path jar = version2(TrialJars.Converts.class);
+        comparesJvms = true;
         JsonNode report = onBackup(jar);
+        comparesJvms = false;
         assertThat(report.path("sha256").asText())
                 .isEqualTo(Digest.of(Files.readAllBytes(jar)).toHex());
         JsonNode service = report.at("/services/0");
         assertThat(service.path("name").asText() + service.path("version")).isEqualTo("notes2");
         assertThat(service.path("deterministic").asBoolean()).isTrue();
+        assertThat(report.required("warnings").toString()).doesNotContain("JVM");
         assertThat(service.at("/queries/sent").asInt()).isEqualTo(100);
         assertThat(service.at("/queries/failed").asInt()).isEqualTo(25);
         assertThat(service.at("/queries/firstFailure").asText()).endsWith("no such note");
@@ -239,6 +247,19 @@ class TryCommandTest {
     }
 
     @Test
+    void findsTheOrderOfASetInAnOperationAndInAMigration() throws IOException {
+        comparesJvms = true;
+        JsonNode report = onBackup(version2(TrialJars.StoresASet.class), "NONDETERMINISTIC");
+        assertThat(report.at("/services/0/deterministic").asBoolean(true)).isFalse();
+        assertThat(report.at("/faults/0/message").asText())
+                .contains("the operation \"tag2\"", "\"red,blue\" under the key \"tags\"", "\"blue,red\"");
+        assertThat(onLedger(TrialJars.releases(temp, TrialJars.MigratesToASet.class), "NONDETERMINISTIC")
+                        .at("/faults/0/message")
+                        .asText())
+                .contains("the activation of version 2", "under the key \"a\"");
+    }
+
+    @Test
     void jarWithReleasesMustReproduceTheHistoryWithItsOwnOldVersions() throws IOException {
         JsonNode good = onLedger(TrialJars.releases(temp, TrialJars.LegacyWithVersion2.class));
         assertThat(good.at("/services/0/changes").findValuesAsText("key")).containsExactly("rate");
@@ -275,7 +296,10 @@ class TryCommandTest {
     void worksOnTheFilesOfReleasedClustersInALaterEra(@TempDir Path released) throws IOException {
         ReleasedArchive.unpack("/version-4.zip", released.resolve("charter"));
         Path shop = TrialJars.pinned(temp, TrialJars.Shop.class, "shop", 1);
+        comparesJvms = true;
         CommandRun chartered = attempt(shop, "--backup", released.resolve("charter/cluster.backup"));
+        comparesJvms = false;
+        assertThat(chartered.out()).contains("other JVMs   same changes and results");
         assertThat(chartered.out()).as(chartered.toString()).contains("true [acme, birch, cedar, delta]", "passed");
         report(attempt(
                 shop,

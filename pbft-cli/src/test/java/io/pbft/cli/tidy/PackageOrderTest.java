@@ -23,8 +23,8 @@ class PackageOrderTest {
             "io.pbft.replica.core", "replicated state execution checkpoint monitor ordering viewchange engine",
             "io.pbft.replica.server", "config net disk status doctor admin runtime",
             "io.pbft.cli",
-                    "text support history probe load service container cluster kv gateway diagnose sim run backup"
-                            + " governance admin recover ledger observer bench demo guest");
+                    "text support history probe load service determinism container cluster kv gateway diagnose sim run"
+                            + " backup governance admin recover ledger observer bench demo guest");
 
     private static final List<Source> MAIN = Repository.open().sources().stream()
             .filter(source -> source.path().contains("/src/main/"))

@@ -53,7 +53,7 @@ import org.jspecify.annotations.Nullable;
  * <p>A single JVM cannot reveal dependencies on another machine's environment, files or network, on a clock that is
  * read with a resolution of a second or more, or on races between threads. Nor can it reveal a dependency on the
  * iteration order of {@code Set.of} and {@code Map.of}, which is randomized at JVM startup. To detect the latter,
- * compare {@link Summary#fingerprint} between two JVMs.
+ * run the jar with {@code pbft sim --service}, or compare {@link Summary#fingerprint} between JVMs.
  *
  * <p>A run fails if every operation fails, because it then tests nothing. It also fails if an operation throws an
  * {@link Error}, such as a stack overflow, because that halts a replica. The message names the operation.

@@ -1,0 +1,33 @@
+package io.pbft.cli.sim;
+
+import com.fasterxml.jackson.databind.node.ArrayNode;
+import com.fasterxml.jackson.databind.node.ObjectNode;
+import io.pbft.cli.text.TerminalText;
+import java.io.PrintWriter;
+import java.util.List;
+import java.util.Optional;
+
+/** The findings about the jars of {@code --service} that do not depend on a simulated run. */
+record JarFindings(Optional<String> jvmDifference, List<String> warnings) {
+    static final JarFindings NONE = new JarFindings(Optional.empty(), List.of());
+
+    boolean passed() {
+        return jvmDifference.isEmpty();
+    }
+
+    ObjectNode addTo(ObjectNode json) {
+        jvmDifference.ifPresent(difference -> json.put("jvmDifference", difference));
+        if (!warnings.isEmpty()) {
+            ArrayNode array = json.putArray("warnings");
+            warnings.forEach(array::add);
+        }
+        return json;
+    }
+
+    /** Warnings go to standard error, so that the command that repeats a passed run remains the last line of the output. */
+    void print(PrintWriter out, PrintWriter err) {
+        warnings.forEach(warning -> err.println(TerminalText.escapeLine("Warning: " + warning)));
+        err.flush();
+        jvmDifference.ifPresent(difference -> out.println(TerminalText.escapeLine("Fault: " + difference)));
+    }
+}
