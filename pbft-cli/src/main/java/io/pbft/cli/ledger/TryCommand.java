@@ -4,6 +4,7 @@ import io.pbft.checkpoint.io.Directories;
 import io.pbft.cli.backup.JournalOptions;
 import io.pbft.cli.backup.JournalPlan;
 import io.pbft.cli.backup.JournalReplay;
+import io.pbft.cli.determinism.JarScan;
 import io.pbft.cli.support.CliException;
 import io.pbft.cli.support.Exit;
 import io.pbft.cli.support.InputFile;
@@ -112,6 +113,7 @@ public final class TryCommand implements Callable<Integer> {
         report.json().put("kind", kind).put("sha256", digest).putArray("services");
         report.line("jar", jarFile + " (" + kind + ")");
         report.line("sha256", digest);
+        JarScan.warnings(jarFile).forEach(report::warn);
         Path temporary;
         try {
             temporary = Files.createTempDirectory(workDirectory, "pbft-try-");

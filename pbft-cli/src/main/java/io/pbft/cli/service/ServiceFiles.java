@@ -48,6 +48,23 @@ public record ServiceFiles(JarStore store, List<JarVersion> pinnedFiles, List<Pa
         return new ServiceFiles(JarStore.of(locations.toArray(Path[]::new)), pinned, releases);
     }
 
+    /** Returns the files that the values name, and the pinned jars in the directories that they name. */
+    public static List<Path> jarFiles(List<Path> values) {
+        List<Path> files = new ArrayList<>();
+        for (Path path : values.stream().flatMap(ServiceFiles::split).toList()) {
+            File[] children = path.toFile().listFiles((directory, name) -> name.endsWith(".jar"));
+            files.addAll(
+                    children == null
+                            ? List.of(path)
+                            : Stream.of(children)
+                                    .map(File::toPath)
+                                    .filter(PinnedJar::isPinned)
+                                    .sorted()
+                                    .toList());
+        }
+        return files;
+    }
+
     /** Splits a value like a class path, so that {@code PBFT_SERVICE} can name several. */
     private static Stream<Path> split(Path value) {
         return Files.exists(value)

@@ -9,8 +9,6 @@ import java.util.Optional;
 
 /** The findings about the jars of {@code --service} that do not depend on a simulated run. */
 record JarFindings(Optional<String> jvmDifference, List<String> warnings) {
-    static final JarFindings NONE = new JarFindings(Optional.empty(), List.of());
-
     boolean passed() {
         return jvmDifference.isEmpty();
     }

@@ -1,5 +1,6 @@
 package io.pbft.cli.sim;
 
+import io.pbft.cli.determinism.JarScan;
 import io.pbft.cli.determinism.JvmComparison;
 import io.pbft.cli.determinism.Workload;
 import io.pbft.cli.service.ServiceFiles;
@@ -87,12 +88,17 @@ final class SimServiceOption {
 
     /** Examines the jars that {@link #runner} has accepted. A failed simulation needs no comparison of JVMs. */
     JarFindings examine(SimOptions options, boolean simulationPassed) throws InterruptedException {
+        List<String> warnings = new ArrayList<>();
+        for (Path file : ServiceFiles.jarFiles(files)) {
+            JarScan.warnings(file).forEach(warning -> warnings.add(file.getFileName() + ": " + warning));
+        }
         if (files.isEmpty() || !simulationPassed) {
-            return JarFindings.NONE;
+            return new JarFindings(Optional.empty(), warnings);
         }
         JvmComparison comparison = JvmComparison.run(
                 workload(options), Path.of(System.getProperty("java.io.tmpdir")), JvmComparison.STEP_TIMEOUT);
-        return new JarFindings(comparison.difference(), comparison.warnings());
+        warnings.addAll(comparison.warnings());
+        return new JarFindings(comparison.difference(), warnings);
     }
 
     /** Returns a workload that starts from an empty state, and activates the versions one at a time. */

@@ -180,7 +180,9 @@ class TryCommandTest {
         JsonNode service = report.at("/services/0");
         assertThat(service.path("name").asText() + service.path("version")).isEqualTo("notes2");
         assertThat(service.path("deterministic").asBoolean()).isTrue();
-        assertThat(report.required("warnings").toString()).doesNotContain("JVM");
+        assertThat(report.required("warnings").toString())
+                .contains("TrialJars$Converts.migrate(TrialJars.java:", "Converts.migrations changes")
+                .doesNotContain("JVM");
         assertThat(service.at("/queries/sent").asInt()).isEqualTo(100);
         assertThat(service.at("/queries/failed").asInt()).isEqualTo(25);
         assertThat(service.at("/queries/firstFailure").asText()).endsWith("no such note");

@@ -6,6 +6,10 @@ import io.pbft.cli.CommandRun;
 import io.pbft.cli.support.Exit;
 import io.pbft.crypto.Bytes;
 import java.io.IOException;
+import java.io.InputStream;
+import java.nio.file.FileSystem;
+import java.nio.file.FileSystems;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;
@@ -25,6 +29,13 @@ public class SimulatedRolloutTest {
         @Override
         public Optional<Bytes> sampleOperation(long number, RandomGenerator random, List<String> organizations) {
             return Optional.of(TestJars.CALL.concat(Bytes.utf8(organizations.get(1))));
+        }
+    }
+
+    public static final class ReadsTheEnvironment extends TestJars.First {
+        @Override
+        public String name() {
+            return System.getenv().getOrDefault("PBFT_TEST_UNSET_NAME", "echo");
         }
     }
 
@@ -57,6 +68,21 @@ public class SimulatedRolloutTest {
 
         assertThat(run.exit()).as(run.out() + run.err()).isEqualTo(Exit.NEGATIVE_RESULT);
         assertThat(run.out()).contains("has two outcomes");
+    }
+
+    @Test
+    void warningsOfTheScanDoNotFailASimulation() throws IOException {
+        String entry = ReadsTheEnvironment.class.getName().replace('.', '/') + ".class";
+        try (FileSystem jar = FileSystems.newFileSystem(jar(1, ReadsTheEnvironment.class));
+                InputStream code = getClass().getResourceAsStream("/" + entry)) {
+            Files.createDirectories(jar.getPath(entry).getParent());
+            Files.copy(code, jar.getPath(entry));
+        }
+
+        CommandRun run = CommandRun.of("sim", "--service", temp, "--ops", 4);
+
+        assertThat(run.exit()).as(run.out() + run.err()).isZero();
+        assertThat(run.err()).contains("Warning: echo-1.jar: ", "ReadsTheEnvironment.name(", "System.getenv");
     }
 
     @Test
