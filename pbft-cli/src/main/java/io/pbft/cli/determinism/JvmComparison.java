@@ -102,10 +102,12 @@ public record JvmComparison(Optional<String> difference, List<String> warnings) 
             throws IOException, InterruptedException {
         Path observations = Files.createFile(observations(jvm, directory));
         Path log = directory.resolve(jvm.name() + ".log");
-        Process process = new ProcessBuilder(command(jvm, directory))
+        ProcessBuilder builder = new ProcessBuilder(command(jvm, directory))
                 .redirectOutput(ProcessBuilder.Redirect.DISCARD)
-                .redirectError(log.toFile())
-                .start();
+                .redirectError(log.toFile());
+        // These variables would bypass INHERITED_OPTIONS, and the last one would override the differences.
+        builder.environment().keySet().removeAll(List.of("JAVA_TOOL_OPTIONS", "JDK_JAVA_OPTIONS", "_JAVA_OPTIONS"));
+        Process process = builder.start();
         try {
             process.getOutputStream().close();
             for (long size = 0; !process.waitFor(stepTimeout.toMillis(), TimeUnit.MILLISECONDS); ) {

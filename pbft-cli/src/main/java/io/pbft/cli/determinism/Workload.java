@@ -92,7 +92,7 @@ public final class Workload {
                         provider.sampleOperation(number, random, organizations));
                 addSample(Keyword.QUERY, "query", prefix, provider.sampleQuery(number, random, organizations));
             }
-        } catch (RuntimeException | LinkageError | AssertionError e) {
+        } catch (Exception | Error e) {
             warnings.add("the comparison of JVMs lacks samples, because the provider threw " + e);
         }
     }

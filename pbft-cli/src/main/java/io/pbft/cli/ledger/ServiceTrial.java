@@ -80,7 +80,7 @@ final class ServiceTrial {
                 .put("version", version);
     }
 
-    void run(long pauseMillisMax, boolean comparesJvms) throws InterruptedException {
+    void run(long pauseMillisMax) throws InterruptedException {
         report.line("service", build.name() + ", version " + version);
         try {
             Run first = activateAndQuery();
@@ -88,7 +88,7 @@ final class ServiceTrial {
                 Run second = activateAndQuery();
                 // In the second run the service's code is as cold as on a replica, and the code of pbft is warm.
                 reportPause(second.pause(), pauseMillisMax);
-                if (reportDeterminism(first.replicatedEffects().equals(second.replicatedEffects())) && comparesJvms) {
+                if (reportDeterminism(first.replicatedEffects().equals(second.replicatedEffects()))) {
                     compareJvms(first);
                 }
                 reportQueries(first.answers());

@@ -91,10 +91,6 @@ public final class TryCommand implements Callable<Integer> {
     @Option(names = "--json", description = "Print the report as JSON.")
     private boolean json;
 
-    /** For tests of the other checks, because two more JVMs take several seconds. */
-    @Option(names = "--skip-jvm-comparison", hidden = true, description = "Run the jar only in this JVM.")
-    private boolean skipsJvms;
-
     @Mixin
     private JournalOptions journal;
 
@@ -140,7 +136,7 @@ public final class TryCommand implements Callable<Integer> {
     private void tryServices(CandidateJar jar, ClusterConfig cluster, Path state) throws InterruptedException {
         for (ServiceBuild build : jar.builds()) {
             new ServiceTrial(jar, build, cluster, state, report)
-                    .run(pauseMillisMax.orElse(cluster.parameters().requestTimeoutMillis()), !skipsJvms);
+                    .run(pauseMillisMax.orElse(cluster.parameters().requestTimeoutMillis()));
         }
     }
 

@@ -143,6 +143,9 @@ public final class SimCommand implements Callable<Integer> {
         PrintWriter out = spec.commandLine().getOut();
         if (options.output().json()) {
             ObjectNode json = findings.addTo(toJson(result));
+            if (!findings.passed()) {
+                json.put("verdict", SimResult.Verdict.SAFETY.label());
+            }
             smallest.ifPresent(found -> {
                 ObjectNode minimized = json.putObject("minimized");
                 minimized.put("runs", found.runCount());

@@ -193,6 +193,19 @@ public class JvmComparisonTest {
     }
 
     @Test
+    void unimplementedSamplesAreAWarning() {
+        Workload workload = new Workload(Digest.ZERO, List.of(), List.of(), List.of(), List.of());
+        Probe unfinished = new Probe() {
+            @Override
+            public Optional<Bytes> sampleOperation(long number, RandomGenerator random) {
+                throw new Error("not implemented");
+            }
+        };
+        workload.addSamples(unfinished, 0, 1);
+        assertThat(workload.warnings).singleElement().asString().contains("not implemented");
+    }
+
+    @Test
     void endlessOperationEndsTheComparison() throws Exception {
         JvmComparison comparison = compare(Duration.ofSeconds(1), "loop");
         assertThat(comparison.difference()).isEmpty();
@@ -202,27 +215,26 @@ public class JvmComparisonTest {
     @Test
     void simulationFailsForASetInALaterPinnedJar() throws IOException {
         CommandRun run = CommandRun.of(
-                "sim", "--service", pinned(Probe.class, 1), "--service", pinned(StoresAPair.class, 2), "--ops", 4);
-        assertThat(run.exit()).as(run.toString()).isEqualTo(Exit.NEGATIVE_RESULT);
-        assertThat(run.out())
-                .contains("Fault: the operation \"pair\" (step 203)", "\"ab\" under the key \"seen\"", "\"ba\"");
-    }
-
-    @Test
-    void campaignFailsForASetInAJarWithReleases() throws IOException {
-        CommandRun run = CommandRun.of(
                 "sim",
-                "campaign",
                 "--service",
-                jar(StoresAPair.class, ""),
-                "--seeds",
-                "1..1",
-                "--plain",
+                pinned(Probe.class, 1),
+                "--service",
+                pinned(StoresAPair.class, 2),
                 "--ops",
                 4,
                 "--json");
         assertThat(run.exit()).as(run.toString()).isEqualTo(Exit.NEGATIVE_RESULT);
         JsonNode report = Json.parse(run.out());
-        assertThat(report.path("jvmDifference").asText()).startsWith("the operation \"pair\" (step 2)");
+        assertThat(report.path("verdict").asText()).isEqualTo("safety");
+        assertThat(report.path("jvmDifference").asText())
+                .contains("the operation \"pair\" (step 203)", "\"ab\" under the key \"seen\"", "\"ba\"");
+    }
+
+    @Test
+    void campaignFailsForASetInAJarWithReleases() throws IOException {
+        CommandRun run = CommandRun.of(
+                "sim", "campaign", "--service", jar(StoresAPair.class, ""), "--seeds", "1..1", "--plain", "--ops", 4);
+        assertThat(run.exit()).as(run.toString()).isEqualTo(Exit.NEGATIVE_RESULT);
+        assertThat(run.out()).contains("Fault: the operation \"pair\" (step 2)");
     }
 }

@@ -49,8 +49,6 @@ class TryCommandTest {
     private static Path legacy;
     private static Map<Path, Digest> inputs;
 
-    private boolean comparesJvms;
-
     @BeforeAll
     static void runCluster(@TempDir Path directory) throws Exception {
         temp = directory;
@@ -125,14 +123,11 @@ class TryCommandTest {
         assertThat(work).isEmptyDirectory();
     }
 
-    private CommandRun attempt(Path jar, Object... options) {
+    private static CommandRun attempt(Path jar, Object... options) {
         List<Object> words = new ArrayList<>(List.of("service", "try", jar, "--work-dir", work));
         words.addAll(List.of(options));
         if (!words.contains("--max-pause")) {
             words.addAll(List.of("--max-pause", Integer.MAX_VALUE));
-        }
-        if (!comparesJvms) {
-            words.add("--skip-jvm-comparison");
         }
         return CommandRun.of(words.toArray());
     }
@@ -145,11 +140,11 @@ class TryCommandTest {
         return report;
     }
 
-    private JsonNode onBackup(Path jar, String... faults) {
+    private static JsonNode onBackup(Path jar, String... faults) {
         return report(attempt(jar, "--backup", backup, "--service", notes, "--json"), faults);
     }
 
-    private JsonNode onLedger(Path jar, String... faults) {
+    private static JsonNode onLedger(Path jar, String... faults) {
         return report(
                 attempt(
                         jar,
@@ -172,9 +167,7 @@ class TryCommandTest {
     @Test
     void reportsTheSameChangesOfAnUpgradeOnTheBackupAndTheLedger() throws IOException {
         Path jar = version2(TrialJars.Converts.class);
-        comparesJvms = true;
         JsonNode report = onBackup(jar);
-        comparesJvms = false;
         assertThat(report.path("sha256").asText())
                 .isEqualTo(Digest.of(Files.readAllBytes(jar)).toHex());
         JsonNode service = report.at("/services/0");
@@ -250,7 +243,6 @@ class TryCommandTest {
 
     @Test
     void findsTheOrderOfASetInAnOperationAndInAMigration() throws IOException {
-        comparesJvms = true;
         JsonNode report = onBackup(version2(TrialJars.StoresASet.class), "NONDETERMINISTIC");
         assertThat(report.at("/services/0/deterministic").asBoolean(true)).isFalse();
         assertThat(report.at("/faults/0/message").asText())
@@ -298,9 +290,7 @@ class TryCommandTest {
     void worksOnTheFilesOfReleasedClustersInALaterEra(@TempDir Path released) throws IOException {
         ReleasedArchive.unpack("/version-4.zip", released.resolve("charter"));
         Path shop = TrialJars.pinned(temp, TrialJars.Shop.class, "shop", 1);
-        comparesJvms = true;
         CommandRun chartered = attempt(shop, "--backup", released.resolve("charter/cluster.backup"));
-        comparesJvms = false;
         assertThat(chartered.out()).contains("other JVMs   same changes and results");
         assertThat(chartered.out()).as(chartered.toString()).contains("true [acme, birch, cedar, delta]", "passed");
         report(attempt(
