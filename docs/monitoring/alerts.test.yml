@@ -67,6 +67,19 @@ tests:
           - {labels: '{alertname="PbftDiskFull"}', value: 1}
           - {labels: '{alertname="PbftDiskDamaged"}', value: 1}
           - {labels: '{alertname="PbftReplicaLies"}', value: 1}
+  - name: a stuck service is named with its call
+    interval: 15s
+    input_series:
+      - {series: 'pbft_stuck_client{instance="a", service="bank", kind="query", method="Bank.audit"}', values: '7x8'}
+      - {series: 'pbft_stuck_seq{instance="a", service="bank", kind="query", method="Bank.audit"}', values: '12345678x8'}
+    alert_rule_test:
+      - eval_time: 1m
+        alertname: PbftServiceStuck
+        exp_alerts:
+          - exp_labels: {severity: page, instance: a, service: bank, kind: query, method: Bank.audit}
+            exp_annotations:
+              summary: 'a is stuck in Bank.audit of the service "bank", running the query of client 7 at sequence number 12345678.'
+              todo: "Run pbft doctor --dir D on that machine. The replica's log and /status have the stack."
   - name: one missing replica leaves no fault margin
     interval: 15s
     input_series:

@@ -63,6 +63,16 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} reports more than 5 view changes in 10 minutes."
           todo: "Run pbft doctor --dir D and check for overloaded machines or network failures."
+      - alert: PbftServiceStuck
+        expr: max without (alertname, severity) (pbft_stuck_client)
+        for: 15s
+        labels: {severity: page}
+        annotations:
+          summary: >-
+            {{ $labels.instance }} is stuck in {{ $labels.method }} of the service "{{ $labels.service }}", running the
+            {{ $labels.kind }} of client {{ $value | printf "%.0f" }} at sequence number
+            {{ with printf "pbft_stuck_seq{instance=%q}" $labels.instance | query }}{{ . | first | value | printf "%.0f" }}{{ end }}.
+          todo: "Run pbft doctor --dir D on that machine. The replica's log and /status have the stack."
       - alert: PbftStatesDiffer
         expr: max without (alertname, severity) (increase(pbft_events_total{event="STATES_DIFFER"}[15m]) > 0)
         labels: {severity: page}

@@ -25,7 +25,7 @@ import java.util.function.ToDoubleFunction;
  */
 public final class ReplicaMetrics implements MeterBinder, AutoCloseable {
     private static final List<String> STATES =
-            List.of("NORMAL", "NO_QUORUM", "VIEW_CHANGE", "REJOINING", "JOINING", "HALTED", "REMOVED");
+            List.of("NORMAL", "NO_QUORUM", "VIEW_CHANGE", "REJOINING", "JOINING", "HALTED", "REMOVED", "STUCK");
 
     private record RegisteredMeter(MeterRegistry registry, Meter meter) {}
 

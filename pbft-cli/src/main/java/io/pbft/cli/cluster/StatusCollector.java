@@ -19,7 +19,9 @@ import java.nio.file.Files;
 import java.time.Duration;
 import java.util.Comparator;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
+import java.util.TreeMap;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -42,14 +44,30 @@ public final class StatusCollector {
     public static Optional<ClusterHealth> tryCollect(ClusterDirectory folder, ClusterConfig cluster) {
         Optional<ClientKey> client = findClientKey(folder, cluster);
         if (client.isPresent()) {
-            return Optional.of(ClusterHealth.of(-1, cluster, ClusterProbe.queryAll(client.get(), cluster, TIMEOUT)));
+            return Optional.of(probe(folder, cluster, client.get()));
         }
         return cluster.replicas().stream()
                 .flatMap(replica -> queryViaLocalReplica(ReplicaFolder.of(folder.path(), replica.id())).stream())
                 .findFirst()
                 // Last, because replicas that are not prepared for administrators reject this key.
-                .or(() -> findAdminKey(folder, cluster)
-                        .map(key -> ClusterHealth.of(-1, cluster, ClusterProbe.queryAll(key, cluster, TIMEOUT))));
+                .or(() -> findAdminKey(folder, cluster).map(key -> probe(folder, cluster, key)));
+    }
+
+    /** Prefers the local report of a stuck replica, because the service may block the thread that serves its network. */
+    private static ClusterHealth probe(ClusterDirectory folder, ClusterConfig cluster, ClientKey key) {
+        Map<Integer, ProbeResult> results = new TreeMap<>();
+        for (StatusResult local : StatusResult.queryLocal(folder, cluster)) {
+            if (local.status() != null && local.requireStatus().stuck() != null) {
+                queryViaLocalReplica(ReplicaFolder.of(folder.path(), local.id())).stream()
+                        .flatMap(health -> health.replicas().stream())
+                        .filter(seen -> seen.id() == local.id())
+                        .forEach(seen -> results.put(seen.id(), seen));
+            }
+        }
+        if (results.size() < cluster.replicas().size()) {
+            ClusterProbe.queryAll(key, cluster, TIMEOUT).forEach(seen -> results.putIfAbsent(seen.id(), seen));
+        }
+        return ClusterHealth.of(-1, cluster, List.copyOf(results.values()));
     }
 
     public static CliException noQuerySourceError(ClusterDirectory folder) {

@@ -32,7 +32,8 @@ public record StatusResult(int id, @Nullable ReplicaStatus status, String proble
     /** Returns whether the replica works, is still a member and can reach a quorum. */
     public boolean isServing() {
         return isRunning()
-                && !List.of("NO_QUORUM", "REMOVED").contains(requireStatus().state());
+                && !List.of("NO_QUORUM", "REMOVED", "STUCK")
+                        .contains(requireStatus().state());
     }
 
     /** Returns the status. The replica must have responded. */

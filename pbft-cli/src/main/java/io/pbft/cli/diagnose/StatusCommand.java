@@ -16,6 +16,7 @@ import io.pbft.protocol.Quorum;
 import io.pbft.protocol.membership.ServiceReport;
 import io.pbft.replica.LedgerStatus;
 import io.pbft.replica.PlainText;
+import io.pbft.replica.StuckCall;
 import io.pbft.replica.TransferReport;
 import io.pbft.replica.server.ReplicaStatus;
 import java.io.PrintWriter;
@@ -49,6 +50,7 @@ import picocli.CommandLine.Spec;
         })
 public final class StatusCommand implements Callable<Integer> {
     private static final String ROW_FORMAT = "%-8s %-8s %-12s %6s %10s %10s %6s %6s  %-16s %8s  %s";
+    private static final int STACK_FRAMES_MAX = 12;
 
     @Spec
     private CommandSpec spec;
@@ -161,6 +163,9 @@ public final class StatusCommand implements Callable<Integer> {
                     .put("repaired", status.disk().repaired())
                     .put("journalDamages", status.disk().journal().size());
             node.put("halted", status.halted());
+            if (status.stuck() != null) {
+                node.putPOJO("stuck", status.stuck());
+            }
             ServiceListing.addTo(node.putArray("missingJars"), status.services().missingJars());
             LedgerStatus ledger = status.ledger();
             if (ledger != null) {
@@ -267,6 +272,14 @@ public final class StatusCommand implements Callable<Integer> {
             if (status.halted() != null) {
                 out.println("         halted: " + status.halted());
             }
+            printStuckCall(status.stuck(), out);
+        }
+    }
+
+    private static void printStuckCall(@Nullable StuckCall call, PrintWriter out) {
+        if (call != null) {
+            out.println("         stuck: " + call.describe());
+            call.stack().stream().limit(STACK_FRAMES_MAX).forEach(frame -> out.println("           at " + frame));
         }
     }
 

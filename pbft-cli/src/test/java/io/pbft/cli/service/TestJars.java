@@ -41,14 +41,23 @@ public final class TestJars {
                 Files.createDirectories(directory).resolve("echo-" + version + ".jar"), pinnedEntries(version, answer));
     }
 
+    /** Writes a pinned jar with {@link BuggyEcho}. */
+    static Path buggy(Path directory) throws IOException {
+        return write(directory.resolve("buggy.jar"), pinnedEntries(BuggyEcho.class, 1, ""));
+    }
+
     static Map<String, String> pinnedEntries(int version, String answer) throws IOException {
-        try (InputStream code = TestJars.class.getResourceAsStream("PinnedEcho.class")) {
+        return pinnedEntries(PinnedEcho.class, version, answer);
+    }
+
+    private static Map<String, String> pinnedEntries(Class<?> provider, int version, String answer) throws IOException {
+        try (InputStream code = TestJars.class.getResourceAsStream(provider.getSimpleName() + ".class")) {
             return new TreeMap<>(Map.of(
                     JarFile.MANIFEST_NAME,
                     "Pbft-Service: echo\r\nPbft-Service-Version: " + version + "\r\n",
                     PROVIDERS,
-                    "# The provider\r\n" + PinnedEcho.class.getName() + "\r\n",
-                    "io/pbft/cli/service/PinnedEcho.class",
+                    "# The provider\r\n" + provider.getName() + "\r\n",
+                    provider.getName().replace('.', '/') + ".class",
                     new String(code.readAllBytes(), StandardCharsets.ISO_8859_1),
                     "answer",
                     answer));

@@ -324,7 +324,10 @@ public final class ReplicaServer implements AutoCloseable {
         return currentServer.listenAddress();
     }
 
-    /** Shuts the replica down gracefully. All its promises are durable when this method returns. Idempotent. */
+    /**
+     * Shuts the replica down gracefully. All its promises are durable when this method returns. If a service is stuck, the
+     * replica stops voting, but keeps its data directory and its port open until that call returns. Idempotent.
+     */
     @Override
     public void close() {
         adminEndpoint.close();

@@ -8,6 +8,7 @@ import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import io.pbft.protocol.membership.ServiceReport;
 import io.pbft.replica.LedgerStatus;
+import io.pbft.replica.StuckCall;
 import io.pbft.replica.TransferReport;
 import io.pbft.replica.core.Concern;
 import java.util.List;
@@ -20,8 +21,8 @@ import org.jspecify.annotations.Nullable;
  *
  * @param role "primary" or "backup" in the replica's current view, or "learner" if the replica is joining the cluster
  *     and is not a voting member yet
- * @param state "NORMAL", "NO_QUORUM", "VIEW_CHANGE", "REJOINING", "JOINING", "REMOVED" or "HALTED". NO_QUORUM replaces
- *     NORMAL while the replica is connected to too few peers to form a quorum. A learner reports JOINING
+ * @param state "NORMAL", "NO_QUORUM", "VIEW_CHANGE", "REJOINING", "JOINING", "REMOVED", "STUCK" or "HALTED". NO_QUORUM
+ *     replaces NORMAL while the replica is connected to too few peers to form a quorum. A learner reports JOINING
  * @param stateRoot the root digest of the state, in hexadecimal
  * @param logSlots the count of sequence numbers in the window for which the replica has messages
  * @param queued the number of pending requests
@@ -37,6 +38,7 @@ import org.jspecify.annotations.Nullable;
  * @param era the era of {@code view}, which increases with every reconfiguration
  * @param ledger the status of the replica's ledger, or null if the cluster has none
  * @param services the active version of each service, and the pinned jars that the replica holds
+ * @param stuck the service call that blocks the replica while its state is STUCK, and otherwise null
  */
 @JsonIgnoreProperties(ignoreUnknown = true)
 public record ReplicaStatus(
@@ -64,7 +66,8 @@ public record ReplicaStatus(
         List<Concern> concerns,
         long era,
         @JsonInclude(JsonInclude.Include.NON_NULL) @Nullable LedgerStatus ledger,
-        ServiceReport services) {
+        ServiceReport services,
+        @JsonInclude(JsonInclude.Include.NON_NULL) @Nullable StuckCall stuck) {
     private static final ObjectMapper JSON =
             new ObjectMapper().enable(DeserializationFeature.READ_UNKNOWN_ENUM_VALUES_AS_NULL);
 
@@ -103,6 +106,62 @@ public record ReplicaStatus(
         } catch (JsonProcessingException e) {
             throw new IllegalArgumentException("this is not the status of a replica: " + e.getOriginalMessage(), e);
         }
+    }
+
+    /** Creates the status of a replica that is not stuck. */
+    public ReplicaStatus(
+            int id,
+            long pid,
+            String role,
+            String state,
+            long view,
+            long lastExecuted,
+            long stableCheckpoint,
+            String stateRoot,
+            long executedOperations,
+            int logSlots,
+            int queued,
+            long viewChanges,
+            List<Integer> connectedReplicas,
+            long uptimeMillis,
+            Map<String, Long> ignored,
+            Map<String, Map<String, Long>> refused,
+            Map<String, Long> events,
+            DiskStatus disk,
+            @Nullable TransferReport transfer,
+            Map<Integer, List<String>> otherConfigurations,
+            @Nullable String halted,
+            List<Concern> concerns,
+            long era,
+            @Nullable LedgerStatus ledger,
+            ServiceReport services) {
+        this(
+                id,
+                pid,
+                role,
+                state,
+                view,
+                lastExecuted,
+                stableCheckpoint,
+                stateRoot,
+                executedOperations,
+                logSlots,
+                queued,
+                viewChanges,
+                connectedReplicas,
+                uptimeMillis,
+                ignored,
+                refused,
+                events,
+                disk,
+                transfer,
+                otherConfigurations,
+                halted,
+                concerns,
+                era,
+                ledger,
+                services,
+                null);
     }
 
     /** Creates the status of a replica that reports no services. */

@@ -7,6 +7,7 @@ import io.pbft.crypto.Bytes;
 import io.pbft.protocol.Limits;
 import io.pbft.protocol.service.Timer;
 import io.pbft.protocol.service.Timer.Standing;
+import io.pbft.replica.CallTracker;
 import io.pbft.replica.FailureText;
 import io.pbft.replica.Operation;
 import io.pbft.replica.StateMachine;
@@ -103,7 +104,9 @@ public final class Timers implements StateMachine {
                 .withResultBytesMax(Limits.RESULT_BYTES_MAX);
         try {
             // An error that escaped would restore the timer, which would then fail every later operation.
-            JarCode.runNested(() -> state.sizeLimit().enforce(() -> dispatchOperation(scheduled, attempt)));
+            JarCode.runNested(() -> state.sizeLimit()
+                    .enforce(() -> CallTracker.ofThisThread()
+                            .runNested(now, scheduled, true, () -> dispatchOperation(scheduled, attempt))));
         } catch (Exception e) {
             attempt.rollBack();
             new TimerTable(state).recordFailure(due, FailureText.describe(e));

@@ -19,8 +19,15 @@ import java.util.concurrent.ConcurrentHashMap;
 
 /** Registers cluster-level metrics such as peer connectivity, readiness and clock offsets. Thread-safe. */
 final class ClusterMetrics {
-    private static final List<String> STATES =
-            List.of("NORMAL", Readiness.NO_QUORUM, "VIEW_CHANGE", "REJOINING", "JOINING", "HALTED", Readiness.REMOVED);
+    private static final List<String> STATES = List.of(
+            "NORMAL",
+            Readiness.NO_QUORUM,
+            "VIEW_CHANGE",
+            "REJOINING",
+            "JOINING",
+            "HALTED",
+            Readiness.REMOVED,
+            Readiness.STUCK);
 
     private final MeterRegistry registry;
 

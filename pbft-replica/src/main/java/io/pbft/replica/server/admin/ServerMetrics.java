@@ -3,6 +3,8 @@ package io.pbft.replica.server.admin;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.micrometer.core.instrument.FunctionCounter;
 import io.micrometer.core.instrument.Gauge;
+import io.micrometer.core.instrument.MultiGauge;
+import io.micrometer.core.instrument.Tags;
 import io.micrometer.core.instrument.binder.jvm.JvmGcMetrics;
 import io.micrometer.core.instrument.binder.jvm.JvmMemoryMetrics;
 import io.micrometer.prometheusmetrics.PrometheusConfig;
@@ -15,6 +17,7 @@ import io.pbft.protocol.Era;
 import io.pbft.protocol.Rejection;
 import io.pbft.protocol.message.Message;
 import io.pbft.replica.LedgerStatus;
+import io.pbft.replica.StuckCall;
 import io.pbft.replica.TransferReport;
 import io.pbft.replica.core.CoreEvent;
 import io.pbft.replica.core.ReplicaReport;
@@ -25,11 +28,12 @@ import io.pbft.replica.server.net.MessageCounters;
 import io.pbft.replica.server.status.ClusterMonitor;
 import io.pbft.transport.Incident;
 import io.pbft.transport.TransportStats;
+import java.util.List;
 import java.util.Optional;
+import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.function.Supplier;
 import java.util.function.ToDoubleFunction;
 import java.util.function.ToLongFunction;
-import org.jspecify.annotations.Nullable;
 
 /** Exposes a replica's reports and counters as Prometheus metrics. Thread-safe. */
 public final class ServerMetrics implements AutoCloseable {
@@ -47,7 +51,7 @@ public final class ServerMetrics implements AutoCloseable {
     private final Supplier<DiskStatus> diskStatus;
     private final AgreementTimer agreementTimer = new AgreementTimer(registry);
     private final StageTimer stageTimer = new StageTimer(System::nanoTime);
-    private volatile @Nullable ClusterMetrics clusterMetrics;
+    private final List<Runnable> beforeScrape = new CopyOnWriteArrayList<>();
 
     public ServerMetrics(
             Supplier<ReplicaReport> report,
@@ -178,7 +182,26 @@ public final class ServerMetrics implements AutoCloseable {
 
     /** Registers the cluster-level metrics from {@code watch}. */
     public void registerClusterMetrics(ClusterConfig config, int self, ClusterMonitor watch) {
-        clusterMetrics = new ClusterMetrics(registry, config, self, watch);
+        beforeScrape.add(new ClusterMetrics(registry, config, self, watch)::registerIgnoreCounters);
+    }
+
+    /** Registers gauges that have one series while a call is stuck. The client is a value, so that labels stay bounded. */
+    public void registerStuckMetrics(Supplier<Optional<StuckCall>> stuck) {
+        registerStuckGauge("pbft.stuck.seconds", "Time for which the stuck call has run", stuck, StuckCall::seconds);
+        registerStuckGauge("pbft.stuck.client", "ID of the stuck call's client", stuck, StuckCall::client);
+        registerStuckGauge("pbft.stuck.seq", "Sequence number of the stuck call", stuck, StuckCall::seq);
+    }
+
+    private void registerStuckGauge(
+            String name, String description, Supplier<Optional<StuckCall>> stuck, ToLongFunction<StuckCall> value) {
+        MultiGauge gauge = MultiGauge.builder(name).description(description).register(registry);
+        beforeScrape.add(() -> gauge.register(
+                stuck.get().stream()
+                        .<MultiGauge.Row<?>>map(call -> MultiGauge.Row.of(
+                                Tags.of("service", call.service(), "kind", call.kind(), "method", call.method()),
+                                value.applyAsLong(call)))
+                        .toList(),
+                true));
     }
 
     /** Records that a message was sent at {@code nanos}. */
@@ -199,10 +222,7 @@ public final class ServerMetrics implements AutoCloseable {
 
     /** Returns all metrics in the Prometheus text format. */
     public String scrape() {
-        ClusterMetrics others = clusterMetrics;
-        if (others != null) {
-            others.registerIgnoreCounters();
-        }
+        beforeScrape.forEach(Runnable::run);
         return registry.scrape();
     }
 

@@ -1,5 +1,7 @@
 package io.pbft.replica.server.doctor;
 
+import io.pbft.protocol.Quorum;
+import io.pbft.replica.StuckCall;
 import io.pbft.replica.server.doctor.Finding.Kind;
 import io.pbft.replica.server.status.ProbeResult;
 import java.util.ArrayList;
@@ -7,6 +9,7 @@ import java.util.Collections;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.TreeSet;
@@ -14,6 +17,12 @@ import java.util.stream.Collectors;
 
 /** Produces findings for replicas that are unreachable, halted or disconnected from each other. Not thread-safe. */
 final class AvailabilityChecks {
+    /** A replica with a single thread cannot report over the network that it is stuck. */
+    static final String STUCK_HINT = "On one or two CPUs, a stuck service also blocks the replica's network."
+            + " To detect that, run pbft doctor on the replica's machine.";
+
+    private static final int STACK_FRAMES_MAX = 12;
+
     private final List<Finding> findings = new ArrayList<>();
 
     private AvailabilityChecks() {}
@@ -23,6 +32,26 @@ final class AvailabilityChecks {
         AvailabilityChecks absences = new AvailabilityChecks();
         seen.forEach(absences::checkReplica);
         return absences.findings;
+    }
+
+    /** Returns findings for the replicas that are stuck in a service. They block the cluster if no quorum remains. */
+    static List<Finding> checkStuckServices(Quorum quorum, List<ProbeResult> all) {
+        List<ProbeResult> stuck = all.stream().filter(ProbeResult::reportsStuck).toList();
+        boolean blocks = quorum.replicas() - stuck.size() < quorum.quorum();
+        return stuck.stream().map(seen -> stuckFinding(seen, blocks)).toList();
+    }
+
+    private static Finding stuckFinding(ProbeResult seen, boolean blocks) {
+        StuckCall call = Objects.requireNonNull(Diagnosis.status(seen).stuck());
+        return new Finding(
+                blocks,
+                Kind.SERVICE_STUCK.summary(seen.id()),
+                "It reports that " + call.describe() + ". Stack: "
+                        + call.stack().stream().limit(STACK_FRAMES_MAX).collect(Collectors.joining(" < ")),
+                "If the call is only slow, wait. Otherwise stop that client, keep the data directories, and give the"
+                        + " stack to the service's developers. A restart executes an ordered call again, and clients"
+                        + " resend an unanswered query as an ordered call. See SERVICE_STUCK in the troubleshooting"
+                        + " guide.");
     }
 
     /** Returns findings for missing connections between running replicas. */
@@ -41,7 +70,7 @@ final class AvailabilityChecks {
             addFinding(
                     Kind.STATUS_UNAVAILABLE.summary(seen.id()),
                     "Probed at " + seen.address() + ": " + seen.problem() + ".",
-                    "If it runs version 0.1.0, upgrade it; otherwise check its load and retry.");
+                    "If it runs version 0.1.0, upgrade it; otherwise check its load and retry. " + STUCK_HINT);
         } else if (seen.news() == null) {
             addFinding(
                     Kind.REPLICA_UNREACHABLE.summary(seen.id()),
@@ -60,7 +89,7 @@ final class AvailabilityChecks {
         return switch (seen.problem()) {
             case ProbeResult.UNRESPONSIVE ->
                 "On its machine, find the process on that port (ss -ltnp). If it is paused, resume it"
-                        + " with kill -CONT PID. Otherwise give it more memory or CPU.";
+                        + " with kill -CONT PID. Otherwise give it more memory or CPU. " + STUCK_HINT;
             case ProbeResult.CONNECT_TIMED_OUT ->
                 "Start its machine, or allow connections to " + seen.address()
                         + " in the firewall. The replica itself may be healthy.";

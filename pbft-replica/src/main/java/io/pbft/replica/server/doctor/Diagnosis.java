@@ -54,8 +54,10 @@ public final class Diagnosis {
         this.primaryChangesMax =
                 PRIMARY_CHANGES_THRESHOLD + (cluster.parameters().hasPreferredPrimary() ? quorum.replicas() : 0);
         this.probes = probes;
-        this.runningReplicas =
-                probes.stream().filter(ProbeResult::reportsRunning).toList();
+        // The rest of a stuck replica's status is out of date.
+        this.runningReplicas = probes.stream()
+                .filter(seen -> seen.reportsRunning() && !seen.reportsStuck())
+                .toList();
     }
 
     /** Returns the findings, with blocking ones first. The list is empty if the cluster is healthy. */
@@ -65,6 +67,7 @@ public final class Diagnosis {
             diagnosis.reportTimeouts();
             return List.copyOf(diagnosis.findings);
         }
+        diagnosis.findings.addAll(AvailabilityChecks.checkStuckServices(cluster.quorum(), all));
         diagnosis.checkQuorum();
         diagnosis.findings.addAll(AvailabilityChecks.checkReplicas(all));
         diagnosis.findings.addAll(AvailabilityChecks.checkConnections(diagnosis.runningReplicas));
@@ -136,7 +139,9 @@ public final class Diagnosis {
                 "The machines of "
                         + probes.stream().filter(Diagnosis::isUnresponsive).count()
                         + " replicas accept connections, but no handshake completed in time.",
-                "Retry, possibly from another machine. Check the load on this machine with: uptime");
+                AvailabilityChecks.STUCK_HINT
+                        + " Otherwise retry, possibly from another machine."
+                        + " Check the load on this machine with: uptime");
         findings.addAll(AvailabilityChecks.checkReplicas(
                 probes.stream().filter(seen -> !isUnresponsive(seen)).toList()));
     }

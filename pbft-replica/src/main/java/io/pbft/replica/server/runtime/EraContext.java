@@ -11,6 +11,7 @@ import io.pbft.replica.server.net.Inbox;
 import io.pbft.replica.server.net.MessageCounters;
 import io.pbft.replica.server.status.LocalStatus;
 import io.pbft.replica.server.status.ServiceReporter;
+import io.pbft.replica.server.status.ServiceWatchdog;
 import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.ConcurrentHashMap;
@@ -35,6 +36,7 @@ final class EraContext {
 
     final LocalStatus localStatus;
     final ServiceReporter services;
+    final ServiceWatchdog watchdog;
 
     /** The ledger, if this era has one. It is set before the network and the core start. */
     volatile Optional<VoterLedger> ledger = Optional.empty();
@@ -56,6 +58,7 @@ final class EraContext {
         this.services = services;
         this.driver = driver;
         this.resources = new OpenResources(id);
+        this.watchdog = resources.add(new ServiceWatchdog(id));
         this.localStatus = new LocalStatus(id, cluster, counters, connectedMembers);
     }
 

@@ -13,6 +13,7 @@ import io.pbft.replica.core.Recovered;
 import io.pbft.replica.core.engine.Learner;
 import io.pbft.replica.core.engine.Replica;
 import io.pbft.replica.server.Corruption;
+import io.pbft.replica.server.ReplicaServer;
 import io.pbft.replica.server.disk.LostVoteDetector;
 import io.pbft.replica.server.disk.Storage;
 import io.pbft.replica.server.net.Admission;
@@ -21,10 +22,14 @@ import io.pbft.transport.Transport;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.Consumer;
 import java.util.function.Supplier;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /** Assembles the core and its driver for one era, and runs them on the core's thread. Thread-safe. */
 final class EraCore {
+    private static final Logger LOG = LoggerFactory.getLogger(ReplicaServer.class);
     private static final long CLOSE_MILLIS_MAX = 10_000;
+    private static final long CLOSE_POLL_MILLIS = 250;
 
     private final EraContext context;
     private final TransportOutbox outbox;
@@ -125,6 +130,7 @@ final class EraCore {
             public boolean runPass(boolean mayWait) {
                 if (!begun) {
                     begun = true;
+                    runOrHalt(context.watchdog::watchThisThread);
                     runOrHalt(EraCore.this::sendInitialInputs);
                 }
                 runOrHalt(mayWait ? loop::waitAndRunPass : loop::runPass);
@@ -179,20 +185,49 @@ final class EraCore {
         thread.start();
     }
 
-    /** Stops the core's thread, and returns whether its last pass ended in time. */
+    /** Stops the core's thread, and returns whether its last pass ended in time. It does not wait for a stuck service. */
     boolean stopCoreThread() {
-        return thread.stop(CLOSE_MILLIS_MAX);
+        for (long waited = 0; waited < CLOSE_MILLIS_MAX; waited += CLOSE_POLL_MILLIS) {
+            if (thread.stop(CLOSE_POLL_MILLIS)) {
+                return true;
+            }
+            if (context.watchdog.stuckCall().isPresent()) {
+                break;
+            }
+        }
+        return false;
     }
 
-    /** Stops sending and executing. Returns false, without any effect, if it was called before. */
-    boolean shutDown() {
+    /**
+     * Stops sending and executing, and runs {@code closeResources} once the core's thread has ended its last pass. A service
+     * that is still running may be reading the state's memory map, so the storage must stay open until it returns. If the
+     * process exits first, the disk is as it would be after a crash. Idempotent.
+     */
+    void shutDown(Runnable closeResources) {
         if (!closing.compareAndSet(false, true)) {
-            return false;
+            return;
         }
         outbox.stop();
-        if (stopCoreThread()) {
+        Runnable finish = () -> {
             runOrHalt(driver::releaseReservation);
+            closeResources.run();
+        };
+        if (stopCoreThread()) {
+            finish.run();
+            return;
         }
-        return true;
+        LOG.warn(
+                "replica {} has stopped sending, but its core is still running. Its files and ports stay open until the"
+                        + " running call returns or the process exits",
+                context.id);
+        Thread closer = new Thread(
+                () -> {
+                    if (thread.stop(Long.MAX_VALUE)) {
+                        finish.run();
+                    }
+                },
+                context.threadNamePrefix() + "-close");
+        closer.setDaemon(true);
+        closer.start();
     }
 }

@@ -63,6 +63,7 @@ final class EraMonitoring {
     void start(Admission admission, InetSocketAddress listenAddress) {
         metrics.register(admission, context.inbox, context.driver()::settings);
         metrics.registerClusterMetrics(context.cluster, context.id, clusterMonitor);
+        metrics.registerStuckMetrics(context.watchdog::stuckCall);
         context.ledger.ifPresent(ledger -> metrics.registerLedgerMetrics(ledger::status));
         clusterMonitor.start(listenAddress);
     }
@@ -88,7 +89,8 @@ final class EraMonitoring {
                 peerConfigs.differences(),
                 context.ledger.map(VoterLedger::status),
                 context.services.report(
-                        context.driver().jars(), context.driver().featureLevel()));
+                        context.driver().jars(), context.driver().featureLevel()),
+                context.watchdog.stuckCall());
     }
 
     /** A replica that lost its journal has no bound until it has rejoined. Its stable checkpoint then covers the lost COMMITs. */

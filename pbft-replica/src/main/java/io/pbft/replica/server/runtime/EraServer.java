@@ -301,9 +301,9 @@ public final class EraServer implements AutoCloseable {
     /** Shuts the server down gracefully. All its promises are durable when this method returns. Idempotent. */
     @Override
     public void close() {
-        if (core.shutDown()) {
+        core.shutDown(() -> {
             context.resources.closeAll();
             LOG.info("replica {} is closed", context.id);
-        }
+        });
     }
 }

@@ -4,6 +4,7 @@ import io.pbft.protocol.ClusterConfig;
 import io.pbft.protocol.Era;
 import io.pbft.protocol.membership.ServiceReport;
 import io.pbft.replica.LedgerStatus;
+import io.pbft.replica.StuckCall;
 import io.pbft.replica.TransferReport;
 import io.pbft.replica.core.CoreEvent;
 import io.pbft.replica.core.ReplicaReport;
@@ -52,13 +53,14 @@ public final class LocalStatus {
             DiskStatus disk,
             Map<Integer, List<String>> otherConfigurations,
             Optional<LedgerStatus> ledger,
-            ServiceReport services) {
+            ServiceReport services,
+            Optional<StuckCall> stuck) {
         Throwable cause = haltCause;
         return new ReplicaStatus(
                 id,
                 ProcessHandle.current().pid(),
                 role(report),
-                cause == null ? state(report) : "HALTED",
+                cause != null ? "HALTED" : stuck.isPresent() ? Readiness.STUCK : state(report),
                 Era.within(report.view()),
                 report.lastExecuted(),
                 report.stableCheckpoint(),
@@ -79,7 +81,8 @@ public final class LocalStatus {
                 report.concerns(),
                 cluster.era().number(),
                 ledger.orElse(null),
-                services);
+                services,
+                stuck.orElse(null));
     }
 
     private String role(ReplicaReport report) {

@@ -80,6 +80,11 @@ public record ProbeResult(
         return news != null && news.status().era() > era;
     }
 
+    /** Returns whether the replica responded and is stuck in a service. */
+    public boolean reportsStuck() {
+        return news != null && news.status().stuck() != null;
+    }
+
     /** Returns whether the replica responded and has not halted. */
     public boolean reportsRunning() {
         return news != null && news.status().halted() == null;

@@ -14,6 +14,9 @@ public final class Readiness {
     /** The state of a replica that a reconfiguration removed from the cluster. */
     public static final String REMOVED = "REMOVED";
 
+    /** The state of a replica whose service has not returned from a call for several seconds. */
+    public static final String STUCK = "STUCK";
+
     private Readiness() {}
 
     /** Returns whether this replica and {@code connected} peers form a quorum. */
@@ -50,6 +53,9 @@ public final class Readiness {
         int connected = local.connectedReplicas().size();
         if (local.halted() != null) {
             return "it halted: " + local.halted();
+        }
+        if (local.stuck() != null) {
+            return "it is stuck: " + local.stuck().describe();
         }
         if (local.state().equals(REMOVED)) {
             return "it was removed from the cluster";

@@ -101,7 +101,7 @@ class DiagnosisTest {
         seen.set(3, ProbeResult.unreachable(3, "host3", ProbeResult.CONNECTION_REFUSED));
         assertThat(said())
                 .containsExactly(
-                        "All probes timed out, possibly because this machine is overloaded.",
+                        "All probes timed out. A service may be stuck, or this machine may be overloaded.",
                         "Replica 3 is unreachable.");
         assertThat(Diagnosis.headline(cluster, seen)).startsWith("It is unknown");
     }

@@ -232,6 +232,7 @@ class FindingTest {
                     case REPLICA_UNREACHABLE -> after(() -> away(3), 3);
                     case STATUS_UNAVAILABLE -> after(() -> seen.set(3, ProbeResult.silent(3, "host3")), 3);
                     case REPLICA_HALTED -> after(() -> says(3, "'state':'HALTED','halted':'its disk failed'"), 3);
+                    case SERVICE_STUCK -> after(() -> says(3, "'state':'STUCK','stuck':{'service':'bank'}"), 3);
                     case PEERS_UNREACHABLE ->
                         after(() -> says(3, "'state':'NORMAL','connectedReplicas':[0]"), 3, List.of(1, 2));
                     case REPLICA_LAGGING ->

@@ -1,0 +1,43 @@
+package io.pbft.cli.service;
+
+import io.pbft.checkpoint.State;
+import io.pbft.checkpoint.StateView;
+import io.pbft.crypto.Bytes;
+import io.pbft.replica.Operation;
+import io.pbft.replica.StateMachine;
+import io.pbft.replica.service.ServiceProvider;
+import java.util.UUID;
+import java.util.concurrent.locks.LockSupport;
+
+/** The only class of the jar from {@link TestJars#buggy}. It has an endless loop and a non-deterministic operation. */
+public final class BuggyEcho implements ServiceProvider, StateMachine {
+    /** The system property that ends the loop. */
+    static final String RELEASED = "pbft.test.released";
+
+    @Override
+    public String name() {
+        return "echo";
+    }
+
+    @Override
+    public StateMachine create() {
+        return this;
+    }
+
+    @Override
+    public Bytes apply(Operation operation, State state) {
+        if (operation.payload().toUtf8().equals("differ")) {
+            state.put(Bytes.utf8("order"), Bytes.utf8(UUID.randomUUID().toString()));
+        }
+        return query(operation, state);
+    }
+
+    @Override
+    public Bytes query(Operation operation, StateView state) {
+        while (operation.payload().toUtf8().startsWith("loop") && !Boolean.getBoolean(RELEASED)) {
+            var unused = state.scan(Bytes.EMPTY, Bytes.EMPTY, 1);
+            LockSupport.parkNanos(10_000_000);
+        }
+        return Bytes.utf8("ok");
+    }
+}

@@ -1,0 +1,89 @@
+package io.pbft.replica;
+
+import io.pbft.crypto.Bytes;
+import io.pbft.protocol.service.Service;
+import java.util.concurrent.atomic.AtomicReference;
+import java.util.function.Supplier;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Internal. Publishes the service call that a thread is running, so that a different thread can report a call that does
+ * not return. It reads no clock, takes no lock and never affects a result.
+ */
+public final class CallTracker {
+    private static final ThreadLocal<CallTracker> OF_THREAD = ThreadLocal.withInitial(CallTracker::new);
+
+    private final AtomicReference<@Nullable Call> current = new AtomicReference<>();
+    private long callCount;
+
+    /** The reason for a call. */
+    public enum Kind {
+        OPERATION,
+        QUERY,
+        TIMER,
+        MIGRATION
+    }
+
+    /**
+     * A running call.
+     *
+     * @param number identifies the outermost call, which its timers and bundled operations share
+     * @param target the name of the service in a migration, and otherwise the payload that starts with its prefix
+     */
+    public record Call(long number, Kind kind, int client, long seq, Bytes payload, Bytes target) {
+        /** Returns the name of the service, which is empty for the unnamed service. */
+        public String service() {
+            if (kind == Kind.MIGRATION) {
+                return target.toUtf8();
+            }
+            int end = target.size() - Service.withoutPrefix(target).size();
+            return end == 0 ? "" : target.view(2, end).toUtf8();
+        }
+    }
+
+    private CallTracker() {}
+
+    public static CallTracker ofThisThread() {
+        return OF_THREAD.get();
+    }
+
+    /** Returns the running call, or null if there is none. Only this method is thread-safe. */
+    public @Nullable Call current() {
+        return current.getOpaque();
+    }
+
+    void begin(Kind kind, int client, long seq, Bytes payload) {
+        current.setOpaque(new Call(++callCount, kind, client, seq, payload, payload));
+    }
+
+    /** Marks the running call as the migration of a service. */
+    void beginMigration(String service) {
+        Call call = current.getPlain();
+        if (call != null) {
+            current.setOpaque(
+                    new Call(call.number, Kind.MIGRATION, call.client, call.seq, call.payload, Bytes.utf8(service)));
+        }
+    }
+
+    void end() {
+        current.setOpaque(null);
+    }
+
+    /** Runs the code of {@code part}, which a layer has derived from {@code enclosing}. */
+    public <T> T runNested(Operation enclosing, Operation part, boolean isTimer, Supplier<T> code) {
+        Call outer = current.getPlain();
+        if (outer == null || outer.kind == Kind.MIGRATION) {
+            return code.get();
+        }
+        Bytes payload = part.payloadView();
+        // A layer inside a named service sees the payload without the prefix, and its parts stay in that service.
+        Bytes target = enclosing.payloadView().size() < outer.payload.size() ? outer.target : payload;
+        current.setOpaque(
+                new Call(outer.number, isTimer ? Kind.TIMER : outer.kind, part.client(), outer.seq, payload, target));
+        try {
+            return code.get();
+        } finally {
+            current.setOpaque(outer);
+        }
+    }
+}
