@@ -43,7 +43,7 @@ public final class ReplayDriver {
     private int checkpointsInFlight;
 
     /** The facts about one outcome that the ledger does not record. */
-    public record Details(Bytes result, Optional<Registration> caller, List<StateWrite> writes) {}
+    public record Details(int client, Bytes result, Optional<Registration> caller, List<StateWrite> writes) {}
 
     private boolean tracksDetails;
     private final Map<Integer, List<StateWrite>> writesByCall = new HashMap<>();
@@ -112,6 +112,7 @@ public final class ReplayDriver {
                 case SESSION_EXPIRED, SESSION_IN_FUTURE, OUT_OF_WINDOW -> false;
             };
             details.add(new Details(
+                    reply.client(),
                     reply.result(),
                     Optional.ofNullable(callers.get(reply.client())),
                     wasRun ? writesByCall.getOrDefault(call++, List.of()) : List.of()));

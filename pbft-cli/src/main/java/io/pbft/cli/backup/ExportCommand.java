@@ -1,10 +1,12 @@
 package io.pbft.cli.backup;
 
+import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.pbft.cli.cluster.ClientIdentityOptions;
 import io.pbft.cli.cluster.ClusterDirectory;
 import io.pbft.cli.cluster.KnownEras;
 import io.pbft.cli.kv.KvCommand;
 import io.pbft.cli.support.CliException;
+import io.pbft.cli.support.EntryDigests;
 import io.pbft.cli.support.Exit;
 import io.pbft.cli.support.InputFile;
 import io.pbft.cli.support.Json;
@@ -14,11 +16,15 @@ import io.pbft.client.ClientConfig;
 import io.pbft.client.PbftClient;
 import io.pbft.client.ReadMode;
 import io.pbft.crypto.Bytes;
+import io.pbft.crypto.Digest;
 import io.pbft.crypto.NativeProvider;
 import io.pbft.protocol.kv.KvOperation;
 import io.pbft.protocol.kv.KvResult;
+import io.pbft.replica.ReplayDriver;
+import io.pbft.replica.StateWrite;
 import io.pbft.replica.server.disk.BackupFile;
 import java.io.BufferedInputStream;
+import java.io.DataInputStream;
 import java.io.IOException;
 import java.io.PrintWriter;
 import java.nio.file.Files;
@@ -69,6 +75,12 @@ public final class ExportCommand implements Callable<Integer> {
             description = "Export a backup of this cluster (- for standard input), offline and in no particular order.")
     private Optional<Path> backup = Optional.empty();
 
+    @Option(
+            names = "--changes",
+            description = "Instead of the keys, print digests of the result and the writes of each operation in the"
+                    + " backup's journal, for all services. Compare two runs to find a non-deterministic operation.")
+    private boolean changes;
+
     @Mixin
     private JournalOptions journal;
 
@@ -84,6 +96,9 @@ public final class ExportCommand implements Callable<Integer> {
 
     @Override
     public Integer call() {
+        if (changes && (backup.isEmpty() || !prefix.isEmpty())) {
+            throw CliException.usage("--changes needs --backup, and accepts no PREFIX");
+        }
         NativeProvider.register();
         PrintWriter out = spec.commandLine().getOut();
         Bytes beginning = ArgumentBytes.toBytes(prefix);
@@ -93,7 +108,7 @@ public final class ExportCommand implements Callable<Integer> {
             exportFromCluster(identity.config().withDeadline(PAGE_TIMEOUT), beginning, out);
         }
         requireNoWriteError(out);
-        if (printedCount == 0) {
+        if (printedCount == 0 && !changes) {
             spec.commandLine().getErr().println(KvCommand.noKeysMessage(beginning, Json::quoteForTerminal));
         }
         return Exit.OK;
@@ -109,6 +124,10 @@ public final class ExportCommand implements Callable<Integer> {
             PrintWriter err = spec.commandLine().getErr();
             // The system's temporary directory is the second choice, because it is often small or in memory.
             Path work = Path.of(Files.isWritable(Path.of(".")) ? "." : System.getProperty("java.io.tmpdir"));
+            if (changes) {
+                printChanges(new DataInputStream(in), known, work, out, err);
+                return;
+            }
             new BackupCheck.Reader(Optional.of(known), journal, work, err)
                     .read(in, "exported", entry -> {
                         if (!entry.system() && entry.key().startsWith(beginning)) {
@@ -124,6 +143,32 @@ public final class ExportCommand implements Callable<Integer> {
         } catch (IOException e) {
             throw file.readError(e);
         }
+    }
+
+    private void printChanges(DataInputStream in, KnownEras known, Path work, PrintWriter out, PrintWriter err)
+            throws IOException {
+        BackupFile.Header header = BackupFile.readHeader(in);
+        JournalPlan plan = JournalPlan.verify(header, Optional.of(known), journal);
+        if (plan.executed().isEmpty()) {
+            throw CliException.failed("the backup has no operations after its checkpoint. Back up a stopped replica");
+        }
+        JournalReplay replay = new JournalReplay(plan, journal, err);
+        replay.setBatchListener((seq, outcomes) -> {
+            for (int index = 0; index < outcomes.size(); index++) {
+                ReplayDriver.Details outcome = outcomes.get(index);
+                ObjectNode operation =
+                        Json.object().put("seq", seq).put("index", index).put("client", outcome.client());
+                for (StateWrite write : outcome.writes()) {
+                    Json.print(out, EntryDigests.addTo(operation.deepCopy(), write.key(), write.after()));
+                }
+                Json.print(
+                        out,
+                        operation.put(
+                                "resultDigest", Digest.of(outcome.result()).toHex()));
+            }
+        });
+        replay.run(sink -> BackupFile.readEntries(in, header, (count, bytes) -> {}, sink), work, entry -> {});
+        replay.printWarnings();
     }
 
     private void exportFromCluster(ClientConfig config, Bytes beginning, PrintWriter out) {

@@ -36,6 +36,8 @@ import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.TimeUnit;
+import java.util.function.BiConsumer;
+import org.jspecify.annotations.Nullable;
 
 /** Executes the batches of a {@link JournalPlan} on a temporary copy of the backup's state. Each instance is used once. */
 public final class JournalReplay {
@@ -48,11 +50,17 @@ public final class JournalReplay {
     private final BlockingQueue<Runnable> callbacks = new LinkedBlockingQueue<>();
     private final List<LedgerEntry> entries = new ArrayList<>();
     private final List<OperationFailure> failures = new ArrayList<>();
+    private @Nullable BiConsumer<Long, List<ReplayDriver.Details>> onBatch;
 
     public JournalReplay(JournalPlan plan, JournalOptions options, PrintWriter err) {
         this.plan = plan;
         this.options = options;
         this.err = err;
+    }
+
+    /** Reports the sequence number and the outcomes of each batch. */
+    void setBatchListener(BiConsumer<Long, List<ReplayDriver.Details>> listener) {
+        onBatch = listener;
     }
 
     /**
@@ -104,8 +112,14 @@ public final class JournalReplay {
             ReplayDriver driver = new ReplayDriver(plan.era(), plan.era(), store, machine);
             driver.setFailureListener(failures::add);
             plan.journals().forEach(journal -> requireCode(journal, files, machine, driver));
+            if (onBatch != null) {
+                driver.trackDetails();
+            }
             for (PreparedBatch prepared : plan.executed()) {
                 execute(driver, prepared, work);
+                if (onBatch != null) {
+                    onBatch.accept(prepared.certificate().seq(), driver.details());
+                }
                 awaitCheckpoint(driver, store);
             }
             if (store.durableSeq() < plan.lastSeq()) {

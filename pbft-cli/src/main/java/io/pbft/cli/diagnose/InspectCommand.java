@@ -3,9 +3,11 @@ package io.pbft.cli.diagnose;
 import com.fasterxml.jackson.databind.node.ArrayNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import com.google.errorprone.annotations.FormatMethod;
+import io.pbft.checkpoint.durable.StateSnapshot;
 import io.pbft.cli.cluster.ClusterDirOption;
 import io.pbft.cli.cluster.ClusterDirectory;
 import io.pbft.cli.support.CliException;
+import io.pbft.cli.support.EntryDigests;
 import io.pbft.cli.support.Exit;
 import io.pbft.cli.support.Json;
 import io.pbft.protocol.ClusterConfig;
@@ -17,6 +19,7 @@ import io.pbft.replica.server.disk.DirectoryInspection;
 import java.io.PrintWriter;
 import java.util.List;
 import java.util.Locale;
+import java.util.Optional;
 import java.util.concurrent.Callable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
@@ -46,6 +49,14 @@ public final class InspectCommand implements Callable<Integer> {
     @Option(names = "--json", description = "Print one JSON document.")
     private boolean json;
 
+    @Option(
+            names = "--entries",
+            paramLabel = "SEQ",
+            description =
+                    "Instead, print each key of a checkpoint that the replica signed, with the digest of its value,"
+                            + " as JSON lines. Compare the output of two replicas to find the keys that differ.")
+    private Optional<Long> entriesSeq = Optional.empty();
+
     @Override
     public Integer call() {
         ClusterDirectory clusterDirectory = dir.clusterDirectory();
@@ -60,13 +71,30 @@ public final class InspectCommand implements Callable<Integer> {
         // The journal records no view until the first view change of an era.
         long view = Math.max(found.view(), cluster.era().firstView());
         PrintWriter out = spec.commandLine().getOut();
-        if (json) {
+        if (entriesSeq.isPresent()) {
+            printEntries(out, folder, found, entriesSeq.get());
+        } else if (json) {
             Json.print(out, toJson(folder, found, high, view));
         } else {
             print(out, folder, found, high, view);
         }
         out.flush();
         return found.corruptions().isEmpty() ? Exit.OK : Exit.NEGATIVE_RESULT;
+    }
+
+    /** The tree orders entries by the hashes of their keys, so the order is the same on all replicas. */
+    private void printEntries(PrintWriter out, ReplicaFolder folder, DirectoryInspection found, long seq) {
+        try (StateSnapshot state = found.checkpoints().stream()
+                .filter(signed -> signed.seq() == seq)
+                .findFirst()
+                .flatMap(signed -> StateSnapshot.open(folder.path(), false, seq, signed.state()))
+                .orElseThrow(() -> CliException.failed("replica " + id + " does not have a signed checkpoint " + seq
+                        + ". Run the command without --entries to list the checkpoints that it signed"))) {
+            state.entries().forEachRemaining(entry -> {
+                ObjectNode line = Json.object().put("system", entry.system());
+                Json.print(out, EntryDigests.addTo(line, entry.key(), Optional.of(entry.value())));
+            });
+        }
     }
 
     private static List<Integer> checkpointSigners(DirectoryInspection found) {

@@ -143,6 +143,8 @@ public final class Checkpoints {
             CheckpointCertificate certificate = votes.certificate(checkpoint.seq(), state.quorum.quorum());
             if (certificate != null) {
                 onCertificate(certificate, out);
+            } else {
+                divergenceRecovery.onCheckpointVote(out);
             }
             signBoundaryCheckpoint(out);
         }
@@ -369,10 +371,9 @@ public final class Checkpoints {
         return false;
     }
 
-    /** Returns the replicas that signed a different state than this replica, as long as no state has a quorum. */
+    /** Returns the replicas that signed a different state than this replica, at the first checkpoint without a quorum. */
     public List<Concern> divergenceConcerns() {
-        CheckpointVotes.@Nullable Divergence found =
-                state.statesDiffer() ? votes.findDivergence(state.quorum.quorum(), Long.MAX_VALUE) : null;
+        CheckpointVotes.@Nullable Divergence found = votes.findFirstDivergence(state.quorum, !state.statesDiffer());
         if (found == null) {
             return List.of();
         }

@@ -1,6 +1,7 @@
 package io.pbft.replica.core.state;
 
 import io.pbft.crypto.Digest;
+import io.pbft.protocol.Quorum;
 import io.pbft.protocol.message.Checkpoint;
 import io.pbft.protocol.message.CheckpointCertificate;
 import io.pbft.protocol.message.Signed;
@@ -104,24 +105,52 @@ public final class CheckpointVotes {
     }
 
     /** The signers of each state at a sequence number. */
-    public record Divergence(long seq, Map<Digest, List<Integer>> signersByState) {}
+    public record Divergence(long seq, Map<Digest, List<Integer>> signersByState) {
+        int signerCount() {
+            return signersByState.values().stream().mapToInt(List::size).sum();
+        }
+
+        int largestGroupSize() {
+            return signersByState.values().stream().mapToInt(List::size).max().orElse(0);
+        }
+    }
+
+    /** Returns the votes for each sequence number up to {@code end}. */
+    private TreeMap<Long, Divergence> votesBySeq(long end) {
+        TreeMap<Long, Divergence> bySeq = new TreeMap<>();
+        bySender.forEach((sender, votes) -> votes.headMap(end, true)
+                .forEach((seq, vote) -> bySeq.computeIfAbsent(seq, number -> new Divergence(seq, new TreeMap<>()))
+                        .signersByState()
+                        .computeIfAbsent(vote.statement().state(), state -> new ArrayList<>())
+                        .add(sender)));
+        return bySeq;
+    }
+
+    /**
+     * Finds the lowest sequence number at which no state can reach a quorum, even with the votes that are still missing.
+     * Faulty replicas alone cannot cause this, because the votes of the correct replicas form a quorum.
+     *
+     * @param awaitsVotes false to assume that the missing votes never arrive, provided that a quorum has voted
+     */
+    public @Nullable Divergence findFirstDivergence(Quorum quorum, boolean awaitsVotes) {
+        return votesBySeq(Long.MAX_VALUE).values().stream()
+                .filter(at -> {
+                    boolean mayGrow = awaitsVotes || at.signerCount() < quorum.quorum();
+                    int missing = mayGrow ? quorum.replicas() - at.signerCount() : 0;
+                    return at.largestGroupSize() + missing < quorum.quorum();
+                })
+                .findFirst()
+                .orElse(null);
+    }
 
     /**
      * Finds the highest sequence number up to {@code end} that a quorum has signed. Returns its votes if no single
      * state has a quorum, and otherwise null.
      */
     public @Nullable Divergence findDivergence(int quorum, long end) {
-        TreeMap<Long, TreeMap<Digest, List<Integer>>> bySeq = new TreeMap<>(Comparator.reverseOrder());
-        bySender.forEach((sender, votes) -> votes.headMap(end, true)
-                .forEach((seq, vote) -> bySeq.computeIfAbsent(seq, number -> new TreeMap<>())
-                        .computeIfAbsent(vote.statement().state(), state -> new ArrayList<>())
-                        .add(sender)));
-        for (Map.Entry<Long, TreeMap<Digest, List<Integer>>> at : bySeq.entrySet()) {
-            int all = at.getValue().values().stream().mapToInt(List::size).sum();
-            int most =
-                    at.getValue().values().stream().mapToInt(List::size).max().orElse(0);
-            if (all >= quorum) {
-                return most < quorum ? new Divergence(at.getKey(), at.getValue()) : null;
+        for (Divergence at : votesBySeq(end).descendingMap().values()) {
+            if (at.signerCount() >= quorum) {
+                return at.largestGroupSize() < quorum ? at : null;
             }
         }
         return null;

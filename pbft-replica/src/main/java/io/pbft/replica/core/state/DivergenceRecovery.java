@@ -120,10 +120,7 @@ public final class DivergenceRecovery {
         if (idleIntervals < TIMEOUT_INTERVALS) {
             return false;
         }
-        if (lastReportedSeq < split.seq()) {
-            lastReportedSeq = split.seq();
-            state.reportEvent(out, CoreEvent.STATES_DIFFER, split.seq(), describe(split.signersByState()));
-        }
+        reportOnce(votes.findFirstDivergence(state.quorum, false), out);
         if (mayRollBack) {
             mayRollBack = false;
             idleIntervals = 0;
@@ -134,6 +131,18 @@ public final class DivergenceRecovery {
             awaitedSeq = nextCheckpointSeq();
         }
         return false;
+    }
+
+    /** Reports a divergence as soon as the votes prove it, without starting the recovery. */
+    public void onCheckpointVote(Effects out) {
+        reportOnce(votes.findFirstDivergence(state.quorum, true), out);
+    }
+
+    private void reportOnce(CheckpointVotes.@Nullable Divergence split, Effects out) {
+        if (split != null && lastReportedSeq < split.seq()) {
+            lastReportedSeq = split.seq();
+            state.reportEvent(out, CoreEvent.STATES_DIFFER, split.seq(), describe(split.signersByState()));
+        }
     }
 
     private static String describe(Map<Digest, List<Integer>> states) {

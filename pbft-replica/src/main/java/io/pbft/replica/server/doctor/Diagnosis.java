@@ -467,13 +467,17 @@ public final class Diagnosis {
                     Kind.STATES_DIFFER.summary(),
                     "At checkpoint " + checkpoint + ": "
                             + same.values().stream()
-                                    .map(replicas -> "replicas " + replicas + " share one state")
+                                    .map(replicas -> replicas.size() == 1
+                                            ? "replica " + replicas.get(0) + " has its own state"
+                                            : "replicas " + replicas + " share one state")
                                     .collect(Collectors.joining(", "))
                             + "; a checkpoint needs " + quorum.quorum() + " replicas with the same state.",
-                    "Either the state machine is not deterministic, or the replicas ran different builds of it. If the"
-                            + " builds are the same, look for clocks, random numbers, mutable fields and iteration"
-                            + " over hash tables, for example with SimulatedCluster. Then restart the replicas one at a"
-                            + " time with the correct build. They return to the last certified checkpoint.");
+                    "Either the service is not deterministic, or the replicas ran different builds of it. Stop the"
+                            + " clients. Before you restart a replica, compare the replicas' output of pbft inspect"
+                            + " --entries " + checkpoint + " to find the keys, and of pbft export --backup FILE"
+                            + " --changes to find the operation. A restart with the correct build returns to the last"
+                            + " certified checkpoint, but cannot replace a pinned jar. See \"Recover from diverged"
+                            + " states\" in the troubleshooting guide.");
         }
     }
 

@@ -5,13 +5,17 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.pbft.protocol.NodeId;
 import io.pbft.protocol.message.Batch;
 import io.pbft.protocol.message.Status;
+import io.pbft.replica.core.Concern;
 import io.pbft.replica.core.CoreEvent;
 import io.pbft.replica.core.CoreHarness;
+import io.pbft.replica.core.Effect;
 import io.pbft.replica.core.Promise;
 import io.pbft.replica.core.ReplicaReport;
 import io.pbft.replica.core.RestartTest;
 import java.util.List;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /** Tests {@link DivergenceRecovery}, which applies if more than f replicas have a different state than the rest. */
 class DivergenceRecoveryTest {
@@ -68,6 +72,41 @@ class DivergenceRecoveryTest {
             assertThat(node.report().stableCheckpoint()).isGreaterThan(4);
             RestartTest.neverContradictsItself(node);
         });
+    }
+
+    /** Gives each replica the version that its letter names. */
+    private void setVersions(String letters) {
+        world.nodes.forEach(node -> node.version = letters.substring(node.id, node.id + 1));
+    }
+
+    /** No time passes, so the replicas are never idle. */
+    @ParameterizedTest
+    @ValueSource(strings = {"aabb", "abcd", "aabc"})
+    void divergenceIsReportedOnceAtItsFirstCheckpoint(String versions) {
+        order(4);
+        setVersions(versions);
+        for (int checkpoints = 0; checkpoints < 2; checkpoints++) {
+            order(4);
+            assertThat(world.nodes).allSatisfy(node -> {
+                assertThat(node.notes(CoreEvent.STATES_DIFFER))
+                        .extracting(Effect.ReportEvent::seq)
+                        .containsExactly(8L);
+                assertThat(node.report().concerns())
+                        .filteredOn(concern -> concern.kind() == Concern.Kind.STATE_DIFFERS)
+                        .isNotEmpty()
+                        .allMatch(concern -> concern.amount() == 8);
+            });
+        }
+    }
+
+    @ParameterizedTest
+    @ValueSource(strings = {"baaa", "abaa", "aaab"})
+    void oneDifferingReplicaIsNoDivergenceOfTheCluster(String versions) {
+        setVersions(versions);
+        order(4);
+        assertThat(world.nodes)
+                .allSatisfy(
+                        node -> assertThat(node.notes(CoreEvent.STATES_DIFFER)).isEmpty());
     }
 
     @Test

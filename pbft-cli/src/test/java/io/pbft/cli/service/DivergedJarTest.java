@@ -1,0 +1,118 @@
+package io.pbft.cli.service;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import io.pbft.cli.ClusterFixture;
+import io.pbft.cli.CommandRun;
+import io.pbft.cli.Eventually;
+import io.pbft.cli.PbftProcess;
+import io.pbft.cli.cluster.ClusterDirectory;
+import io.pbft.cli.run.BuiltInServices;
+import io.pbft.cli.support.Json;
+import io.pbft.client.ClientConfig;
+import io.pbft.client.PbftClient;
+import io.pbft.crypto.Bytes;
+import io.pbft.protocol.ClusterConfig;
+import io.pbft.protocol.service.Service;
+import io.pbft.replica.server.NewCluster;
+import io.pbft.replica.server.ReplicaServer;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.function.Supplier;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.api.io.TempDir;
+
+/** Follows the troubleshooting guide after a pinned jar has stored a different value on each replica. */
+@Tag("slow")
+@Timeout(PbftProcess.TIMEOUT_SECONDS)
+class DivergedJarTest {
+    private final List<ReplicaServer> replicas = new ArrayList<>();
+
+    @TempDir
+    private Path temp;
+
+    @AfterEach
+    void stop() {
+        replicas.forEach(ReplicaServer::close);
+        replicas.clear();
+    }
+
+    @Test
+    void operatorFindsTheKeyAndTheOperationAndRestoresTheCluster() throws Exception {
+        Path dir = temp.resolve("cluster");
+        Path jar = TestJars.buggy(temp);
+        Path corrected = TestJars.pinned(temp, 2, "corrected");
+        int interval = NewCluster.local(4).in(dir).parameters().checkpointInterval();
+        start(dir, List.of(jar));
+        ClusterFixture.run("service", "activate", "--dir", dir, jar);
+        long seq;
+        try (PbftClient client = PbftClient.connect(ClientConfig.fromDirectory(dir, 0))) {
+            callUntil(client, interval);
+            seq = call(client, "differ");
+            ClusterFixture.run("put", "--dir", dir, "acknowledged", "kept");
+            callUntil(client, 2L * interval);
+        }
+        Eventually.holds(
+                "all replicas report the divergence",
+                () -> replicas.stream()
+                        .allMatch(replica -> replica.status().concerns().size() >= 3));
+        assertThat(CommandRun.of("doctor", "--dir", dir).out())
+                .contains("STATES_DIFFER", "replica 3 has its own state", "--entries " + 2 * interval);
+        stop();
+
+        List<Integer> ids = new ArrayList<>(List.of(0, 1));
+        JsonNode key = onlyDifference(
+                () -> ClusterFixture.run("inspect", "--dir", dir, "--id", ids.remove(0), "--entries", 2 * interval));
+        assertThat(key.toString()).contains("\"service\":\"echo\",\"key\":\"order\"");
+        assertThat(CommandRun.of("inspect", "--dir", dir, "--id", 0, "--entries", 1)
+                        .err())
+                .contains("does not have a signed checkpoint 1");
+
+        Path backup = temp.resolve("backup");
+        ClusterFixture.run("backup", "--dir", dir, "--id", 0, backup);
+        JsonNode write = onlyDifference(() ->
+                ClusterFixture.run("export", "--dir", dir, "--backup", backup, "--replay-service", jar, "--changes"));
+        assertThat(write.toString()).contains("\"seq\":" + seq + ",\"index\":0,\"client\":0,", "\"key\":\"order\"");
+        assertThat(CommandRun.of("export", "--dir", dir, "--changes").err()).contains("needs --backup");
+
+        Path restored = temp.resolve("restored");
+        int port = ClusterFixture.reserveFourPorts();
+        ClusterFixture.run("restore", "--dir", restored, "--base-port", port, "--replay-service", jar, backup);
+        start(restored, List.of(jar, corrected));
+        ClusterFixture.run("service", "activate", "--dir", restored, corrected);
+        assertThat(ClusterFixture.run("get", "--dir", restored, "acknowledged")).isEqualTo("kept");
+    }
+
+    private void start(Path dir, List<Path> jars) {
+        ClusterConfig cluster = new ClusterDirectory(dir).readNewestConfig();
+        for (int id = 0; id < 4; id++) {
+            replicas.add(
+                    ReplicaServer.fromDirectory(dir, id, ServiceFiles.of(jars).forReplay(BuiltInServices.of(cluster))));
+        }
+    }
+
+    private static long call(PbftClient client, String operation) {
+        return client.submit(Service.prefix("echo").concat(Bytes.utf8(operation)))
+                .join()
+                .seq();
+    }
+
+    private static void callUntil(PbftClient client, long seq) {
+        while (call(client, "other") < seq) {
+            // Each call advances the sequence number.
+        }
+    }
+
+    /** Runs a command twice, and returns the only line of the first output that the second output lacks. */
+    private static JsonNode onlyDifference(Supplier<String> command) {
+        List<String> lines = new ArrayList<>(command.get().lines().toList());
+        lines.removeAll(command.get().lines().toList());
+        assertThat(lines).hasSize(1);
+        return Json.parse(lines.get(0));
+    }
+}
