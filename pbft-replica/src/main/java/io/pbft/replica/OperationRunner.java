@@ -137,7 +137,7 @@ final class OperationRunner {
 
     /** Runs the operations of a batch in order. */
     List<Input.Result> run(Effect.Execute batch) {
-        CallTracker tracker = CallTracker.ofThisThread();
+        ServiceCallTracker tracker = ServiceCallTracker.ofThisThread();
         try {
             return runCalls(batch, tracker);
         } finally {
@@ -145,7 +145,7 @@ final class OperationRunner {
         }
     }
 
-    private List<Input.Result> runCalls(Effect.Execute batch, CallTracker tracker) {
+    private List<Input.Result> runCalls(Effect.Execute batch, ServiceCallTracker tracker) {
         seq = batch.seq();
         granted = batch.ownership().granted();
         settings.measureNextChunk();
@@ -153,7 +153,7 @@ final class OperationRunner {
         ResultBudget.Meter budgetMeter = batch.budget().newMeter();
         OperationView.EventBudget events = new OperationView.EventBudget();
         for (Effect.OperationCall call : batch.calls()) {
-            tracker.begin(CallTracker.Kind.OPERATION, call.client(), seq, call.operation());
+            tracker.begin(ServiceCallTracker.Kind.OPERATION, call.client(), seq, call.operation());
             position = results.size();
             if (call.client() >= Administrators.FIRST_ID) {
                 results.add(runAdminOperation(call, batch.budget(), budgetMeter, events));
@@ -227,7 +227,7 @@ final class OperationRunner {
     private Input.Result changeJar(
             int client, Action.ChangeJar change, ResultBudget.Meter budgetMeter, OperationView.EventBudget events) {
         PinnedServices services = requirePinnedServices();
-        CallTracker.ofThisThread().beginMigration(change.next().service());
+        ServiceCallTracker.ofThisThread().beginMigration(change.next().service());
         return runActivation(client, budgetMeter, events, view -> {
             settings.setJars(retryWithJar(() -> services.change(settings.jars(), change, view)));
             return change.next().version();
@@ -241,7 +241,7 @@ final class OperationRunner {
             AdminOperation.ActivateService adminOperation =
                     (AdminOperation.ActivateService) AdminOperation.decode(call.operation());
             ServiceChange change = adminOperation.change().change();
-            CallTracker.ofThisThread().beginMigration(change.service());
+            ServiceCallTracker.ofThisThread().beginMigration(change.service());
             if (change.fromVersion() == 0 && !(stateMachine instanceof Releases)) {
                 // Clients of 0.2.0 may send this during a rolling upgrade; see ServiceChange.query.
                 throw VersionedService.unversionedException();
@@ -342,8 +342,8 @@ final class OperationRunner {
 
     /** Runs a query against the current state. */
     Input.Result query(Effect.RunQuery query) {
-        CallTracker tracker = CallTracker.ofThisThread();
-        tracker.begin(CallTracker.Kind.QUERY, query.client(), query.seq(), query.operation());
+        ServiceCallTracker tracker = ServiceCallTracker.ofThisThread();
+        tracker.begin(ServiceCallTracker.Kind.QUERY, query.client(), query.seq(), query.operation());
         try {
             return runQuery(query);
         } finally {

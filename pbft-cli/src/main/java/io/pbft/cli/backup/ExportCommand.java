@@ -149,10 +149,12 @@ public final class ExportCommand implements Callable<Integer> {
             throws IOException {
         BackupFile.Header header = BackupFile.readHeader(in);
         JournalPlan plan = JournalPlan.verify(header, Optional.of(known), journal);
-        if (plan.executed().isEmpty()) {
-            throw CliException.failed("the backup has no operations after its checkpoint. Back up a stopped replica");
-        }
         JournalReplay replay = new JournalReplay(plan, journal, err);
+        if (plan.executed().isEmpty()) {
+            replay.printWarnings();
+            throw CliException.failed("there are no operations to execute after the backup's checkpoint. Back up a"
+                    + " stopped replica, or include its journal with --replay-until");
+        }
         replay.setBatchListener((seq, outcomes) -> {
             for (int index = 0; index < outcomes.size(); index++) {
                 ReplayDriver.Details outcome = outcomes.get(index);

@@ -5,8 +5,8 @@ import io.pbft.checkpoint.StateView;
 import io.pbft.crypto.Bytes;
 import io.pbft.protocol.Limits;
 import io.pbft.protocol.service.Bundle;
-import io.pbft.replica.CallTracker;
 import io.pbft.replica.Operation;
+import io.pbft.replica.ServiceCallTracker;
 import io.pbft.replica.StateMachine;
 import io.pbft.replica.VersionedService;
 import java.util.ArrayList;
@@ -64,7 +64,7 @@ public final class Bundles implements StateMachine {
         int space = operation.resultBytesMax() - Integer.BYTES * (1 + parts.size());
         // Check the size after each result, so that an oversized bundle fails before all results are in memory.
         long left = Limits.RESULT_BYTES_MAX;
-        CallTracker tracker = CallTracker.ofThisThread();
+        ServiceCallTracker tracker = ServiceCallTracker.ofThisThread();
         for (Bytes part : parts) {
             Operation single =
                     operation.withIndex(results.size()).withPayload(part).withResultBytesMax(Math.max(0, space));

@@ -7,9 +7,9 @@ import io.pbft.crypto.Bytes;
 import io.pbft.protocol.Limits;
 import io.pbft.protocol.service.Timer;
 import io.pbft.protocol.service.Timer.Standing;
-import io.pbft.replica.CallTracker;
 import io.pbft.replica.FailureText;
 import io.pbft.replica.Operation;
+import io.pbft.replica.ServiceCallTracker;
 import io.pbft.replica.StateMachine;
 import io.pbft.replica.VersionedService;
 import io.pbft.replica.timer.TimerTable;
@@ -105,7 +105,7 @@ public final class Timers implements StateMachine {
         try {
             // An error that escaped would restore the timer, which would then fail every later operation.
             JarCode.runNested(() -> state.sizeLimit()
-                    .enforce(() -> CallTracker.ofThisThread()
+                    .enforce(() -> ServiceCallTracker.ofThisThread()
                             .runNested(now, scheduled, true, () -> dispatchOperation(scheduled, attempt))));
         } catch (Exception e) {
             attempt.rollBack();

@@ -16,7 +16,7 @@ import java.util.TreeMap;
  * The part of a replica's status reply that an administrator checks before a change. The reply is one replica's unverified
  * claim, so it can prevent a mistake but proves nothing.
  *
- * @param serving whether the replica is a member, has not halted and is connected to a quorum
+ * @param serving whether the replica is a member, is neither halted nor stuck, and is connected to a quorum
  * @param services the installed versions of each versioned service, by name
  * @param managesTimers whether the replica's build can list and cancel timers
  * @param settingsRevision the revision of the cluster's settings, or {@link #NO_SETTINGS} if the build lacks them
@@ -36,7 +36,7 @@ public record ReplicaSummary(
     private static final byte REPLY_CODE = 65;
     private static final int HEADER_BYTES = 1 + Long.BYTES;
     private static final int REPLY_BYTES_MAX = 1 << 20;
-    private static final List<String> NOT_SERVING_STATES = List.of("NO_QUORUM", "REMOVED");
+    private static final List<String> NOT_SERVING_STATES = List.of("NO_QUORUM", "REMOVED", "STUCK");
     private static final ObjectMapper JSON = new ObjectMapper();
 
     public ReplicaSummary {

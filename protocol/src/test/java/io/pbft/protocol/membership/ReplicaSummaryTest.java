@@ -30,6 +30,7 @@ class ReplicaSummaryTest {
         assertThat(decode("{'status':{'state':'NORMAL','halted':'disk full'}}", 7))
                 .contains(notServing);
         assertThat(decode("{'status':{'state':'NO_QUORUM'}}", 7)).contains(notServing);
+        assertThat(decode("{'status':{'state':'STUCK'}}", 7)).contains(notServing);
     }
 
     @Test

@@ -187,15 +187,20 @@ final class EraCore {
 
     /** Stops the core's thread, and returns whether its last pass ended in time. It does not wait for a stuck service. */
     boolean stopCoreThread() {
-        for (long waited = 0; waited < CLOSE_MILLIS_MAX; waited += CLOSE_POLL_MILLIS) {
-            if (thread.stop(CLOSE_POLL_MILLIS)) {
-                return true;
-            }
+        boolean ended = false;
+        boolean interrupted = false;
+        for (long waited = 0; !ended && waited < CLOSE_MILLIS_MAX; waited += CLOSE_POLL_MILLIS) {
+            // An interrupted caller must wait too, or the storage of a healthy replica would stay open.
+            interrupted |= Thread.interrupted();
+            ended = thread.stop(CLOSE_POLL_MILLIS);
             if (context.watchdog.stuckCall().isPresent()) {
                 break;
             }
         }
-        return false;
+        if (interrupted) {
+            Thread.currentThread().interrupt();
+        }
+        return ended;
     }
 
     /**

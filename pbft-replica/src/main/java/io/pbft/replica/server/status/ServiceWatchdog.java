@@ -1,9 +1,9 @@
 package io.pbft.replica.server.status;
 
 import io.pbft.crypto.Digest;
-import io.pbft.replica.CallTracker;
-import io.pbft.replica.CallTracker.Call;
 import io.pbft.replica.PlainText;
+import io.pbft.replica.ServiceCallTracker;
+import io.pbft.replica.ServiceCallTracker.Call;
 import io.pbft.replica.StuckCall;
 import java.util.List;
 import java.util.Optional;
@@ -36,7 +36,7 @@ public final class ServiceWatchdog implements AutoCloseable {
     private @Nullable Call sampledCall;
     private long samples;
 
-    private record Report(CallTracker tracker, Call call, StuckCall stuck) {}
+    private record Report(ServiceCallTracker tracker, Call call, StuckCall stuck) {}
 
     public ServiceWatchdog(int id) {
         this.id = id;
@@ -50,7 +50,7 @@ public final class ServiceWatchdog implements AutoCloseable {
     /** Starts to sample the calling thread. */
     public void watchThisThread() {
         Thread thread = Thread.currentThread();
-        CallTracker tracker = CallTracker.ofThisThread();
+        ServiceCallTracker tracker = ServiceCallTracker.ofThisThread();
         // A fixed rate would make up for the samples that a pause has skipped.
         var unused = scheduler.scheduleWithFixedDelay(() -> sample(thread, tracker), 1, 1, TimeUnit.SECONDS);
     }
@@ -62,12 +62,12 @@ public final class ServiceWatchdog implements AutoCloseable {
                 .map(Report::stuck);
     }
 
-    private static boolean isRunning(CallTracker tracker, Call call) {
+    private static boolean isRunning(ServiceCallTracker tracker, Call call) {
         Call current = tracker.current();
         return current != null && current.number() == call.number();
     }
 
-    void sample(Thread thread, CallTracker tracker) {
+    void sample(Thread thread, ServiceCallTracker tracker) {
         Call previous = sampledCall;
         Call call = tracker.current();
         Report earlier = report;

@@ -10,9 +10,9 @@ import io.pbft.crypto.Digest;
 import io.pbft.protocol.service.Bundle;
 import io.pbft.protocol.service.Service;
 import io.pbft.protocol.service.Timer;
-import io.pbft.replica.CallTracker;
 import io.pbft.replica.Operation;
 import io.pbft.replica.Releases;
+import io.pbft.replica.ServiceCallTracker;
 import io.pbft.replica.StateMachine;
 import io.pbft.replica.StuckCall;
 import io.pbft.replica.TestRunner;
@@ -59,7 +59,7 @@ class ServiceWatchdogTest {
 
     private void sample(int count) {
         for (int i = 0; i < count; i++) {
-            watchdog.sample(Thread.currentThread(), CallTracker.ofThisThread());
+            watchdog.sample(Thread.currentThread(), ServiceCallTracker.ofThisThread());
         }
         watchdog.stuckCall().ifPresent(reports::add);
     }

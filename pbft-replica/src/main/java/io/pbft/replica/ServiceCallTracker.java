@@ -10,8 +10,8 @@ import org.jspecify.annotations.Nullable;
  * Internal. Publishes the service call that a thread is running, so that a different thread can report a call that does
  * not return. It reads no clock, takes no lock and never affects a result.
  */
-public final class CallTracker {
-    private static final ThreadLocal<CallTracker> OF_THREAD = ThreadLocal.withInitial(CallTracker::new);
+public final class ServiceCallTracker {
+    private static final ThreadLocal<ServiceCallTracker> OF_THREAD = ThreadLocal.withInitial(ServiceCallTracker::new);
 
     private final AtomicReference<@Nullable Call> current = new AtomicReference<>();
     private long callCount;
@@ -41,9 +41,9 @@ public final class CallTracker {
         }
     }
 
-    private CallTracker() {}
+    private ServiceCallTracker() {}
 
-    public static CallTracker ofThisThread() {
+    public static ServiceCallTracker ofThisThread() {
         return OF_THREAD.get();
     }
 
