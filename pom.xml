@@ -96,6 +96,7 @@
     <commons.compress.version>1.28.0</commons.compress.version>
     <commons.io.version>2.22.0</commons.io.version>
     <surefire.version>3.6.1</surefire.version>
+    <jetbrains.annotations.version>26.0.2</jetbrains.annotations.version>
     <jspecify.version>1.0.1</jspecify.version>
     <palantir.version>2.103.0</palantir.version>
     <nullaway.version>0.14.3</nullaway.version>
@@ -199,6 +200,7 @@
       <dependency><groupId>ch.qos.logback</groupId><artifactId>logback-classic</artifactId><version>${logback.version}</version></dependency>
       <dependency><groupId>io.micrometer</groupId><artifactId>micrometer-bom</artifactId><version>${micrometer.version}</version><type>pom</type><scope>import</scope></dependency>
       <dependency><groupId>org.hdrhistogram</groupId><artifactId>HdrHistogram</artifactId><version>${hdrhistogram.version}</version></dependency>
+      <dependency><groupId>org.jetbrains</groupId><artifactId>annotations</artifactId><version>${jetbrains.annotations.version}</version></dependency>
       <dependency><groupId>org.jspecify</groupId><artifactId>jspecify</artifactId><version>${jspecify.version}</version></dependency>
       <dependency><groupId>com.google.errorprone</groupId><artifactId>error_prone_annotations</artifactId><version>${errorprone.version}</version></dependency>
       <dependency><groupId>org.junit</groupId><artifactId>junit-bom</artifactId><version>${junit.version}</version><type>pom</type><scope>import</scope></dependency>
@@ -226,6 +228,8 @@
     <!-- Annotations for NullAway (@Nullable) and Error Prone (@GuardedBy, @CanIgnoreReturnValue). -->
     <dependency><groupId>org.jspecify</groupId><artifactId>jspecify</artifactId></dependency>
     <dependency><groupId>com.google.errorprone</groupId><artifactId>error_prone_annotations</artifactId><scope>provided</scope></dependency>
+    <!-- @ApiStatus.Internal has no elements and is not retained at run time, so applications never need this jar. -->
+    <dependency><groupId>org.jetbrains</groupId><artifactId>annotations</artifactId><scope>provided</scope></dependency>
     <dependency><groupId>org.junit.jupiter</groupId><artifactId>junit-jupiter</artifactId><scope>test</scope></dependency>
     <dependency><groupId>org.assertj</groupId><artifactId>assertj-core</artifactId><scope>test</scope></dependency>
   </dependencies>

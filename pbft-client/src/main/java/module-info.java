@@ -4,6 +4,7 @@ module io.pbft.client {
     requires io.pbft.transport;
     requires org.slf4j;
     requires static com.google.errorprone.annotations;
+    requires static org.jetbrains.annotations;
     requires static transitive org.jspecify;
 
     exports io.pbft.client;

@@ -13,6 +13,7 @@ module io.pbft.replica {
     requires micrometer.registry.prometheus;
     requires org.slf4j;
     requires static com.google.errorprone.annotations;
+    requires static org.jetbrains.annotations;
     requires static transitive org.jspecify;
 
     exports io.pbft.replica;

@@ -3,6 +3,7 @@ module io.pbft.protocol {
     requires transitive io.pbft.crypto;
     requires com.fasterxml.jackson.databind;
     requires static com.google.errorprone.annotations;
+    requires static org.jetbrains.annotations;
     requires static transitive org.jspecify;
 
     exports io.pbft.protocol;

@@ -7,6 +7,7 @@ module io.pbft.simulator {
     requires org.slf4j;
     // Needed only for @Seeds.
     requires static transitive org.junit.jupiter.api;
+    requires static org.jetbrains.annotations;
     requires static transitive org.jspecify;
 
     exports io.pbft.simulator.junit;

@@ -9,6 +9,7 @@ module io.pbft.zookeeper {
     requires jdk.management;
     requires org.slf4j;
     requires static com.google.errorprone.annotations;
+    requires static org.jetbrains.annotations;
     requires static transitive org.jspecify;
 
     exports io.pbft.zookeeper;

@@ -5,6 +5,7 @@ import java.util.Arrays;
 import java.util.List;
 import java.util.Optional;
 import java.util.function.Supplier;
+import org.jetbrains.annotations.ApiStatus;
 
 /**
  * Converts between the inclusion paths of several leaves of a {@link MerkleTree} and one proof for all of them. The
@@ -12,6 +13,8 @@ import java.util.function.Supplier;
  * upward, and from left to right within a level. For any number of consecutive leaves, it has at most two nodes per
  * level. Stateless.
  */
+@ApiStatus.Internal
+@SuppressWarnings("exports")
 public final class MerkleMultiProof {
     private MerkleMultiProof() {}
 

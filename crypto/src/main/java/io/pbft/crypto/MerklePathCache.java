@@ -2,6 +2,7 @@ package io.pbft.crypto;
 
 import java.util.List;
 import java.util.Optional;
+import org.jetbrains.annotations.ApiStatus;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -11,6 +12,8 @@ import org.jspecify.annotations.Nullable;
  * <p>A cached node is reused only for identical children, so earlier paths, valid or not, never affect a result. Not
  * thread-safe.
  */
+@ApiStatus.Internal
+@SuppressWarnings("exports")
 public final class MerklePathCache {
     private record Node(Digest left, Digest right, Digest digest) {}
 

@@ -2,6 +2,7 @@ package io.pbft.client;
 
 import io.pbft.protocol.message.client.Request;
 import java.util.concurrent.CompletableFuture;
+import org.jetbrains.annotations.ApiStatus;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -19,17 +20,25 @@ public interface OperationLog {
      * Internal. Returns a future that completes once all earlier calls to entries are durable. It is called once for
      * each request, after its entries were numbered. A crash must leave either all or none of those numbers in the log.
      */
+    @ApiStatus.Internal
+    @SuppressWarnings("exports")
     CompletableFuture<?> sync();
 
     /** Internal. Reports that an internal error stops the client, before its outstanding operations fail. */
+    @ApiStatus.Internal
+    @SuppressWarnings("exports")
     default void stopped(Throwable cause) {}
 
     /** Internal. Logs the progress of one operation. */
     interface Entry {
         /** Internal. Logs the request in which the operation is about to be sent. */
+        @ApiStatus.Internal
+        @SuppressWarnings("exports")
         void numbered(Request request, long number);
 
         /** Internal. Logs the reply or the {@link PbftException}, of which exactly one is present. */
+        @ApiStatus.Internal
+        @SuppressWarnings("exports")
         void completed(@Nullable Reply reply, @Nullable Throwable failure);
     }
 }

@@ -21,6 +21,7 @@ import java.util.concurrent.CancellationException;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
 import java.util.function.Function;
+import org.jetbrains.annotations.ApiStatus;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -125,6 +126,8 @@ public final class PbftClient implements AutoCloseable {
     }
 
     /** Internal. Creates a client whose requests wait for a log. */
+    @ApiStatus.Internal
+    @SuppressWarnings("exports")
     public static PbftClient connectLogged(ClientConfig config, OperationLog log) {
         return connect(config, new NettyNetwork(config, Optional.empty()), log);
     }
@@ -167,6 +170,8 @@ public final class PbftClient implements AutoCloseable {
      * Internal. Submits an operation of a client with a log. The deadline applies only until the operation is sent. The
      * caller must enforce {@link Limits#OPERATION_BYTES_MAX}.
      */
+    @ApiStatus.Internal
+    @SuppressWarnings("exports")
     public void submitLogged(Bytes operation, OperationLog.Entry entry) {
         admitAndEnqueue(loggedCall(operation, entry), toCappedNanos(config.deadline()));
     }
@@ -175,6 +180,8 @@ public final class PbftClient implements AutoCloseable {
      * Internal. Sends a logged request of an earlier process again, and completes the entries, whose keys are operation
      * numbers. The previous request must have completed, and this client must be used for nothing else.
      */
+    @ApiStatus.Internal
+    @SuppressWarnings("exports")
     public void resubmit(Request request, Map<Long, ? extends OperationLog.Entry> entries) {
         Map<Long, PendingCall> calls = new TreeMap<>();
         entries.forEach((number, entry) ->

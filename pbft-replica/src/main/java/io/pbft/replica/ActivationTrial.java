@@ -31,12 +31,15 @@ import java.util.function.Consumer;
 import java.util.function.Supplier;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
+import org.jetbrains.annotations.ApiStatus;
 import org.jspecify.annotations.Nullable;
 
 /**
  * Internal. Runs activations, operations and queries on a stored state with the same code as a replica, as if the
  * activations had been approved. It takes no checkpoint, so its writes end with the open store. Not thread-safe.
  */
+@ApiStatus.Internal
+@SuppressWarnings("exports")
 public final class ActivationTrial {
     private static final int CLIENTS_MIN = 3;
     private static final long OPERATION_INTERVAL_MILLIS = 1_000;

@@ -11,8 +11,11 @@ import io.pbft.protocol.message.Signed;
 import io.pbft.replica.core.Effect;
 import java.util.List;
 import java.util.Map;
+import org.jetbrains.annotations.ApiStatus;
 
 /** Receives events from a {@link ReplicaDriver}. Methods run on the driver's thread and must not throw. */
+@ApiStatus.Internal
+@SuppressWarnings("exports")
 public interface DriverListener {
     void onCoreEvent(Effect.ReportEvent note);
 

@@ -1,8 +1,11 @@
 package io.pbft.replica;
 
 import io.pbft.protocol.MachineErrors;
+import org.jetbrains.annotations.ApiStatus;
 
 /** Converts an application exception into the error text that clients receive. */
+@ApiStatus.Internal
+@SuppressWarnings("exports")
 public final class FailureText {
     /** The maximum length of the text, in code points. */
     static final int CHARS_MAX = 500;

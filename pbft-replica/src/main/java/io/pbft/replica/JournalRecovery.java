@@ -31,6 +31,7 @@ import io.pbft.replica.core.replicated.SystemEntry;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
+import org.jetbrains.annotations.ApiStatus;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -41,6 +42,8 @@ import org.jspecify.annotations.Nullable;
  *
  * <p>Not thread-safe. Each instance is used once.
  */
+@ApiStatus.Internal
+@SuppressWarnings("exports")
 public final class JournalRecovery {
     private final NodeId self;
     private final Verifier verifier;

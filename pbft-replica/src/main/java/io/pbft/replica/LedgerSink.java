@@ -3,8 +3,11 @@ package io.pbft.replica;
 import io.pbft.checkpoint.store.StateStore;
 import io.pbft.protocol.message.CheckpointCertificate;
 import io.pbft.replica.core.Effect;
+import org.jetbrains.annotations.ApiStatus;
 
 /** Receives a replica's ledger entries and heads from the driver. Methods run on the driver's thread and never block. */
+@ApiStatus.Internal
+@SuppressWarnings("exports")
 public interface LedgerSink {
     /** The sink of a replica without a ledger. */
     LedgerSink NONE = new LedgerSink() {};

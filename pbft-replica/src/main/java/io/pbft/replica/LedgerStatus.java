@@ -1,6 +1,7 @@
 package io.pbft.replica;
 
 import com.fasterxml.jackson.annotation.JsonIgnoreProperties;
+import org.jetbrains.annotations.ApiStatus;
 
 /**
  * The status of a replica's copy of the ledger.
@@ -12,6 +13,8 @@ import com.fasterxml.jackson.annotation.JsonIgnoreProperties;
  * @param bytesPerDay the growth in the last one or two hours, or 0 during the first minute
  */
 @JsonIgnoreProperties(ignoreUnknown = true)
+@ApiStatus.Internal
+@SuppressWarnings("exports")
 public record LedgerStatus(long entries, long missingEntries, long missingProofs, long corruptions, long bytesPerDay) {
     public boolean hasGaps() {
         return missingEntries > 0 || missingProofs > 0;

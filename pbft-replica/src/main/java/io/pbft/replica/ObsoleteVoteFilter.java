@@ -22,6 +22,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.atomic.AtomicReferenceArray;
+import org.jetbrains.annotations.ApiStatus;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -42,6 +43,8 @@ import org.jspecify.annotations.Nullable;
  *
  * <p>Thread-safe. A stale read costs a verification or, at the start of a view, the retransmission of a proposal.
  */
+@ApiStatus.Internal
+@SuppressWarnings("exports")
 public final class ObsoleteVoteFilter {
     private static final int CHEAP_REQUESTS_MAX = 8;
 

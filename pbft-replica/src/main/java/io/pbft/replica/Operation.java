@@ -13,6 +13,7 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.Set;
+import org.jetbrains.annotations.ApiStatus;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -332,6 +333,8 @@ public record Operation(
     }
 
     /** Internal. Returns a copy with different organizations and owners. */
+    @ApiStatus.Internal
+    @SuppressWarnings("exports")
     public Operation withOwnership(Ownership other) {
         return new Operation(
                 payload,

@@ -11,6 +11,7 @@ import java.util.List;
 import java.util.Optional;
 import java.util.TreeMap;
 import java.util.function.Supplier;
+import org.jetbrains.annotations.ApiStatus;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -23,6 +24,8 @@ import org.jspecify.annotations.Nullable;
  *
  * <p>Not thread-safe. Not part of the API; it is public so that the testing module can enforce the same limits.
  */
+@ApiStatus.Internal
+@SuppressWarnings("exports")
 public final class OperationView implements State {
     private final StateStore store;
     private final State state;

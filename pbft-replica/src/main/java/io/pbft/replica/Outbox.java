@@ -5,6 +5,7 @@ import io.pbft.protocol.message.Message;
 import io.pbft.protocol.message.Outline;
 import io.pbft.protocol.message.Proposal;
 import java.util.Map;
+import org.jetbrains.annotations.ApiStatus;
 
 /**
  * Sends a replica's messages. Methods never block or throw because of the network. A message that cannot be sent
@@ -12,6 +13,8 @@ import java.util.Map;
  *
  * <p>Called from the driver's thread and from the driver's reply executor.
  */
+@ApiStatus.Internal
+@SuppressWarnings("exports")
 public interface Outbox {
     void send(NodeId to, Message message);
 

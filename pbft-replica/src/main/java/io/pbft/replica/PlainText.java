@@ -1,8 +1,11 @@
 package io.pbft.replica;
 
 import java.util.Locale;
+import org.jetbrains.annotations.ApiStatus;
 
 /** Formats values for log messages and command output. */
+@ApiStatus.Internal
+@SuppressWarnings("exports")
 public final class PlainText {
     private PlainText() {}
 

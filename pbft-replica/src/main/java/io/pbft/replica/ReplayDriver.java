@@ -27,11 +27,14 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.function.Consumer;
 import java.util.function.Predicate;
+import org.jetbrains.annotations.ApiStatus;
 
 /**
  * Executes the batches of one era with the same code as a replica, but without ordering, a journal or replies. Not
  * thread-safe. The callbacks of the store must run on the caller's thread.
  */
+@ApiStatus.Internal
+@SuppressWarnings("exports")
 public final class ReplayDriver {
     private final StateStore store;
     private final ReplicaState state;

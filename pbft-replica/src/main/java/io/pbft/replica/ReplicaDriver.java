@@ -47,6 +47,7 @@ import java.util.Optional;
 import java.util.TreeMap;
 import java.util.concurrent.Executor;
 import java.util.function.Supplier;
+import org.jetbrains.annotations.ApiStatus;
 
 /**
  * Executes the effects of a replica's core. The driver is the only connection between the protocol and its environment,
@@ -71,6 +72,8 @@ import java.util.function.Supplier;
  *
  * <p>Not thread-safe. {@link #handle} and the callbacks of the journal and the state store must run on the same thread.
  */
+@ApiStatus.Internal
+@SuppressWarnings("exports")
 public final class ReplicaDriver {
     /**
      * The driver's dependencies, which are the only difference between a server and a simulation.

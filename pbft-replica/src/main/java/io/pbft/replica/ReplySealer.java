@@ -16,11 +16,14 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.TreeMap;
 import java.util.function.BiConsumer;
+import org.jetbrains.annotations.ApiStatus;
 
 /**
  * Creates the replies to a batch. It builds one Merkle tree over all results and signs only the root. Each client
  * receives its own leaves with their Merkle paths. Stateless and thread-safe.
  */
+@ApiStatus.Internal
+@SuppressWarnings("exports")
 public final class ReplySealer {
     /** The limit on result bytes per message. Larger replies are split into messages that share one signature. */
     static final int REPLY_BYTES_MAX = 1 << 20;

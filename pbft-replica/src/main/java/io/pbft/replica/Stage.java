@@ -1,6 +1,10 @@
 package io.pbft.replica;
 
+import org.jetbrains.annotations.ApiStatus;
+
 /** The stages of an operation on a replica, in order from request to reply. Stages may be skipped. */
+@ApiStatus.Internal
+@SuppressWarnings("exports")
 public enum Stage {
     /**
      * The primary has received the request, but earlier batches are still in flight and it is not yet in a batch.

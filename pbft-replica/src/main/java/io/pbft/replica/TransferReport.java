@@ -2,6 +2,7 @@ package io.pbft.replica;
 
 import java.util.List;
 import java.util.stream.Collectors;
+import org.jetbrains.annotations.ApiStatus;
 
 /**
  * The progress of a state transfer.
@@ -15,6 +16,8 @@ import java.util.stream.Collectors;
  * @param sources the other replicas, in order of ID
  * @param secondsLeft the estimated time until this phase ends, or 0 if unknown
  */
+@ApiStatus.Internal
+@SuppressWarnings("exports")
 public record TransferReport(
         long seq,
         String phase,

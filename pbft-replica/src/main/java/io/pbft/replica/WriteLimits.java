@@ -2,11 +2,14 @@ package io.pbft.replica;
 
 import io.pbft.crypto.Bytes;
 import io.pbft.protocol.Limits;
+import org.jetbrains.annotations.ApiStatus;
 
 /**
  * Internal: the size checks on the writes and events of an operation. The messages become part of replicated results,
  * so they must never change.
  */
+@ApiStatus.Internal
+@SuppressWarnings("exports")
 public final class WriteLimits {
     private WriteLimits() {}
 

@@ -3,6 +3,7 @@ package io.pbft.protocol;
 import io.pbft.crypto.PublicKey;
 import io.pbft.protocol.membership.Change;
 import java.util.List;
+import org.jetbrains.annotations.ApiStatus;
 
 /**
  * The administrators who may reconfigure a running cluster. They send requests like clients, under reserved client IDs.
@@ -13,6 +14,8 @@ import java.util.List;
  *     runs and {@code cluster.json} defines its clients
  * @param configuration the number of the latest configuration that this record reflects; the initial configuration is 1
  */
+@ApiStatus.Internal
+@SuppressWarnings("exports")
 public record Administrators(int needed, List<PublicKey> keys, int configuration) {
     /** The value for a cluster without administrators. */
     public static final Administrators NONE = new Administrators(0, List.of());

@@ -6,6 +6,7 @@ import java.util.Collections;
 import java.util.EnumSet;
 import java.util.Locale;
 import java.util.Set;
+import org.jetbrains.annotations.ApiStatus;
 
 /** A built-in service that a cluster can disable. The key-value service is always enabled. */
 public enum BuiltInService {
@@ -29,11 +30,15 @@ public enum BuiltInService {
     }
 
     /** Internal. Returns the prefix of the service's operations and keys. */
+    @ApiStatus.Internal
+    @SuppressWarnings("exports")
     public Bytes prefix() {
         return prefix;
     }
 
     /** Internal. Returns the failure of a request for this service while it is disabled. */
+    @ApiStatus.Internal
+    @SuppressWarnings("exports")
     public IllegalStateException disabledException() {
         // This message becomes a replicated result, so it must not change.
         return new IllegalStateException("the service " + serviceName() + " is disabled in this cluster."
@@ -41,6 +46,8 @@ public enum BuiltInService {
     }
 
     /** Internal. Encodes a set of services as one byte. */
+    @ApiStatus.Internal
+    @SuppressWarnings("exports")
     public static int toMask(Set<BuiltInService> services) {
         return services.stream().mapToInt(service -> service.bit).sum();
     }
@@ -50,6 +57,8 @@ public enum BuiltInService {
      *
      * @throws IllegalArgumentException if the mask names an unknown service
      */
+    @ApiStatus.Internal
+    @SuppressWarnings("exports")
     public static Set<BuiltInService> fromMask(int mask) {
         Set<BuiltInService> services = EnumSet.allOf(BuiltInService.class);
         services.removeIf(service -> (mask & service.bit) == 0);

@@ -2,12 +2,15 @@ package io.pbft.protocol;
 
 import io.pbft.crypto.PublicKey;
 import java.util.List;
+import org.jetbrains.annotations.ApiStatus;
 
 /**
  * Looks up the public keys of clients. A client normally has one key, but its previous key may also be accepted while a
  * new configuration is rolled out to the replicas. Implementations are thread-safe, and results may change over time.
  */
 @FunctionalInterface
+@ApiStatus.Internal
+@SuppressWarnings("exports")
 public interface ClientKeys {
     /** Returns the keys of a client, or an empty list if the client is unknown. */
     List<PublicKey> of(int client);

@@ -2,6 +2,7 @@ package io.pbft.protocol;
 
 import io.pbft.protocol.wire.WireReader;
 import io.pbft.protocol.wire.WireWriter;
+import org.jetbrains.annotations.ApiStatus;
 
 /**
  * The limit on how much one client may grow the state.
@@ -11,9 +12,13 @@ import io.pbft.protocol.wire.WireWriter;
  */
 public record ClientQuota(int client, long limitBytes, long usedBytes) {
     /** Internal. The size of the encoding. */
+    @ApiStatus.Internal
+    @SuppressWarnings("exports")
     public static final int ENCODED_BYTES = Integer.BYTES + 2 * Long.BYTES;
 
     /** Internal. Encodes the quota. */
+    @ApiStatus.Internal
+    @SuppressWarnings("exports")
     public void put(WireWriter out) {
         out.u32(client);
         out.i64(limitBytes);
@@ -21,6 +26,8 @@ public record ClientQuota(int client, long limitBytes, long usedBytes) {
     }
 
     /** Internal. Decodes a quota. */
+    @ApiStatus.Internal
+    @SuppressWarnings("exports")
     public static ClientQuota read(WireReader in) {
         return new ClientQuota(in.u32("client", Limits.CLIENTS_MAX - 1), in.i64("limitBytes"), in.i64("usedBytes"));
     }

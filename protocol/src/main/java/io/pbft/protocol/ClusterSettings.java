@@ -3,6 +3,7 @@ package io.pbft.protocol;
 import io.pbft.protocol.wire.WireReader;
 import io.pbft.protocol.wire.WireWriter;
 import java.util.Set;
+import org.jetbrains.annotations.ApiStatus;
 
 /**
  * The limit on the state's size and the disabled services, which administrators can change while the cluster runs.
@@ -19,11 +20,15 @@ public record ClusterSettings(
     }
 
     /** Internal. Returns the settings of a cluster whose administrators have never changed them. */
+    @ApiStatus.Internal
+    @SuppressWarnings("exports")
     public static ClusterSettings initial(Set<BuiltInService> disabled) {
         return new ClusterSettings(0, 0, 0, false, disabled);
     }
 
     /** Internal. Encodes the settings. */
+    @ApiStatus.Internal
+    @SuppressWarnings("exports")
     public void put(WireWriter out) {
         out.i64(revision);
         out.i64(limitBytes);
@@ -33,6 +38,8 @@ public record ClusterSettings(
     }
 
     /** Internal. Decodes the settings. */
+    @ApiStatus.Internal
+    @SuppressWarnings("exports")
     public static ClusterSettings read(WireReader in) {
         return new ClusterSettings(
                 in.i64("revision"),

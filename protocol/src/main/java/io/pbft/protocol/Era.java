@@ -23,6 +23,7 @@ import java.nio.charset.StandardCharsets;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Optional;
+import org.jetbrains.annotations.ApiStatus;
 
 /**
  * One run of PBFT with a fixed configuration. A cluster starts in era 0. When its members, their keys or its parameters
@@ -47,6 +48,8 @@ import java.util.Optional;
  *     every checkpoint stores the active jars
  * @param predecessor the cluster whose state era 0 continues, if any. Later eras have none
  */
+@ApiStatus.Internal
+@SuppressWarnings("exports")
 public record Era(
         long number,
         Digest id,

@@ -1,9 +1,13 @@
 package io.pbft.protocol;
 
+import org.jetbrains.annotations.ApiStatus;
+
 /**
  * The type of a message and the byte that identifies it on the wire and in signed payloads. Switch expressions over
  * this enum have no default branch, so a new type breaks the build until every handler covers it.
  */
+@ApiStatus.Internal
+@SuppressWarnings("exports")
 public enum MessageType {
     REQUEST(1),
     PRE_PREPARE(2),

@@ -8,6 +8,7 @@ import io.pbft.protocol.membership.Change.Approval;
 import io.pbft.protocol.message.CheckpointCertificate;
 import io.pbft.protocol.wire.WireWriter;
 import java.util.List;
+import org.jetbrains.annotations.ApiStatus;
 
 /**
  * Internal. The part of a genesis that makes its cluster the <i>successor</i> of an earlier one. Era 0 of a successor
@@ -20,6 +21,8 @@ import java.util.List;
  *     field that the fingerprint omits
  * @param recovered the batches that the old journals held after the checkpoint
  */
+@ApiStatus.Internal
+@SuppressWarnings("exports")
 public record Predecessor(
         Digest clusterId,
         CheckpointCertificate checkpoint,

@@ -1,6 +1,10 @@
 package io.pbft.protocol;
 
+import org.jetbrains.annotations.ApiStatus;
+
 /** Range checks for configuration fields. */
+@ApiStatus.Internal
+@SuppressWarnings("exports")
 public final class RangeCheck {
     private RangeCheck() {}
 

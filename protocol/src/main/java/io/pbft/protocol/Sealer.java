@@ -12,6 +12,7 @@ import io.pbft.protocol.message.Signed;
 import io.pbft.protocol.message.ViewChange;
 import java.util.ArrayList;
 import java.util.List;
+import org.jetbrains.annotations.ApiStatus;
 
 /**
  * Signs the statements of one replica or client. A node trusts itself, so the results are {@link Verified} by
@@ -20,6 +21,8 @@ import java.util.List;
  * <p>Methods throw {@link IllegalArgumentException} if the statement names a different signer, or if a proposal's
  * digest does not match its batch. Both indicate a bug in the local node.
  */
+@ApiStatus.Internal
+@SuppressWarnings("exports")
 public final class Sealer {
     private final Digest clusterId;
     private final Digest eraId;

@@ -3,6 +3,7 @@ package io.pbft.protocol;
 import io.pbft.crypto.PublicKey;
 import io.pbft.protocol.message.Message;
 import io.pbft.protocol.message.Signed;
+import org.jetbrains.annotations.ApiStatus;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -10,6 +11,8 @@ import org.jspecify.annotations.Nullable;
  * type. Only the {@link Verifier} creates instances for received messages, and only the {@link Sealer} for messages
  * that this node signed. Immutable.
  */
+@ApiStatus.Internal
+@SuppressWarnings("exports")
 public final class Verified<M extends Message> {
     private final NodeId from;
     private final M message;

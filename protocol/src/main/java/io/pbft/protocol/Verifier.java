@@ -47,6 +47,7 @@ import java.util.HashSet;
 import java.util.List;
 import java.util.Optional;
 import java.util.Set;
+import org.jetbrains.annotations.ApiStatus;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -63,6 +64,8 @@ import org.jspecify.annotations.Nullable;
  *
  * <p>Thread-safe.
  */
+@ApiStatus.Internal
+@SuppressWarnings("exports")
 public final class Verifier {
     private final VerifierContext context;
 

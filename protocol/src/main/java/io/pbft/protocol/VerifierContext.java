@@ -4,6 +4,7 @@ import io.pbft.crypto.Digest;
 import io.pbft.crypto.PublicKey;
 import java.util.List;
 import java.util.Optional;
+import org.jetbrains.annotations.ApiStatus;
 
 /**
  * The cluster information that a {@link Verifier} needs.
@@ -13,6 +14,8 @@ import java.util.Optional;
  * @param self the verifying node. A client accepts only replies addressed to itself. If empty, replies to any client
  *     are accepted, for example to check receipts
  */
+@ApiStatus.Internal
+@SuppressWarnings("exports")
 public record VerifierContext(
         Digest clusterId,
         Quorum quorum,

@@ -1,6 +1,10 @@
 package io.pbft.protocol;
 
+import org.jetbrains.annotations.ApiStatus;
+
 /** The result of a {@link Verifier} check: either the verified message or the reason for its rejection. */
+@ApiStatus.Internal
+@SuppressWarnings("exports")
 public sealed interface VerifierResult {
     record Accepted(Verified<?> message) implements VerifierResult {}
 

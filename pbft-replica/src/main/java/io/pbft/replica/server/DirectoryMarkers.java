@@ -3,8 +3,11 @@ package io.pbft.replica.server;
 import io.pbft.protocol.ConfigException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import org.jetbrains.annotations.ApiStatus;
 
 /** Internal: reads and writes the marker files that record the condition of a {@link ReplicaFolder}. */
+@ApiStatus.Internal
+@SuppressWarnings("exports")
 public final class DirectoryMarkers {
     private DirectoryMarkers() {}
 

@@ -5,8 +5,11 @@ import io.pbft.crypto.io.DurableFiles;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import org.jetbrains.annotations.ApiStatus;
 
 /** Applies {@link DurableFiles} to small metadata and marker files, and reports errors as {@link StorageFailure}. */
+@ApiStatus.Internal
+@SuppressWarnings("exports")
 public final class DurableFile {
     private interface FileAction {
         void run() throws IOException;

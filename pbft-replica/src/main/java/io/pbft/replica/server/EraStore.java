@@ -12,6 +12,7 @@ import java.nio.file.Files;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
+import org.jetbrains.annotations.ApiStatus;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -24,6 +25,8 @@ import org.slf4j.LoggerFactory;
  * cluster.era.json   the configuration of the newest era
  * </pre>
  */
+@ApiStatus.Internal
+@SuppressWarnings("exports")
 public final class EraStore {
     private static final Logger LOG = LoggerFactory.getLogger(ReplicaServer.class);
 

@@ -20,6 +20,7 @@ import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.stream.LongStream;
 import java.util.stream.Stream;
+import org.jetbrains.annotations.ApiStatus;
 
 /**
  * Internal: the era transition proofs in the directory of a replica or recovery agent. Proactive recovery can add 100
@@ -32,6 +33,8 @@ import java.util.stream.Stream;
  *          between those offsets. A missing link is empty
  * </pre>
  */
+@ApiStatus.Internal
+@SuppressWarnings("exports")
 public record ProofFiles(Path directory) {
     public static final int SEGMENT_ERAS = 1_024;
 

@@ -18,6 +18,7 @@ import java.util.Optional;
 import java.util.TreeMap;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.stream.Stream;
+import org.jetbrains.annotations.ApiStatus;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -43,6 +44,8 @@ public final class PinnedServices {
     }
 
     /** Internal. Returns the jars that can run here, including loaded ones whose files are gone. Thread-safe. */
+    @ApiStatus.Internal
+    @SuppressWarnings("exports")
     public List<JarVersion> availableJars() {
         return Stream.concat(jarsInUse.stream().filter(jar -> !jar.isRetired()), store.versions().stream())
                 .distinct()
@@ -50,11 +53,15 @@ public final class PinnedServices {
     }
 
     /** Internal. Returns whether the store holds this jar now. Thread-safe. */
+    @ApiStatus.Internal
+    @SuppressWarnings("exports")
     public boolean holds(JarVersion jar) {
         return store.find(jar.digest()).isPresent();
     }
 
     /** Internal. Prevents two running replicas from sharing this object, because they may be at different versions. */
+    @ApiStatus.Internal
+    @SuppressWarnings("exports")
     public void claim() {
         if (!claimed.compareAndSet(false, true)) {
             throw new IllegalArgumentException(
@@ -63,6 +70,8 @@ public final class PinnedServices {
     }
 
     /** Internal. Reverses {@link #claim}. */
+    @ApiStatus.Internal
+    @SuppressWarnings("exports")
     public void release() {
         claimed.set(false);
     }
@@ -73,6 +82,8 @@ public final class PinnedServices {
      * @throws MissingJarError if the store lacks one of them
      * @throws ConfigException if one of them cannot create its state machine
      */
+    @ApiStatus.Internal
+    @SuppressWarnings("exports")
     public void use(List<JarVersion> active) {
         if (active.equals(jarsInUse)) {
             return;
@@ -143,6 +154,8 @@ public final class PinnedServices {
      * @param state the state of all services
      * @throws MissingJarError if the change is valid but the store lacks its jar. The state is then unchanged
      */
+    @ApiStatus.Internal
+    @SuppressWarnings("exports")
     public List<JarVersion> change(List<JarVersion> active, Action.ChangeJar change, State state) {
         JarVersion next = change.next();
         State own = ServiceState.ofService(state, Service.prefix(next.service()), false);

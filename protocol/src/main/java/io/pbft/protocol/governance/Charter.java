@@ -20,6 +20,7 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.function.Predicate;
 import java.util.stream.Stream;
+import org.jetbrains.annotations.ApiStatus;
 
 /**
  * The organizations that govern a cluster in one era, and how many of them must approve a {@link Proposal}.
@@ -36,6 +37,8 @@ public record Charter(Digest id, int threshold, List<Organization> organizations
     public static final String FEATURE = "charter";
 
     /** Internal. The feature that a replica reports if it supports the actions for clients that release 0.5.0 adds. */
+    @ApiStatus.Internal
+    @SuppressWarnings("exports")
     public static final String EXTENDED_FEATURE = "extended-charter";
 
     public Charter {
@@ -122,6 +125,8 @@ public record Charter(Digest id, int threshold, List<Organization> organizations
      * hash, for which no private key is known, fills the position of an expelled organization. It covers the charter's
      * ID, so no organization can choose it as its operator key in advance, which would make the era invalid.
      */
+    @ApiStatus.Internal
+    @SuppressWarnings("exports")
     public Administrators operators() {
         List<PublicKey> keys = new ArrayList<>();
         for (Organization organization : organizations) {
@@ -135,6 +140,8 @@ public record Charter(Digest id, int threshold, List<Organization> organizations
     }
 
     /** Internal. Returns the registrations under which the operators connect. */
+    @ApiStatus.Internal
+    @SuppressWarnings("exports")
     public List<Registration> operatorRegistrations() {
         return organizations.stream()
                 .map(each -> new Registration(
@@ -153,6 +160,8 @@ public record Charter(Digest id, int threshold, List<Organization> organizations
      *
      * @throws IllegalArgumentException otherwise
      */
+    @ApiStatus.Internal
+    @SuppressWarnings("exports")
     public void check(List<ReplicaInfo> replicas, RecoveryPolicy recovery) {
         if (!exists()) {
             return;
@@ -182,6 +191,8 @@ public record Charter(Digest id, int threshold, List<Organization> organizations
     }
 
     /** Internal. Appends the wire encoding. */
+    @ApiStatus.Internal
+    @SuppressWarnings("exports")
     public void put(WireWriter out) {
         out.digest(id);
         Fields.put(out, threshold, organizations.size());
@@ -189,6 +200,8 @@ public record Charter(Digest id, int threshold, List<Organization> organizations
     }
 
     /** Internal. Decodes a charter that exists. {@link #NONE} is never encoded. */
+    @ApiStatus.Internal
+    @SuppressWarnings("exports")
     public static Charter read(WireReader in) {
         Charter charter = new Charter(
                 in.digest("charter"), Fields.number(in), Fields.list(in, Administrators.MAX, Organization::read));

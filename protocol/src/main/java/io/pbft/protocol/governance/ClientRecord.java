@@ -7,6 +7,7 @@ import io.pbft.protocol.membership.Registration;
 import io.pbft.protocol.wire.WireReader;
 import io.pbft.protocol.wire.WireWriter;
 import java.util.Optional;
+import org.jetbrains.annotations.ApiStatus;
 
 /**
  * A client as a proposal describes it.
@@ -21,11 +22,15 @@ public record ClientRecord(PublicKey key, String name, String owner, Rights righ
     }
 
     /** Internal. Returns the record of a registered client. */
+    @ApiStatus.Internal
+    @SuppressWarnings("exports")
     public static ClientRecord of(Registration client) {
         return new ClientRecord(client.key(), client.name(), client.owner(), client.rights());
     }
 
     /** Internal. Returns the registration of an active client with this record. */
+    @ApiStatus.Internal
+    @SuppressWarnings("exports")
     public Registration toRegistration(int id, long configuration) {
         return new Registration(id, key, name, rights, true, configuration, owner);
     }

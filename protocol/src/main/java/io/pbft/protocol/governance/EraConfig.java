@@ -8,8 +8,11 @@ import io.pbft.protocol.membership.Plan;
 import io.pbft.protocol.membership.RecoveryPolicy;
 import java.util.List;
 import java.util.stream.Stream;
+import org.jetbrains.annotations.ApiStatus;
 
 /** The part of an era's configuration that proposals change. Replicas, clients and reviewers derive the next one alike. */
+@ApiStatus.Internal
+@SuppressWarnings("exports")
 public record EraConfig(
         long era, List<ReplicaInfo> replicas, ProtocolParameters parameters, RecoveryPolicy recovery, Charter charter) {
     public EraConfig {

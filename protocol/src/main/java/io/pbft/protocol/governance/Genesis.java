@@ -21,6 +21,7 @@ import java.util.Comparator;
 import java.util.List;
 import java.util.Optional;
 import java.util.stream.IntStream;
+import org.jetbrains.annotations.ApiStatus;
 
 /**
  * Founds a cluster with a charter. The <i>genesis</i> is the configuration of era 0. Its charter ID is a digest of the
@@ -72,6 +73,8 @@ public final class Genesis {
     }
 
     /** Internal. Returns the genesis in which the same founders continue the state of an earlier cluster. */
+    @ApiStatus.Internal
+    @SuppressWarnings("exports")
     public static ClusterConfig succeed(
             ClusterConfig founders, ProtocolParameters parameters, Predecessor predecessor) {
         Charter charter = founders.charter();
@@ -94,6 +97,8 @@ public final class Genesis {
      * Internal. Returns the names of the organizations that continue in a successor, which requires the same name and
      * approval key. Every founder signs the genesis, so these organizations approve the successor.
      */
+    @ApiStatus.Internal
+    @SuppressWarnings("exports")
     public static List<String> continuing(Charter old, Charter founders) {
         return old.organizations().stream()
                 .filter(member -> founders.organization(member.name())
@@ -104,6 +109,8 @@ public final class Genesis {
     }
 
     /** Internal. Returns a digest of everything in a configuration that only a proposal may change, except recovery. */
+    @ApiStatus.Internal
+    @SuppressWarnings("exports")
     public static Digest fingerprint(Charter charter, List<ReplicaInfo> replicas, ProtocolParameters parameters) {
         return Fields.digest("pbft.fingerprint.v1", out -> {
             new Charter(Digest.ZERO, charter.threshold(), charter.organizations()).put(out);
@@ -134,6 +141,8 @@ public final class Genesis {
      *
      * @throws IllegalArgumentException otherwise
      */
+    @ApiStatus.Internal
+    @SuppressWarnings("exports")
     public static void check(Digest clusterId, Era era, List<ReplicaInfo> replicas, ProtocolParameters parameters) {
         Charter charter = era.charter();
         replicas.forEach(replica -> Fields.requireAddress(replica.host(), replica.port()));
@@ -148,6 +157,8 @@ public final class Genesis {
     }
 
     /** Internal. Checks a configuration of era 0 that names no jars. */
+    @ApiStatus.Internal
+    @SuppressWarnings("exports")
     public static void check(
             Digest clusterId, Charter charter, List<ReplicaInfo> replicas, ProtocolParameters parameters) {
         check(clusterId, Era.first(clusterId, replicas.size()).withCharter(charter), replicas, parameters);

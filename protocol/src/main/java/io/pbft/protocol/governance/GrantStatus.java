@@ -4,6 +4,7 @@ import io.pbft.crypto.Bytes;
 import io.pbft.protocol.wire.WireReader;
 import java.util.List;
 import java.util.Optional;
+import org.jetbrains.annotations.ApiStatus;
 
 /**
  * A {@link Grant} and its present use.
@@ -50,6 +51,8 @@ public record GrantStatus(Grant grant, List<Integer> clients, int changes, Optio
     }
 
     /** Internal. Returns the encoding for the wire and the state. */
+    @ApiStatus.Internal
+    @SuppressWarnings("exports")
     public Bytes encode() {
         return Fields.encode(out -> {
             Fields.put(out, grant, clients.size());
@@ -61,6 +64,8 @@ public record GrantStatus(Grant grant, List<Integer> clients, int changes, Optio
     }
 
     /** Internal. Decodes the result of {@link #encode}. */
+    @ApiStatus.Internal
+    @SuppressWarnings("exports")
     public static GrantStatus read(WireReader in) {
         return new GrantStatus(
                 Grant.read(in),

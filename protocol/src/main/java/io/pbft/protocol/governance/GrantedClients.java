@@ -6,6 +6,7 @@ import io.pbft.protocol.service.Service;
 import io.pbft.protocol.service.Timer;
 import java.util.List;
 import java.util.Map;
+import org.jetbrains.annotations.ApiStatus;
 
 /**
  * Internal. The restrictions of the clients that were added under a {@link Grant}, at one sequence number. Immutable.
@@ -13,6 +14,8 @@ import java.util.Map;
  * @param quotaClients the {@link GrantStatus#quotaClient} of each such client, including the revoked ones
  * @param services the prefixes of each grant's services, by its quota client. The unnamed service has the empty prefix
  */
+@ApiStatus.Internal
+@SuppressWarnings("exports")
 public record GrantedClients(Map<Integer, Integer> quotaClients, Map<Integer, List<Bytes>> services) {
     public static final GrantedClients NONE = new GrantedClients(Map.of(), Map.of());
 

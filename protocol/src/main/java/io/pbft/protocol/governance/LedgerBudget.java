@@ -4,6 +4,7 @@ import io.pbft.protocol.Administrators;
 import io.pbft.protocol.wire.WireReader;
 import io.pbft.protocol.wire.WireWriter;
 import java.util.List;
+import org.jetbrains.annotations.ApiStatus;
 
 /**
  * The agreed limit on how fast the clients of one organization may grow the ledger. Usage decreases steadily by one budget
@@ -22,12 +23,16 @@ public record LedgerBudget(String organization, long bytesPerDay, long usedBytes
     }
 
     /** Internal. Appends the wire encoding. */
+    @ApiStatus.Internal
+    @SuppressWarnings("exports")
     public static void putAll(WireWriter out, List<LedgerBudget> budgets) {
         out.u32(budgets.size());
         budgets.forEach(budget -> Fields.put(out, budget.organization, budget.bytesPerDay, budget.usedBytes));
     }
 
     /** Internal. Decodes the result of {@link #putAll}. */
+    @ApiStatus.Internal
+    @SuppressWarnings("exports")
     public static List<LedgerBudget> readAll(WireReader in) {
         return Fields.list(
                 in,

@@ -5,6 +5,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.TreeMap;
+import org.jetbrains.annotations.ApiStatus;
 
 /**
  * Internal. The organizations and their clients, as a service sees them at one sequence number. Immutable.
@@ -13,6 +14,8 @@ import java.util.TreeMap;
  * @param owners the organization of each active client that has one
  * @param defaultOwner the organization of all other clients, which only tests set
  */
+@ApiStatus.Internal
+@SuppressWarnings("exports")
 public record Ownership(
         List<String> organizations,
         Map<Integer, String> owners,

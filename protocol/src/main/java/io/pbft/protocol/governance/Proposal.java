@@ -15,6 +15,7 @@ import java.nio.charset.StandardCharsets;
 import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
+import org.jetbrains.annotations.ApiStatus;
 
 /**
  * A change that organizations approve with detached signatures. It describes the change and not the resulting plan, so
@@ -51,12 +52,16 @@ public record Proposal(Digest clusterId, Digest charterId, long nonce, long expi
         }
 
         /** Internal. Appends the wire encoding. */
+        @ApiStatus.Internal
+        @SuppressWarnings("exports")
         public void put(WireWriter out) {
             proposal.put(out);
             Approvals.put(out, approvals);
         }
 
         /** Internal. Decodes the result of {@link #put}. */
+        @ApiStatus.Internal
+        @SuppressWarnings("exports")
         public static Approved read(WireReader in) {
             return new Approved(Proposal.read(in), Approvals.read(in));
         }
@@ -88,6 +93,8 @@ public record Proposal(Digest clusterId, Digest charterId, long nonce, long expi
     }
 
     /** Internal. Returns whether the proposal needs replicas that report {@link Charter#EXTENDED_FEATURE}. */
+    @ApiStatus.Internal
+    @SuppressWarnings("exports")
     public boolean needsExtendedCharter() {
         return actions.stream().anyMatch(ActionCodec::isExtended);
     }

@@ -8,6 +8,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 import java.util.Set;
+import org.jetbrains.annotations.ApiStatus;
 
 /**
  * Identifies one version of a service by the jar that implements it. The genesis, proposals and the replicated state name
@@ -54,11 +55,15 @@ public record JarVersion(String service, int version, Digest digest) {
     }
 
     /** Internal. Returns the element of {@code jars} that belongs to a service. */
+    @ApiStatus.Internal
+    @SuppressWarnings("exports")
     public static Optional<JarVersion> find(List<JarVersion> jars, String service) {
         return jars.stream().filter(jar -> jar.service.equals(service)).findFirst();
     }
 
     /** Internal. Appends the wire encoding. */
+    @ApiStatus.Internal
+    @SuppressWarnings("exports")
     public void put(WireWriter out) {
         out.bytes(Bytes.utf8(service));
         out.u32(version);
@@ -66,18 +71,24 @@ public record JarVersion(String service, int version, Digest digest) {
     }
 
     /** Internal. Decodes the result of {@link #put}. */
+    @ApiStatus.Internal
+    @SuppressWarnings("exports")
     public static JarVersion read(WireReader in) {
         return new JarVersion(
                 in.bytes("service", NAME_BYTES_MAX).toUtf8(), in.u32("version", Integer.MAX_VALUE), in.digest("jar"));
     }
 
     /** Internal. Appends the wire encoding of a list. */
+    @ApiStatus.Internal
+    @SuppressWarnings("exports")
     public static void putAll(WireWriter out, List<JarVersion> jars) {
         out.u32(jars.size());
         jars.forEach(jar -> jar.put(out));
     }
 
     /** Internal. Decodes the result of {@link #putAll}. */
+    @ApiStatus.Internal
+    @SuppressWarnings("exports")
     public static List<JarVersion> readAll(WireReader in) {
         List<JarVersion> jars = new ArrayList<>();
         for (int left = in.elementCount("jars", SERVICES_MAX, Digest.SIZE); left > 0; left--) {

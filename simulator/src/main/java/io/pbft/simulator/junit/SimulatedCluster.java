@@ -25,6 +25,7 @@ import java.util.SplittableRandom;
 import java.util.function.Supplier;
 import java.util.random.RandomGenerator;
 import java.util.stream.Stream;
+import org.jetbrains.annotations.ApiStatus;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -292,6 +293,7 @@ public final class SimulatedCluster {
      * @param reloaded creates the state machine in a new class loader on each call
      * @param arguments the command-line options that select this state machine
      */
+    @ApiStatus.Internal
     @SuppressWarnings("exports")
     public Runner runner(Supplier<StateMachine> reloaded, String arguments) {
         reloadedMachines =
@@ -300,6 +302,7 @@ public final class SimulatedCluster {
     }
 
     /** Internal: returns a runner for {@code pbft sim} with pinned jars. */
+    @ApiStatus.Internal
     @SuppressWarnings("exports")
     public Runner runner(String arguments) {
         return Runner.of(keyed -> new UserApplication(new Settings(), keyed), this::withRollout, arguments);

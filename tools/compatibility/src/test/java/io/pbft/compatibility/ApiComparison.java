@@ -27,7 +27,8 @@ final class ApiComparison {
 
     /**
      * Returns one line per source or binary incompatibility. Covers all changes to API types, and the removal or hiding
-     * of other types that API signatures mention. Both arguments map entry names to class files.
+     * of other types that API signatures mention. A member that has become internal is reported as removed.
+     * Both arguments map entry names to class files.
      *
      * @param before a baseline, as read by {@link ApiRecord}
      * @param after all current classes
@@ -47,6 +48,10 @@ final class ApiComparison {
             String name = type.getFullyQualifiedName();
             if (promised.contains(name)) {
                 comparison.look(name, type);
+                byte[] current = after.get(ApiRecord.fileOf(name));
+                if (current != null && PublicApi.isMarked(PublicApi.parse(current).invisibleAnnotations)) {
+                    comparison.breaks.add(name + ": MARKED_INTERNAL");
+                }
             } else if (mentioned.contains(name)) {
                 type.getCompatibilityChanges().stream()
                         .filter(change -> UNREACHABLE.contains(change.getType()))

@@ -6,6 +6,7 @@ import java.io.InputStream;
 import java.net.JarURLConnection;
 import java.net.URISyntaxException;
 import java.net.URL;
+import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.LocalDateTime;
@@ -27,6 +28,7 @@ import org.objectweb.asm.ClassWriter;
 import org.objectweb.asm.FieldVisitor;
 import org.objectweb.asm.MethodVisitor;
 import org.objectweb.asm.Opcodes;
+import org.objectweb.asm.tree.ClassNode;
 
 /**
  * Reads and writes the API baseline of a release. A baseline is a jar with the API types and the types that their signatures
@@ -96,7 +98,31 @@ final class ApiRecord {
         if (in == null) {
             throw new IOException("The API baseline " + name + " is missing.");
         }
-        return inJar(in);
+        Map<String, byte[]> classes = inJar(in);
+        if (release.matches("0\\.[1-5]\\.0")) {
+            try (InputStream list = ApiRecord.class.getResourceAsStream("internal-before-0.6.0.txt")) {
+                Set<String> internal = Set.copyOf(new String(list.readAllBytes(), StandardCharsets.UTF_8)
+                        .lines()
+                        .toList());
+                classes.replaceAll((file, bytes) -> signature(mark(bytes, internal)));
+            }
+        }
+        return classes;
+    }
+
+    /** Adds the mark to the listed types and members, which are named as in {@code internal-before-0.6.0.txt}. */
+    static byte[] mark(byte[] classFile, Set<String> internal) {
+        ClassNode type = PublicApi.parse(classFile);
+        if (internal.contains(type.name)) {
+            type.visitAnnotation(PublicApi.INTERNAL, false);
+        }
+        type.fields.stream()
+                .filter(field -> internal.contains(type.name + "." + field.name))
+                .forEach(field -> field.visitAnnotation(PublicApi.INTERNAL, false));
+        type.methods.stream()
+                .filter(method -> internal.contains(type.name + "." + method.name + method.desc))
+                .forEach(method -> method.visitAnnotation(PublicApi.INTERNAL, false));
+        return write(type);
     }
 
     private static Map<String, byte[]> read(Path jarOrDirectory) throws IOException {
@@ -112,55 +138,47 @@ final class ApiRecord {
             @Override
             public void visit(
                     int version, int access, String name, String signature, String parent, String[] interfaces) {
-                collect(Opcodes.ACC_PUBLIC, "L" + parent + "L" + String.join("L", interfaces));
+                collect("L" + parent + "L" + String.join("L", interfaces));
             }
 
             @Override
             public FieldVisitor visitField(int access, String name, String descriptor, String signature, Object value) {
-                collect(access, signature == null ? descriptor : signature);
+                collect(signature == null ? descriptor : signature);
                 return null;
             }
 
             @Override
             public MethodVisitor visitMethod(
                     int access, String name, String descriptor, String signature, String[] exceptions) {
-                collect(access, descriptor + signature);
+                collect(descriptor + signature);
                 return null;
             }
 
-            private void collect(int access, String text) {
-                Matcher types = TYPE.matcher(isSeen(access) ? text : "");
+            private void collect(String text) {
+                Matcher types = TYPE.matcher(text);
                 while (types.find()) {
                     names.add(types.group(1).replace('/', '.'));
                 }
             }
         };
         for (String type : promised(classes)) {
-            new ClassReader(classes.get(fileOf(type))).accept(collector, ClassReader.SKIP_CODE);
+            new ClassReader(signature(classes.get(fileOf(type)))).accept(collector, ClassReader.SKIP_CODE);
         }
         return names;
     }
 
-    /** Returns the binary names of the {@link PublicApi} types that are public and have only public enclosing types. */
+    /** Returns the binary names of the {@link PublicApi} types. */
     static Set<String> promised(Map<String, byte[]> classes) {
         Set<String> names = new TreeSet<>();
         for (String file : classes.keySet()) {
-            if (PublicApi.promises(typeOf(file)) && isPublic(typeOf(file), classes)) {
+            if (PublicApi.promises(typeOf(file), classes)) {
                 names.add(typeOf(file));
             }
         }
         return names;
     }
 
-    private static boolean isPublic(String type, Map<String, byte[]> classes) {
-        byte[] classFile = classes.get(fileOf(type));
-        int nested = type.lastIndexOf('$');
-        return classFile != null
-                && isSeen(new ClassReader(classFile).getAccess())
-                && (nested < 0 || isPublic(type.substring(0, nested), classes));
-    }
-
-    private static String fileOf(String type) {
+    static String fileOf(String type) {
         return type.replace('.', '/') + ".class";
     }
 
@@ -210,27 +228,17 @@ final class ApiRecord {
         return bytes.toByteArray();
     }
 
-    /** Strips a class file to its public and protected signatures. */
+    /** Strips a class file to the signatures of its public and protected members that are not internal. */
     private static byte[] signature(byte[] classFile) {
-        ClassWriter writer = new ClassWriter(0);
-        ClassVisitor filter = new ClassVisitor(Opcodes.ASM9, writer) {
-            @Override
-            public FieldVisitor visitField(int access, String name, String type, String signature, Object value) {
-                return isSeen(access) ? super.visitField(access, name, type, signature, value) : null;
-            }
-
-            @Override
-            public MethodVisitor visitMethod(
-                    int access, String name, String type, String signature, String[] exceptions) {
-                return isSeen(access) ? super.visitMethod(access, name, type, signature, exceptions) : null;
-            }
-        };
-        new ClassReader(classFile)
-                .accept(filter, ClassReader.SKIP_CODE | ClassReader.SKIP_DEBUG | ClassReader.SKIP_FRAMES);
-        return writer.toByteArray();
+        ClassNode type = PublicApi.parse(classFile);
+        type.fields.removeIf(field -> !PublicApi.promisesMember(field.access, field.invisibleAnnotations));
+        type.methods.removeIf(method -> !PublicApi.promisesMember(method.access, method.invisibleAnnotations));
+        return write(type);
     }
 
-    private static boolean isSeen(int access) {
-        return (access & (Opcodes.ACC_PUBLIC | Opcodes.ACC_PROTECTED)) != 0;
+    private static byte[] write(ClassNode type) {
+        ClassWriter writer = new ClassWriter(0);
+        type.accept(writer);
+        return writer.toByteArray();
     }
 }

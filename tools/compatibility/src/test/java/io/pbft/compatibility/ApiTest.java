@@ -11,7 +11,6 @@ import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
-import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
@@ -32,8 +31,7 @@ import org.objectweb.asm.Opcodes;
  * add the new one alongside it.
  */
 class ApiTest {
-    private static final Pattern ROW = Pattern.compile("^\\| `(?<package>io\\.pbft[\\w.]*)` \\| (?<types>[^|]*)\\|");
-    private static final Pattern NAME = Pattern.compile("`(\\w+)`");
+    private static final Pattern ROW = Pattern.compile("^\\| `(?<package>io\\.pbft[\\w.]*)` \\|");
     private static final Pattern IMPORT =
             Pattern.compile("^import (?:static )?(io\\.pbft\\.[a-z.]+[A-Z]\\w+)", Pattern.MULTILINE);
 
@@ -50,12 +48,26 @@ class ApiTest {
 
     /** An entry that is misspelled, or whose module is not on the class path, would never reach a baseline. */
     @Test
-    void everyListedTypeExists() throws IOException {
+    void everyListedPackageExists() throws IOException {
         Set<String> found = ApiRecord.promised(ApiRecord.todaysClasses());
-        PublicApi.PROMISED.forEach((name, types) -> {
+        for (String name : PublicApi.PACKAGES) {
             assertThat(found).as(name).anyMatch(type -> type.matches(Pattern.quote(name) + "\\.[^.]+"));
-            types.forEach(type -> assertThat(found).contains(name + "." + type));
-        });
+        }
+    }
+
+    @Test
+    void markingAReleasedTypeOrMemberAsInternalIsDetected() throws IOException {
+        Set<String> marks =
+                Set.of("io/pbft/replica/Releases", "io/pbft/crypto/Bytes.EMPTY", "io/pbft/crypto/Bytes.size()I");
+        Map<String, byte[]> classes = ApiRecord.todaysClasses();
+        for (String file : List.of("io/pbft/replica/Releases.class", "io/pbft/crypto/Bytes.class")) {
+            classes.put(file, ApiRecord.mark(classes.get(file), marks));
+        }
+        assertThat(ApiComparison.breaks(ApiRecord.recorded("0.5.0"), classes))
+                .containsExactlyInAnyOrder(
+                        "io.pbft.replica.Releases: MARKED_INTERNAL",
+                        "io.pbft.crypto.Bytes.EMPTY: FIELD_REMOVED",
+                        "io.pbft.crypto.Bytes.size(): METHOD_REMOVED");
     }
 
     @ParameterizedTest
@@ -77,20 +89,12 @@ class ApiTest {
     }
 
     @Test
-    void documentationListsTheCheckedTypes() throws IOException {
-        Map<String, Set<String>> documented = new TreeMap<>();
-        for (String line : Files.readAllLines(Path.of("../..", "docs", "reference", "compatibility.md"))) {
-            Matcher row = ROW.matcher(line);
-            if (row.find()) {
-                Set<String> types = new TreeSet<>();
-                Matcher names = NAME.matcher(row.group("types"));
-                while (names.find()) {
-                    types.add(names.group(1));
-                }
-                documented.put(row.group("package"), types);
-            }
-        }
-        assertThat(documented).isEqualTo(PublicApi.PROMISED);
+    void documentationListsTheCheckedPackages() throws IOException {
+        assertThat(Files.readAllLines(Path.of("../..", "docs", "reference", "compatibility.md")).stream()
+                        .map(ROW::matcher)
+                        .filter(Matcher::find)
+                        .map(row -> row.group("package")))
+                .containsExactlyInAnyOrderElementsOf(PublicApi.PACKAGES);
     }
 
     @Test
@@ -109,7 +113,9 @@ class ApiTest {
             }
         }
         used.removeIf(type -> type.startsWith("io.pbft.examples."));
-        assertThat(used).contains("io.pbft.testing.TestCluster").allMatch(PublicApi::promises);
+        assertThat(used)
+                .contains("io.pbft.testing.TestCluster")
+                .isSubsetOf(ApiRecord.promised(ApiRecord.todaysClasses()));
     }
 
     @Test

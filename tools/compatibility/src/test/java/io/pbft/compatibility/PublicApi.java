@@ -1,104 +1,82 @@
 package io.pbft.compatibility;
 
+import java.util.List;
 import java.util.Map;
 import java.util.Set;
-import java.util.TreeMap;
+import org.jetbrains.annotations.ApiStatus;
+import org.jspecify.annotations.Nullable;
+import org.objectweb.asm.ClassReader;
+import org.objectweb.asm.Opcodes;
+import org.objectweb.asm.Type;
+import org.objectweb.asm.tree.AnnotationNode;
+import org.objectweb.asm.tree.ClassNode;
 
-/**
- * The types that make up the public API. {@code docs/reference/compatibility.md} has the same list, and
- * {@code ApiTest} compares the two.
- * A type is protected from the first release whose baseline contains it. Never remove an entry.
- */
+/** Defines the API as the public types and members of some packages, except for those marked as internal. */
 final class PublicApi {
-    /** Selects every public type of a package. */
-    private static final Set<String> WHOLE = Set.of();
+    /** The descriptor of the mark. */
+    static final String INTERNAL = Type.getDescriptor(ApiStatus.Internal.class);
 
-    /** The API types of each package. Nested types are included. */
-    static final Map<String, Set<String>> PROMISED = new TreeMap<>(Map.ofEntries(
-            Map.entry("io.pbft.client", WHOLE),
-            Map.entry("io.pbft.client.admin", WHOLE),
-            Map.entry("io.pbft.client.kv", WHOLE),
-            Map.entry("io.pbft.client.service", WHOLE),
-            Map.entry(
-                    "io.pbft.replica",
-                    Set.of("Operation", "OperationRandom", "Releases", "StateMachine", "VersionedService")),
-            Map.entry("io.pbft.replica.service", WHOLE),
-            Map.entry("io.pbft.replica.kv", WHOLE),
-            Map.entry(
-                    "io.pbft.replica.server",
-                    Set.of(
-                            "Corruption",
-                            "DiskStatus",
-                            "NewCluster",
-                            "Replay",
-                            "ReplicaFolder",
-                            "ReplicaServer",
-                            "ReplicaStatus",
-                            "ServerOptions")),
-            Map.entry("io.pbft.checkpoint", Set.of("SizeLimit", "State", "StateView", "StorageFailure")),
-            Map.entry(
-                    "io.pbft.protocol",
-                    Set.of(
-                            "BuiltInService",
-                            "ClientQuota",
-                            "ClusterConfig",
-                            "ClusterSettings",
-                            "ConfigException",
-                            "Emitted",
-                            "Limits",
-                            "NodeId",
-                            "Outcome",
-                            "Place",
-                            "ProtocolParameters",
-                            "Quorum",
-                            "Rejection",
-                            "ReplyLeaf",
-                            "ReplyRoot",
-                            "Rights")),
-            Map.entry("io.pbft.protocol.service", WHOLE),
-            Map.entry("io.pbft.protocol.kv", WHOLE),
-            Map.entry(
-                    "io.pbft.protocol.governance",
-                    Set.of(
-                            "Action",
-                            "Charter",
-                            "ClientRecord",
-                            "Descriptor",
-                            "Genesis",
-                            "Grant",
-                            "GrantStatus",
-                            "LedgerBudget",
-                            "Organization",
-                            "Proposal")),
-            Map.entry(
-                    "io.pbft.crypto",
-                    Set.of(
-                            "Bytes",
-                            "Digest",
-                            "Ed25519",
-                            "KeyFiles",
-                            "MerkleTree",
-                            "NativeProvider",
-                            "PublicKey",
-                            "PublicKeyFormats",
-                            "Signature",
-                            "SignatureScheme",
-                            "Signer",
-                            "SshAgentSigner")),
-            Map.entry("io.pbft.micrometer", WHOLE),
-            Map.entry("io.pbft.spring", WHOLE),
-            Map.entry("io.pbft.simulator.junit", WHOLE),
-            Map.entry("io.pbft.testing", WHOLE),
-            Map.entry("io.pbft.zookeeper", WHOLE),
-            Map.entry("io.pbft.zookeeper.tree", Set.of("TreeMachine", "TreeRequest"))));
+    /** {@code docs/reference/compatibility.md} has the same list. Never remove an entry. */
+    static final Set<String> PACKAGES = Set.of(
+            "io.pbft.checkpoint",
+            "io.pbft.client",
+            "io.pbft.client.admin",
+            "io.pbft.client.kv",
+            "io.pbft.client.service",
+            "io.pbft.crypto",
+            "io.pbft.micrometer",
+            "io.pbft.protocol",
+            "io.pbft.protocol.governance",
+            "io.pbft.protocol.kv",
+            "io.pbft.protocol.service",
+            "io.pbft.replica",
+            "io.pbft.replica.kv",
+            "io.pbft.replica.server",
+            "io.pbft.replica.service",
+            "io.pbft.simulator.junit",
+            "io.pbft.spring",
+            "io.pbft.testing",
+            "io.pbft.zookeeper",
+            "io.pbft.zookeeper.tree");
 
     private PublicApi() {}
 
-    /** @param type a binary name, such as {@code io.pbft.client.Receipt$Verdict} */
-    static boolean promises(String type) {
-        int dot = type.lastIndexOf('.');
-        Set<String> types = PROMISED.get(type.substring(0, Math.max(dot, 0)));
-        return types != null
-                && (types.isEmpty() || types.contains(type.substring(dot + 1).split("\\$", 2)[0]));
+    /**
+     * Returns whether a type and all its enclosing types belong to the API.
+     *
+     * @param type a binary name, such as {@code io.pbft.client.Receipt$Verdict}
+     * @param classes class files by entry name
+     */
+    static boolean promises(String type, Map<String, byte[]> classes) {
+        byte[] classFile = classes.get(ApiRecord.fileOf(type));
+        if (classFile == null || !PACKAGES.contains(type.substring(0, type.lastIndexOf('.')))) {
+            return false;
+        }
+        ClassNode node = parse(classFile);
+        int nested = type.lastIndexOf('$');
+        return isVisible(node.access)
+                && !isMarked(node.invisibleAnnotations)
+                && (nested < 0 || promises(type.substring(0, nested), classes));
+    }
+
+    /** Decides on a member of an API type. A mark does not exempt an abstract method, because implementations need it. */
+    static boolean promisesMember(int access, @Nullable List<AnnotationNode> annotations) {
+        return isVisible(access) && ((access & Opcodes.ACC_ABSTRACT) != 0 || !isMarked(annotations));
+    }
+
+    static boolean isMarked(@Nullable List<AnnotationNode> annotations) {
+        return annotations != null && annotations.stream().anyMatch(annotation -> annotation.desc.equals(INTERNAL));
+    }
+
+    private static boolean isVisible(int access) {
+        return (access & (Opcodes.ACC_PUBLIC | Opcodes.ACC_PROTECTED)) != 0;
+    }
+
+    /** Parses a class file without its code. */
+    static ClassNode parse(byte[] classFile) {
+        ClassNode node = new ClassNode();
+        new ClassReader(classFile)
+                .accept(node, ClassReader.SKIP_CODE | ClassReader.SKIP_DEBUG | ClassReader.SKIP_FRAMES);
+        return node;
     }
 }

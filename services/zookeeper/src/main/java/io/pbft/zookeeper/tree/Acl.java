@@ -2,8 +2,11 @@ package io.pbft.zookeeper.tree;
 
 import io.pbft.crypto.Bytes;
 import java.util.List;
+import org.jetbrains.annotations.ApiStatus;
 
 /** An entry of an access control list (ACL), which grants a set of permissions to an identity. */
+@ApiStatus.Internal
+@SuppressWarnings("exports")
 public record Acl(int perms, Id id) {
     public static final int READ = 1;
     public static final int WRITE = 2;

@@ -2,6 +2,7 @@ package io.pbft.zookeeper.tree;
 
 import java.util.ArrayList;
 import java.util.List;
+import org.jetbrains.annotations.ApiStatus;
 
 /**
  * The identities behind a request, against which ACLs are checked.
@@ -10,6 +11,8 @@ import java.util.List;
  *     addauth}
  * @param client the front end's client ID in the cluster
  */
+@ApiStatus.Internal
+@SuppressWarnings("exports")
 public record Caller(List<Id> ids, int client) {
     /** @throws TreeError if the ACL grants the caller none of {@code perms} */
     public void require(int perms, List<Acl> acl) {

@@ -3,6 +3,7 @@ package io.pbft.zookeeper.tree;
 import io.pbft.crypto.Bytes;
 import io.pbft.protocol.wire.WireReader;
 import io.pbft.protocol.wire.WireWriter;
+import org.jetbrains.annotations.ApiStatus;
 
 /**
  * Notifies subscribed front ends that the tree has changed. Replicas emit one notice per operation, regardless of its
@@ -11,6 +12,8 @@ import io.pbft.protocol.wire.WireWriter;
  * @param frontEndId the front end that submitted the operation, which gets the events with its result
  * @param zxid the zxid of the operation's last write
  */
+@ApiStatus.Internal
+@SuppressWarnings("exports")
 public record ChangeNotice(long frontEndId, long zxid) {
     /** The key under which notices are emitted. */
     public static final Bytes KEY = Bytes.utf8("changed");

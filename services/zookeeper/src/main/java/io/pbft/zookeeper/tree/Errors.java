@@ -1,6 +1,10 @@
 package io.pbft.zookeeper.tree;
 
+import org.jetbrains.annotations.ApiStatus;
+
 /** The error codes of ZooKeeper's protocol. */
+@ApiStatus.Internal
+@SuppressWarnings("exports")
 public final class Errors {
     public static final int OK = 0;
     static final int RUNTIME_INCONSISTENCY = -2;

@@ -1,6 +1,10 @@
 package io.pbft.zookeeper.tree;
 
+import org.jetbrains.annotations.ApiStatus;
+
 /** An identity in an authentication scheme, as used by connections and ACL entries. */
+@ApiStatus.Internal
+@SuppressWarnings("exports")
 public record Id(String scheme, String id) {
     public static final String WORLD = "world";
     public static final String AUTH = "auth";

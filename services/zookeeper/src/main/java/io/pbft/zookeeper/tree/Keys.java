@@ -2,6 +2,7 @@ package io.pbft.zookeeper.tree;
 
 import io.pbft.crypto.Bytes;
 import io.pbft.protocol.wire.WireWriter;
+import org.jetbrains.annotations.ApiStatus;
 
 /**
  * Defines the keys of the replicated state. The first byte determines the kind of entry:
@@ -20,6 +21,8 @@ import io.pbft.protocol.wire.WireWriter;
  *   Z block part                the event log ({@link TreeLog})
  * </pre>
  */
+@ApiStatus.Internal
+@SuppressWarnings("exports")
 public final class Keys {
     static final Bytes COUNTERS = Bytes.utf8("A");
     static final Bytes FRONT_ENDS = Bytes.utf8("B");

@@ -3,6 +3,7 @@ package io.pbft.zookeeper.tree;
 import io.pbft.crypto.Bytes;
 import java.util.List;
 import java.util.Optional;
+import org.jetbrains.annotations.ApiStatus;
 
 /**
  * The stored form of a node.
@@ -21,6 +22,8 @@ import java.util.Optional;
  * @param data the inline data, or empty if the data is null or large. Large data has separate entries, because every
  *     creation or deletion of a child rewrites the node
  */
+@ApiStatus.Internal
+@SuppressWarnings("exports")
 public record Node(
         long czxid,
         long mzxid,

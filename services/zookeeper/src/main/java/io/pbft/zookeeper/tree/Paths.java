@@ -1,8 +1,11 @@
 package io.pbft.zookeeper.tree;
 
 import io.pbft.crypto.Bytes;
+import org.jetbrains.annotations.ApiStatus;
 
 /** Validates and splits node paths. */
+@ApiStatus.Internal
+@SuppressWarnings("exports")
 public final class Paths {
     public static final String ROOT = "/";
 

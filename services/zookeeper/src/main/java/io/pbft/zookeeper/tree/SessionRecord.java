@@ -1,6 +1,7 @@
 package io.pbft.zookeeper.tree;
 
 import io.pbft.crypto.Bytes;
+import org.jetbrains.annotations.ApiStatus;
 
 /**
  * The stored form of a session.
@@ -10,4 +11,6 @@ import io.pbft.crypto.Bytes;
  * @param generation increases on every reconnect, so that delayed writes from an earlier connection are rejected
  * @param publicKey the Ed25519 public key that is derived from the session's password
  */
+@ApiStatus.Internal
+@SuppressWarnings("exports")
 public record SessionRecord(int client, long frontEndId, int generation, int timeoutMillis, Bytes publicKey) {}

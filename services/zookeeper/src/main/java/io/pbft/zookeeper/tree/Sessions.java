@@ -10,6 +10,7 @@ import io.pbft.replica.frontend.Upload;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
+import org.jetbrains.annotations.ApiStatus;
 
 /**
  * Opens, moves and closes sessions, and enforces their ownership.
@@ -19,6 +20,8 @@ import java.util.Optional;
  * Replicas see only the public key and a signature that names the new owner, so a Byzantine replica cannot help another
  * client steal the session. Not thread-safe.
  */
+@ApiStatus.Internal
+@SuppressWarnings("exports")
 public final class Sessions {
     /** The length of a session password, which is the same as in ZooKeeper. */
     public static final int PASSWORD_BYTES = 16;

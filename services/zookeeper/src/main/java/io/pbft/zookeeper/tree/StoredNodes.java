@@ -6,8 +6,11 @@ import java.util.Optional;
 import java.util.SortedMap;
 import java.util.function.BiConsumer;
 import java.util.function.Function;
+import org.jetbrains.annotations.ApiStatus;
 
 /** Internal. Derives the nodes and their data from entries of the state, for proofs and for audits of a ledger. */
+@ApiStatus.Internal
+@SuppressWarnings("exports")
 public final class StoredNodes {
     private StoredNodes() {}
 

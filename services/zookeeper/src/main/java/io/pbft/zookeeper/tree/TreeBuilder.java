@@ -5,11 +5,14 @@ import io.pbft.crypto.Bytes;
 import java.util.List;
 import java.util.Optional;
 import java.util.function.BiConsumer;
+import org.jetbrains.annotations.ApiStatus;
 
 /**
  * Encodes an existing tree as the initial state of a new cluster. The entries are the same as those that {@link TreeMachine}
  * writes, so replicas need no support for imports.
  */
+@ApiStatus.Internal
+@SuppressWarnings("exports")
 public final class TreeBuilder {
     private static final int DATA_BYTES_MAX = 1 << 20;
 

@@ -7,11 +7,14 @@ import io.pbft.protocol.wire.WireWriter;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
+import org.jetbrains.annotations.ApiStatus;
 
 /**
  * Encodes writes, events and state entries. Nodes use variable-length integers, and all other numbers have a fixed
  * width. Strings are UTF-8, and an optional value is preceded by a flag.
  */
+@ApiStatus.Internal
+@SuppressWarnings("exports")
 public final class TreeCodec {
     static final int KEY_BYTES_MAX = Limits.KEY_BYTES_MAX;
 

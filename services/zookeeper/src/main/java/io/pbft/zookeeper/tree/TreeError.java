@@ -1,9 +1,13 @@
 package io.pbft.zookeeper.tree;
 
+import org.jetbrains.annotations.ApiStatus;
+
 /**
  * Signals that a request fails with a ZooKeeper error code. Such failures are normal results, so no stack trace is
  * captured.
  */
+@ApiStatus.Internal
+@SuppressWarnings("exports")
 public final class TreeError extends RuntimeException {
     private static final long serialVersionUID = 1L;
 

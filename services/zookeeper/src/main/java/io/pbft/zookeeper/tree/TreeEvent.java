@@ -3,6 +3,7 @@ package io.pbft.zookeeper.tree;
 import io.pbft.crypto.Bytes;
 import java.util.List;
 import java.util.Optional;
+import org.jetbrains.annotations.ApiStatus;
 
 /**
  * The outcome of one write and the state changes that it caused. Failed writes have events too, because they consume a
@@ -13,6 +14,8 @@ import java.util.Optional;
  * @param session the session that wrote, or that was opened, moved or closed
  * @param outcomes one outcome per part of a multi, per ephemeral node of a closed session, or for a single write
  */
+@ApiStatus.Internal
+@SuppressWarnings("exports")
 public record TreeEvent(
         long zxid,
         long timeMillis,

@@ -5,6 +5,7 @@ import io.pbft.crypto.Bytes;
 import io.pbft.protocol.wire.WireWriter;
 import java.util.List;
 import java.util.Optional;
+import org.jetbrains.annotations.ApiStatus;
 
 /**
  * Stores recent events in the replicated state, so that front ends can read each other's writes.
@@ -14,6 +15,8 @@ import java.util.Optional;
  * oldest blocks are deleted when the log exceeds {@link #BYTES_MAX}. A front end that has missed them must reload the
  * tree.
  */
+@ApiStatus.Internal
+@SuppressWarnings("exports")
 public final class TreeLog {
     static final int BYTES_MAX = 8 << 20;
     static final int PART_BYTES = 200 << 10;

@@ -7,8 +7,11 @@ import io.pbft.protocol.wire.WireReader;
 import io.pbft.protocol.wire.WireWriter;
 import java.util.ArrayList;
 import java.util.List;
+import org.jetbrains.annotations.ApiStatus;
 
 /** The replicas' response to a {@link TreeRequest}. */
+@ApiStatus.Internal
+@SuppressWarnings("exports")
 public sealed interface TreeResult {
     /** The limit on the events in one result. If they are larger, the front end reads them from the log. */
     int EVENTS_BYTES_MAX = 200 << 10;

@@ -4,8 +4,11 @@ import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Signature;
 import java.util.List;
 import java.util.Optional;
+import org.jetbrains.annotations.ApiStatus;
 
 /** A change to the tree or to a session. */
+@ApiStatus.Internal
+@SuppressWarnings("exports")
 public sealed interface Write {
     /**
      * The opcodes of writes, which also appear in a {@link WriteOutcome}. All except {@link #MOVE_SESSION} are

@@ -1,6 +1,7 @@
 package io.pbft.zookeeper.tree;
 
 import java.util.Optional;
+import org.jetbrains.annotations.ApiStatus;
 
 /**
  * The result of a single write or of one part of a multi.
@@ -11,6 +12,8 @@ import java.util.Optional;
  * @param node the node directly after this part of a multi, which a later part may change. For a single write it is
  *     empty, because the mirror has the node
  */
+@ApiStatus.Internal
+@SuppressWarnings("exports")
 public record WriteOutcome(int opcode, int error, String path, Optional<Node> node) {
     /** Returns the outcome of a part of a failed multi. */
     static WriteOutcome failed(int error) {
