@@ -144,6 +144,11 @@ final class Tidy {
                     "java-serialization",
                     "untrusted bytes must be decoded by a codec with limits",
                     "\\bObject(In|Out)putStream\\b"),
+            scoped(
+                    Tidy::mustRenameDurably,
+                    "rename",
+                    "a rename survives a power failure only with the fsyncs of DurableFiles",
+                    "\\bFiles\\s*(\\.|::)\\s*move\\b|\\brenameTo\\b"),
             outside(
                     "netty",
                     "only the transport and the front ends use Netty",
@@ -202,6 +207,22 @@ final class Tidy {
         List<Finding> findings = new ArrayList<>();
         RULES.forEach(rule -> findings.addAll(rule.findings(source)));
         return findings;
+    }
+
+    /**
+     * The journal and a recovery's quarantine sync their directory themselves, once for several changes. A recovery also moves
+     * thousands of ledger files, which the replica fetches again if they are lost.
+     */
+    private static boolean mustRenameDurably(Source source) {
+        return source.path().contains("/src/main/")
+                && !source.path().startsWith("tools/")
+                && Stream.of(
+                                "DurableFiles",
+                                "SegmentFiles",
+                                "SegmentWriter",
+                                "ReplicaDirectoryRebuilder",
+                                "LedgerCarryOver")
+                        .noneMatch(name -> source.path().endsWith("/" + name + ".java"));
     }
 
     private static Rule core(String name, String because, String regex) {
