@@ -214,6 +214,8 @@ public final class PbftClient implements AutoCloseable {
     }
 
     /** Internal. Submits a linearizable read that is repeated instead of being ordered, so that it can change nothing. */
+    @ApiStatus.Internal
+    @SuppressWarnings("exports")
     public CompletableFuture<Reply> readWithoutOrdering(Bytes operation, Duration deadline) {
         return startCall(operation, PendingCall.Kind.NEVER_ORDERED_READ, deadline, false);
     }
@@ -423,6 +425,8 @@ public final class PbftClient implements AutoCloseable {
     }
 
     /** Internal. Returns the number of replicas that the client is connected to, which is 0 after closing. */
+    @ApiStatus.Internal
+    @SuppressWarnings("exports")
     public CompletableFuture<Integer> connectedReplicas() {
         return loop.connectedReplicas();
     }

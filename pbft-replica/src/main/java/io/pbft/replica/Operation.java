@@ -190,12 +190,16 @@ public record Operation(
     }
 
     /** Internal. Like {@link #nested}, but for the layers that jars of earlier releases use, so it never fails. */
+    @ApiStatus.Internal
+    @SuppressWarnings("exports")
     public Operation withIndex(int index) {
         Bytes step = Bytes.wrap(ByteBuffer.allocate(Integer.BYTES).putInt(index).array());
         return position.equals(RANDOM_INACTIVE) ? this : withPosition(position.concat(step));
     }
 
     /** Internal. Returns a copy whose {@link #newRandom} and {@link #nested} fail as in release 0.5.0. */
+    @ApiStatus.Internal
+    @SuppressWarnings("exports")
     public Operation withoutRandom() {
         return withPosition(RANDOM_INACTIVE);
     }

@@ -6,6 +6,7 @@ import java.util.Deque;
 import java.util.IdentityHashMap;
 import java.util.Set;
 import java.util.regex.Pattern;
+import org.jetbrains.annotations.ApiStatus;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -13,6 +14,8 @@ import org.jspecify.annotations.Nullable;
  * and on the code that it has compiled so far, so the other replicas or a later replay may succeed. Call {@link #rethrow}
  * wherever an exception of application code turns into a result.
  */
+@ApiStatus.Internal
+@SuppressWarnings("exports")
 public final class MachineErrors {
     /** Exceeds the frames of a stack, each of which may wrap the error. An overridden getCause can form an endless chain. */
     private static final int THROWABLES_MAX = 100_000;

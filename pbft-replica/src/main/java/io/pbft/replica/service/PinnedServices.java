@@ -99,6 +99,8 @@ public final class PinnedServices {
     }
 
     /** Internal. Sets whether the jars may call {@link Operation#newRandom}, which replicas of release 0.5.0 lack. */
+    @ApiStatus.Internal
+    @SuppressWarnings("exports")
     public void setRandomActive(boolean active) {
         randomActive = active;
     }

@@ -6,6 +6,7 @@ import io.pbft.protocol.wire.WireReader;
 import io.pbft.protocol.wire.WireWriter;
 import java.util.ArrayList;
 import java.util.List;
+import org.jetbrains.annotations.ApiStatus;
 
 /**
  * Internal. Records which batches of a lost cluster's journals were executed after the checkpoint of its backup, and
@@ -15,6 +16,8 @@ import java.util.List;
  * @param lowestView the lowest view in which an executed batch or null request prepared, or 0 if there is none. The
  *     executed batches agree with everything that committed up to this view, but a later view may have replaced them
  */
+@ApiStatus.Internal
+@SuppressWarnings("exports")
 public record RecoveredBatches(
         List<Summary> executed, List<Summary> omitted, List<LedgerEntry> entries, long lowestView) {
     public static final RecoveredBatches NONE = new RecoveredBatches(List.of(), List.of(), List.of(), 0);
