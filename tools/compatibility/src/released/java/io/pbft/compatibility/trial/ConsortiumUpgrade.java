@@ -22,7 +22,8 @@ import java.util.stream.Stream;
 
 /**
  * Upgrades a consortium under load, one replica at a time. The release founds it with a ledger and a pinned jar. The
- * organizations set a budget while the builds are mixed, and then activate the next jar. Finally, both builds audit the ledger.
+ * organizations set a budget while the builds are mixed, and then activate the next jar. Both builds audit the ledger, and
+ * the organizations finally activate the features of the current build.
  */
 final class ConsortiumUpgrade {
     /** Contains both versions of the registry example, as release 0.5.0 built them. */
@@ -33,6 +34,8 @@ final class ConsortiumUpgrade {
 
     /** Replica 1 becomes the primary when replica 0 stops, so each build leads backups of the other build. */
     private static final List<Integer> UPGRADE_ORDER = List.of(1, 0, 2, 3);
+
+    private static final int FEATURE_LEVEL = 4;
 
     private static final long WAIT_SECONDS_MAX = 120;
 
@@ -48,11 +51,11 @@ final class ConsortiumUpgrade {
 
     void run() throws Exception {
         found();
-        submit(released, propose("grant", "client grant acme --service kv --service registry --quota 1GiB"));
+        submit(released, propose(released, "grant", "client grant acme --service kv --service registry --quota 1GiB"));
         pbft(released, "client add --dir @acme --name released");
         pbft(released, "client add --dir @acme --name today");
-        String budget = propose("budget", "ledger budget 1GiB");
-        String activation = propose("activation", "service activate @jars/registry-2.jar");
+        String budget = propose(released, "budget", "ledger budget 1GiB");
+        String activation = propose(released, "activation", "service activate @jars/registry-2.jar");
         processes.startLoad(file("acme"), "registry");
         step("four released replicas");
         for (int id : UPGRADE_ORDER) {
@@ -68,7 +71,17 @@ final class ConsortiumUpgrade {
         processes.endLoad(file("acme"), 0);
         pbft(today, "call --dir @acme --client 0 --service registry"
                 + " {\"type\":\"Pledge\",\"id\":\"load-0-0-1\",\"lender\":\"birch\"}");
-        audit(awaitCommonState());
+        audit(awaitCommonState("upgraded.backup"));
+        activateFeatures();
+    }
+
+    /** Runs after the audit, because the released build cannot replay the ledger past this activation. */
+    private void activateFeatures() throws Exception {
+        submit(today, propose(today, "features", "upgrade activate --service pbft-features=" + FEATURE_LEVEL));
+        pbft(today, "put --dir @acme --client 0 activated yes");
+        long seq = awaitCommonState("activated.backup");
+        checkLedger(today, "ledger replay --service @jars --work-dir @.", 0, seq);
+        System.out.println("Feature level " + FEATURE_LEVEL + " is active, and the ledger replays.");
     }
 
     private void found() throws Exception {
@@ -81,11 +94,11 @@ final class ConsortiumUpgrade {
         for (int id = 0; id < REPLICAS; id++) {
             String org = FOUNDERS.get(id);
             String address = "127.0.0.1:" + (BASE_PORT + id);
-            save(org + ".org", "org create --dir @" + org + " --name " + org + " --replica " + address);
+            save(released, org + ".org", "org create --dir @" + org + " --name " + org + " --replica " + address);
         }
-        save("genesis", "genesis build --threshold 3 --parameter ledger=1 --service @jars/registry-1.jar"
+        save(released, "genesis", "genesis build --threshold 3 --parameter ledger=1 --service @jars/registry-1.jar"
                 + " @acme.org @birch.org @cedar.org @delta.org");
-        String approvals = approve("genesis", "genesis", FOUNDERS);
+        String approvals = approve(released, "genesis", "genesis", FOUNDERS);
         for (String org : FOUNDERS) {
             pbft(released, "genesis install --dir @" + org + " @genesis" + approvals);
         }
@@ -96,10 +109,10 @@ final class ConsortiumUpgrade {
         processes.awaitReplicas();
     }
 
-    /** Proposes and approves a change with the released build, and returns the files to submit. */
-    private String propose(String name, String change) throws Exception {
-        pbft(released, change + " --dir @acme --propose @" + name);
-        return "@" + name + approve("proposal", name, FOUNDERS.subList(0, 3));
+    /** Proposes and approves a change, and returns the files to submit. */
+    private String propose(String version, String name, String change) throws Exception {
+        pbft(version, change + " --dir @acme --propose @" + name);
+        return "@" + name + approve(version, "proposal", name, FOUNDERS.subList(0, 3));
     }
 
     private void submit(String version, String files) throws Exception {
@@ -107,10 +120,10 @@ final class ConsortiumUpgrade {
     }
 
     /** Returns the files of the approvals as arguments, with a leading space. */
-    private String approve(String command, String subject, List<String> approvers) throws Exception {
+    private String approve(String version, String command, String subject, List<String> approvers) throws Exception {
         StringBuilder files = new StringBuilder();
         for (String org : approvers) {
-            save(subject + "." + org, command + " approve --dir @" + org + " @" + subject);
+            save(version, subject + "." + org, command + " approve --dir @" + org + " @" + subject);
             files.append(" @").append(subject).append('.').append(org);
         }
         return files.toString();
@@ -125,9 +138,9 @@ final class ConsortiumUpgrade {
     }
 
     /** Returns the sequence number at which all replicas have the same state and a complete ledger. */
-    private long awaitCommonState() throws Exception {
+    private long awaitCommonState(String backup) throws Exception {
         // A backup makes the replicas certify a head that covers the last operation.
-        long seq = number(pbft(today, "backup @last.backup --dir @acme --id 0 --json"), "seq");
+        long seq = number(pbft(today, "backup @" + backup + " --dir @acme --id 0 --json"), "seq");
         await("agree on the state at " + seq, all -> all.stream()
                 .allMatch(status -> number(status, "stableCheckpoint") >= seq
                         && number(status, "missingEntries") == 0
@@ -142,16 +155,19 @@ final class ConsortiumUpgrade {
      */
     private void audit(long seq) throws Exception {
         for (int id = 0; id < REPLICAS; id++) {
-            String ledger = " @" + FOUNDERS.get(id) + "/replica-" + id + "/ledger --genesis @genesis.json --json";
-            String version = id % 2 == 0 ? today : released;
             String command = id < 2 ? "ledger verify" : "ledger replay --service @jars --work-dir @.";
-            String result = pbft(version, command + ledger);
-            require(
-                    field(result, "verdict").equals("valid") && number(result, "seq") >= seq,
-                    "the ledger of replica " + id + " does not cover sequence number " + seq + ": " + result);
-            System.out.println(result);
+            checkLedger(id % 2 == 0 ? today : released, command, id, seq);
         }
         System.out.println("The ledger verifies and replays with both builds.");
+    }
+
+    private void checkLedger(String version, String command, int id, long seq) throws Exception {
+        String ledger = " @" + FOUNDERS.get(id) + "/replica-" + id + "/ledger --genesis @genesis.json --json";
+        String result = pbft(version, command + ledger);
+        require(
+                field(result, "verdict").equals("valid") && number(result, "seq") >= seq,
+                "the ledger of replica " + id + " does not cover sequence number " + seq + ": " + result);
+        System.out.println(result);
     }
 
     /** Waits for a condition on the statuses. A diverged replica would repair itself, so its counter must be checked too. */
@@ -188,8 +204,8 @@ final class ConsortiumUpgrade {
         return value.group(1);
     }
 
-    private void save(String name, String line) throws Exception {
-        Files.writeString(file(name), pbft(released, line));
+    private void save(String version, String name, String line) throws Exception {
+        Files.writeString(file(name), pbft(version, line));
     }
 
     /** Runs a command line in which {@code @NAME} is a file in the trial's directory. */
