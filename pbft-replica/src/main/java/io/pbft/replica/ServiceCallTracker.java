@@ -4,12 +4,15 @@ import io.pbft.crypto.Bytes;
 import io.pbft.protocol.service.Service;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.Supplier;
+import org.jetbrains.annotations.ApiStatus;
 import org.jspecify.annotations.Nullable;
 
 /**
  * Internal. Publishes the service call that a thread is running, so that a different thread can report a call that does
  * not return. It reads no clock, takes no lock and never affects a result.
  */
+@ApiStatus.Internal
+@SuppressWarnings("exports")
 public final class ServiceCallTracker {
     private static final ThreadLocal<ServiceCallTracker> OF_THREAD = ThreadLocal.withInitial(ServiceCallTracker::new);
 

@@ -3,6 +3,7 @@ package io.pbft.replica;
 import com.fasterxml.jackson.annotation.JsonIgnoreProperties;
 import java.util.List;
 import java.util.Objects;
+import org.jetbrains.annotations.ApiStatus;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -19,6 +20,8 @@ import org.jspecify.annotations.Nullable;
  * @param stack the innermost frames at the time of detection
  */
 @JsonIgnoreProperties(ignoreUnknown = true)
+@ApiStatus.Internal
+@SuppressWarnings("exports")
 public record StuckCall(
         String service,
         String kind,
