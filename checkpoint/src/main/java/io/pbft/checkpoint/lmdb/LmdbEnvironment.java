@@ -428,6 +428,12 @@ public final class LmdbEnvironment implements AutoCloseable {
 
     private static StorageFailure failure(String problem, String label, Path dir, Exception cause) {
         int errno = cause instanceof LmdbNativeException error ? error.getResultCode() : 0;
+        // LMDB has no checksums. It frees a changed page under the number in the page's header, and later reuses that number.
+        if (cause instanceof LmdbNativeException.PageNotFoundException
+                || cause instanceof LmdbNativeException.PageCorruptedException
+                || FullDiskDetector.isInvalidOffset(dir, errno)) {
+            return corruptionFailure(dir.resolve(DATA_FILE), label, "a page: " + cause.getMessage());
+        }
         String subject = label + " " + dir.toAbsolutePath() + " " + problem;
         return FullDiskDetector.failure(subject, dir, errno, String.valueOf(cause.getMessage()), cause);
     }
