@@ -86,7 +86,10 @@ public final class ServiceActivation {
                 continue;
             }
             List<Integer> installed = summary.services().get(service);
-            if (installed == null) {
+            if (last > 0 && activeConfig.charter().exists() && !summary.serving()) {
+                // A replica that is already out of service leaves no margin for a replica without the version.
+                problems.add(name + " is not serving requests");
+            } else if (installed == null) {
                 problems.add(name
                         + (service.equals(FeatureLevel.SERVICE)
                                 ? " runs a release before 0.6.0"
