@@ -42,13 +42,16 @@ import org.slf4j.LoggerFactory;
  */
 public final class ReplicaServer implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(ReplicaServer.class);
-    private static final long JAR_POLL_MILLIS = 250;
+    private static final long POLL_MILLIS = 250;
 
     private final int id;
     private final ReplicaFolder replicaDirectory;
     private final StateMachine stateMachine;
     private final Storage storage;
     private final Object lifecycleLock = new Object();
+
+    /** Serializes restarts, which release {@link #lifecycleLock} while they wait. Acquire it first. */
+    private final Object restartLock = new Object();
 
     @GuardedBy("lifecycleLock")
     private ServerOptions options;
@@ -201,20 +204,24 @@ public final class ReplicaServer implements AutoCloseable {
         thread.start();
     }
 
-    private void switchEra(ClusterConfig next, boolean skips) {
+    void switchEra(ClusterConfig next, boolean skips) {
         try {
             // Resolve outside the lock, so that closing the server does not wait for a name server.
             Optional<InetSocketAddress> moved = resolveNewAddress(next);
-            synchronized (lifecycleLock) {
-                // The core and the search for missed eras may both request a switch.
-                long era = cluster().era().number();
-                boolean isOutdated = era > 0 && next.era().number() <= era;
-                if (!closed && !isOutdated && !(skips && status().halted() != null)) {
-                    currentServer = startNextEra(currentServer, next, skips, moved);
-                    proofMerger.startMergeIfDue(next.era().number());
+            synchronized (restartLock) {
+                synchronized (lifecycleLock) {
+                    // The core and the search for missed eras may both request a switch.
+                    long era = cluster().era().number();
+                    boolean isOutdated = era > 0 && next.era().number() <= era;
+                    if (!closed && !isOutdated && !(skips && status().halted() != null)) {
+                        currentServer = startNextEra(currentServer, next, skips, moved);
+                        if (!closed) {
+                            proofMerger.startMergeIfDue(next.era().number());
+                        }
+                    }
                 }
             }
-        } catch (RuntimeException | Error cause) {
+        } catch (InterruptedException | RuntimeException | Error cause) {
             LOG.error(
                     "replica {} cannot start era {}: {}. Fix the cause and restart it",
                     id,
@@ -233,12 +240,14 @@ public final class ReplicaServer implements AutoCloseable {
     private void restartWithJar(JarVersion jar) {
         try {
             while (!isClosed() && !stateMachine.pinnedServices().orElseThrow().holds(jar)) {
-                Thread.sleep(JAR_POLL_MILLIS);
+                Thread.sleep(POLL_MILLIS);
             }
-            synchronized (lifecycleLock) {
-                if (!closed && status().halted() != null) {
-                    LOG.info("replica {} has found the jar with {}, and restarts", id, jar.describe());
-                    currentServer = startNextEra(currentServer, cluster(), false, Optional.empty());
+            synchronized (restartLock) {
+                synchronized (lifecycleLock) {
+                    if (!closed && status().halted() != null) {
+                        LOG.info("replica {} has found the jar with {}, and restarts", id, jar.describe());
+                        currentServer = startNextEra(currentServer, cluster(), false, Optional.empty());
+                    }
                 }
             }
         } catch (InterruptedException | RuntimeException | Error cause) {
@@ -268,10 +277,11 @@ public final class ReplicaServer implements AutoCloseable {
         }
     }
 
-    /** Ends the current era and starts the next. */
+    /** Ends the current era and starts the next. Returns {@code before} if the replica is closed in between. */
     @GuardedBy("lifecycleLock")
     private EraServer startNextEra(
-            EraServer before, ClusterConfig next, boolean skips, Optional<InetSocketAddress> moved) {
+            EraServer before, ClusterConfig next, boolean skips, Optional<InetSocketAddress> moved)
+            throws InterruptedException {
         InetSocketAddress listening = before.listenAddress();
         boolean keepsAddress = ReplicaIdentity.address(before.cluster(), id, replicaDirectory)
                 .equals(ReplicaIdentity.address(next, id, replicaDirectory));
@@ -282,6 +292,13 @@ public final class ReplicaServer implements AutoCloseable {
             crossing = before.handOffToNextEra(next.era().base());
         } else {
             before.close();
+            // A long service call keeps the data directory locked. Waiting releases the lock, so that close() returns.
+            while (!closed && before.isClosingLate()) {
+                lifecycleLock.wait(POLL_MILLIS);
+            }
+            if (closed) {
+                return before;
+            }
         }
         if (skips) {
             // The closed core can no longer overwrite this with an earlier era.

@@ -22,6 +22,7 @@ import io.pbft.transport.Transport;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.Consumer;
 import java.util.function.Supplier;
+import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -39,6 +40,7 @@ final class EraCore {
     private final CoreLoop loop;
     private final CoreThread thread;
     private final AtomicBoolean closing = new AtomicBoolean();
+    private volatile @Nullable Thread closer;
 
     /** The replicated service, its configuration and its recovered state, and the key that signs its messages. */
     record StartParameters(
@@ -225,14 +227,21 @@ final class EraCore {
                 "replica {} has stopped sending, but its core is still running. Its files and ports stay open until the"
                         + " running call returns or the process exits",
                 context.id);
-        Thread closer = new Thread(
+        Thread waiting = new Thread(
                 () -> {
                     if (thread.stop(Long.MAX_VALUE)) {
                         finish.run();
                     }
                 },
                 context.threadNamePrefix() + "-close");
-        closer.setDaemon(true);
-        closer.start();
+        waiting.setDaemon(true);
+        waiting.start();
+        closer = waiting;
+    }
+
+    /** Returns whether {@link #shutDown} has left the resources open for a call that is still running. */
+    boolean isClosingLate() {
+        Thread waiting = closer;
+        return waiting != null && waiting.isAlive();
     }
 }

@@ -306,4 +306,9 @@ public final class EraServer implements AutoCloseable {
             LOG.info("replica {} is closed", context.id);
         });
     }
+
+    /** Returns whether {@link #close} has left the data directory and the port open for a call that is still running. */
+    public boolean isClosingLate() {
+        return core.isClosingLate();
+    }
 }
