@@ -94,7 +94,7 @@ public record JournalPlan(
             }
             bySeq.merge(certificate.seq(), prepared, PreparedBatch::orHigherView);
         }
-        long limit = options.lastSeq.orElse(isEmbedded(journals) ? checkpoint : Long.MAX_VALUE);
+        long limit = options.lastSeq.orElseGet(() -> defaultLimit(journals, checkpoint));
         List<PreparedBatch> ordered = List.copyOf(bySeq.values());
         int count = 0;
         for (int i = 0; checkpoint + i < limit && bySeq.containsKey(checkpoint + i + 1); i++) {
@@ -102,6 +102,20 @@ public record JournalPlan(
         }
         return new JournalPlan(
                 header, era, journals, ordered.subList(0, count), ordered.subList(count, ordered.size()));
+    }
+
+    /** The lists of services are not signed, so a single backup must not decide that all journals are left out. */
+    private static long defaultLimit(List<BackupJournal> journals, long checkpoint) {
+        if (!isEmbedded(journals)) {
+            return Long.MAX_VALUE;
+        }
+        if (journals.stream().allMatch(journal -> isEmbedded(List.of(journal)))) {
+            return checkpoint;
+        }
+        throw CliException.usage("cannot decide whether to execute the journals, because only some backups claim to be"
+                + " from an embedded replica or a release before 0.3.0. If the replicas ran the built-in services and"
+                + " the jars of --replay-service, use --replay-until " + Long.MAX_VALUE + ". To leave the journals out,"
+                + " use --replay-until " + checkpoint);
     }
 
     /**

@@ -112,6 +112,7 @@ public final class JournalReplay {
             ReplayDriver driver = new ReplayDriver(plan.era(), plan.era(), store, machine);
             driver.setFailureListener(failures::add);
             plan.journals().forEach(journal -> requireCode(journal, files, machine, driver));
+            requireNoOtherCode(files);
             if (onBatch != null) {
                 driver.trackDetails();
             }
@@ -151,6 +152,20 @@ public final class JournalReplay {
                     + (builds.isEmpty() ? "the services " + printable(services) : ServiceBuild.describe(builds))
                     + ". Pass the jars with --replay-service. If there are none, "
                     + limitAdvice(plan.header().checkpoint().seq() + 1));
+        }
+    }
+
+    /** If several jars contain a version, the replay could choose a jar that the replicas had already replaced. */
+    private void requireNoOtherCode(ServiceFiles files) {
+        List<ServiceBuild> recorded = plan.journals().stream()
+                .flatMap(journal -> journal.builds().stream())
+                .toList();
+        for (Path jar : files.releasesJars()) {
+            // Earlier releases and embedded replicas record no builds.
+            if (!recorded.isEmpty() && !recorded.containsAll(ServiceJar.load(jar).builds())) {
+                throw CliException.usage("cannot execute the journal with " + jar + ", because the replicas ran only "
+                        + ServiceBuild.describe(recorded.stream().distinct().toList()) + ". Omit that jar");
+            }
         }
     }
 

@@ -84,6 +84,16 @@ class JournalPlanTest {
     }
 
     @Test
+    void oneBackupThatClaimsToBeEmbeddedDoesNotDiscardAllJournals() throws IOException {
+        PreparedBatch acknowledged = prepared(0, 65, batch(1));
+        BackupFile.Header embedded = header(64, List.of(), acknowledged);
+
+        assertThatThrownBy(() -> plan(header(64, acknowledged), embedded))
+                .hasMessageContainingAll("only some backups", "--replay-until 64");
+        assertThat(plan(embedded, embedded).omitted()).containsExactly(acknowledged);
+    }
+
+    @Test
     void laterCheckpointOfAnotherSurvivorIsNotIgnored() {
         assertThatThrownBy(() -> plan(header(64), header(128))).hasMessageContaining("the later checkpoint 128");
     }
@@ -122,12 +132,16 @@ class JournalPlanTest {
     }
 
     private BackupFile.Header header(long seq, PreparedBatch... batches) {
+        return header(seq, List.of("etcd"), batches);
+    }
+
+    private BackupFile.Header header(long seq, List<String> services, PreparedBatch... batches) {
         return new BackupFile.Header(
                 cluster,
                 new CheckpointCertificate(seq, Digest.ZERO, List.of()),
                 0,
                 List.of(),
-                new BackupJournal(List.of(batches), List.of("etcd"), List.of(), Optional.empty()));
+                new BackupJournal(List.of(batches), services, List.of(), Optional.empty()));
     }
 
     private Batch batch(long number) {

@@ -174,6 +174,21 @@ class SurvivorBackupTest {
     }
 
     @Test
+    void jarThatTheReplicasDidNotRunCannotExecuteTheirJournal() throws IOException {
+        replicas.remove(2).close();
+        put("acknowledged");
+        awaitExecution(3);
+        stop();
+        backUp(3, "last");
+        Path replaced = TestJars.of(Files.createDirectory(temp.resolve("replaced")), TestJars.First.class);
+
+        CommandRun export = export("last", "--replay-service", replaced, "--replay-service", jar);
+
+        assertThat(export.exit()).isEqualTo(2);
+        assertThat(export.err()).contains(replaced.toString(), "Omit that jar");
+    }
+
+    @Test
     void journalThatActivatesAPinnedJarNeedsThatJar() throws IOException {
         Path second = TestJars.pinned(pinnedJars, 2, "second-answer");
         ClusterFixture.run("service", "activate", "--dir", dir, second);
