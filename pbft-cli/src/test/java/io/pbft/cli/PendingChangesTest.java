@@ -2,6 +2,7 @@ package io.pbft.cli;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import io.pbft.cli.admin.AdminOptions;
@@ -96,13 +97,17 @@ class PendingChangesTest {
 
     @Test
     @EnabledOnOs(OS.LINUX)
-    void acceptedReplicaKeepsItsKeyIfTheConfigurationCannotBeWritten() throws IOException {
-        // Only the temporary name of cluster.json exceeds the limit of 4,096 bytes for a path. Unlike a read-only
-        // directory, this also stops root.
-        int length = 4_050 - temp.toString().length() - 1;
-        Path copy = copyOfAdministrator(("d".repeat(99) + "/").repeat(41).substring(0, length - 1) + "d");
-
-        CommandRun add = attempt(copy, "member", "add", "--host", "127.0.0.1", "--port", ports.get(6));
+    void acceptedReplicaKeepsItsKeyIfTheConfigurationCannotBeWritten() throws Exception {
+        // A read-only directory would also prevent the creation of the key, and would not stop root.
+        Path copy = copyOfAdministrator("immutable");
+        Path file = copy.resolve("cluster.json");
+        assumeTrue(RefusedCommandsTest.chattr("+i", file), "this user or file system cannot make a file immutable");
+        CommandRun add;
+        try {
+            add = attempt(copy, "member", "add", "--host", "127.0.0.1", "--port", ports.get(6));
+        } finally {
+            RefusedCommandsTest.chattr("-i", file);
+        }
 
         assertThat(add.exit()).isEqualTo(Exit.USAGE);
         assertThat(add.err()).contains("cannot write", "cluster.json");

@@ -130,7 +130,7 @@ class RefusedCommandsTest {
         }
     }
 
-    private static boolean chattr(String change, Path file) throws Exception {
+    static boolean chattr(String change, Path file) throws Exception {
         return new ProcessBuilder("sh", "-c", "chattr $0 \"$1\"", change, file.toString())
                         .start()
                         .waitFor()

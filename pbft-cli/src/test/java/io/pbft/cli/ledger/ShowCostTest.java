@@ -43,7 +43,9 @@ class ShowCostTest {
         if (file.startsWith(corruptFiles)) {
             data[15] ^= 1;
         }
-        exchange.getResponseHeaders().add("Content-Range", "bytes " + offset + "-" + (offset + data.length - 1) + "/*");
+        // Like an observer, this server states the file's size. Otherwise, only a further request finds the end.
+        String sent = "bytes " + offset + "-" + (offset + data.length - 1) + "/" + files.size(file);
+        exchange.getResponseHeaders().add("Content-Range", sent);
         exchange.getResponseHeaders().add("Connection", "close");
         exchange.sendResponseHeaders(data.length == 0 ? 404 : 206, data.length == 0 ? -1 : data.length);
         exchange.getResponseBody().write(data);
