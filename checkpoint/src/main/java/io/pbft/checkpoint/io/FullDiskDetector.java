@@ -51,11 +51,6 @@ public final class FullDiskDetector {
                         cause);
     }
 
-    /** Returns whether a write failed only because its offset was far beyond the end of the directory's largest file. */
-    public static boolean isInvalidOffset(Path directory, int errno) {
-        return errno == EFBIG && probe(directory) == 0;
-    }
-
     /** Returns the error that a large write to the directory meets, or 0. */
     private static int probe(Path directory) {
         // Measure first, because XFS releases the space that it preallocated for other files when the probe needs it.

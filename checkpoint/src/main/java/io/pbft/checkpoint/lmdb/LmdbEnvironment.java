@@ -5,6 +5,7 @@ import io.pbft.checkpoint.StorageFailure.Part;
 import io.pbft.checkpoint.io.CopyOnWrite;
 import io.pbft.checkpoint.io.DirectoryLock;
 import io.pbft.checkpoint.io.FullDiskDetector;
+import io.pbft.checkpoint.io.IntegrityCheckReader;
 import io.pbft.checkpoint.io.Libc;
 import io.pbft.checkpoint.io.UninterruptibleFile;
 import io.pbft.crypto.Bytes;
@@ -13,6 +14,7 @@ import java.nio.ByteBuffer;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
+import java.util.Set;
 import java.util.function.Consumer;
 import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
@@ -36,6 +38,9 @@ import org.lmdbjava.Txn;
 public final class LmdbEnvironment implements AutoCloseable {
     public static final String DATA_FILE = "data.mdb";
     public static final String LOCK_FILE = "lock.mdb";
+
+    /** EINVAL, EFBIG, MDB_CORRUPTED and MDB_PAGE_NOTFOUND. */
+    private static final Set<Integer> INVALID_PAGE_ERRORS = Set.of(22, 27, -30_796, -30_797);
 
     /** The mode rw-rw---- for new files. By default, every user could read the state. */
     private static final int OWNER_AND_GROUP = 0b110_110_000;
@@ -295,7 +300,7 @@ public final class LmdbEnvironment implements AutoCloseable {
                     throw failure("is full", displayName, directory, e);
                 }
             } catch (LmdbException e) {
-                throw failure("cannot be written", displayName, directory, e);
+                throw writeFailure(e);
             }
             // The map was full. The transaction was aborted without effect, so it can be repeated.
             grow.accept(this::enlargeMap);
@@ -364,7 +369,7 @@ public final class LmdbEnvironment implements AutoCloseable {
                     throw failure("is full", displayName, directory, e);
                 }
             } catch (LmdbException e) {
-                throw failure("cannot be written", displayName, directory, e);
+                throw writeFailure(e);
             } finally {
                 if (parts != null) {
                     parts.txn.close();
@@ -426,14 +431,25 @@ public final class LmdbEnvironment implements AutoCloseable {
         return failure(operation, displayName, directory, cause);
     }
 
+    /**
+     * LMDB has no checksums. It frees a changed page under the number in the page's header, and later uses that number as an
+     * offset. Corruption can therefore look like a limit on the file's size, and only a check of the pages tells them apart.
+     */
+    private StorageFailure writeFailure(LmdbException cause) {
+        if (cause instanceof LmdbNativeException error && INVALID_PAGE_ERRORS.contains(error.getResultCode())) {
+            try (IntegrityCheckReader file = IntegrityCheckReader.openUncached(dataFile())) {
+                LmdbFileCheck.checkPages(file, LmdbFileCheck.lastTransactionId(file));
+            } catch (LmdbFileCheck.CorruptionException e) {
+                return corruptionFailure(e.getMessage());
+            } catch (IOException e) {
+                cause.addSuppressed(e);
+            }
+        }
+        return failure("cannot be written", displayName, directory, cause);
+    }
+
     private static StorageFailure failure(String problem, String label, Path dir, Exception cause) {
         int errno = cause instanceof LmdbNativeException error ? error.getResultCode() : 0;
-        // LMDB has no checksums. It frees a changed page under the number in the page's header, and later reuses that number.
-        if (cause instanceof LmdbNativeException.PageNotFoundException
-                || cause instanceof LmdbNativeException.PageCorruptedException
-                || FullDiskDetector.isInvalidOffset(dir, errno)) {
-            return corruptionFailure(dir.resolve(DATA_FILE), label, "a page: " + cause.getMessage());
-        }
         String subject = label + " " + dir.toAbsolutePath() + " " + problem;
         return FullDiskDetector.failure(subject, dir, errno, String.valueOf(cause.getMessage()), cause);
     }
