@@ -162,7 +162,8 @@ public final class JournalReplay {
                 .toList();
         for (Path jar : files.releasesJars()) {
             // Earlier releases and embedded replicas record no builds.
-            if (!recorded.isEmpty() && !recorded.containsAll(ServiceJar.load(jar).builds())) {
+            if (!recorded.isEmpty()
+                    && !recorded.containsAll(ServiceJar.load(jar).builds())) {
                 throw CliException.usage("cannot execute the journal with " + jar + ", because the replicas ran only "
                         + ServiceBuild.describe(recorded.stream().distinct().toList()) + ". Omit that jar");
             }

@@ -47,7 +47,7 @@ class RestartDuringCallTest {
             cluster.applications.put(3, slow);
             cluster.start(3);
             ReplicaServer server = cluster.servers.get(3);
-            Thread restart = new Thread(() -> server.switchEra(server.cluster(), false));
+            Thread restart = new Thread(() -> server.switchEra(cluster.config, false));
             try {
                 cluster.run(new KvOperation.Put(Bytes.utf8("key"), Bytes.utf8("value")).encode());
                 await(() -> server.status().stuck() != null);
