@@ -7,6 +7,7 @@ import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Digest;
 import io.pbft.protocol.BuiltInService;
 import io.pbft.protocol.ClusterSettings;
+import io.pbft.protocol.governance.Action;
 import io.pbft.protocol.governance.GrantedClients;
 import io.pbft.protocol.membership.AdminResult;
 import io.pbft.protocol.membership.Feature;
@@ -16,6 +17,7 @@ import io.pbft.protocol.membership.QuotaChange;
 import io.pbft.protocol.membership.ServiceChange;
 import io.pbft.protocol.membership.SettingsChange;
 import io.pbft.protocol.service.JarVersion;
+import io.pbft.protocol.service.WorkLimits;
 import io.pbft.replica.core.replicated.StoredSettings;
 import io.pbft.replica.core.replicated.SystemEntry;
 import java.util.List;
@@ -63,7 +65,13 @@ final class ActiveSettings {
     ActiveSettings(StateStore store, Digest clusterId, List<JarVersion> genesisJars, int initialLevel) {
         this.store = store;
         this.clusterId = clusterId;
-        this.initialSettings = StoredSettings.initial(clusterId, genesisJars).withLevelAtLeast(initialLevel);
+        StoredSettings initial = StoredSettings.initial(clusterId, genesisJars).withLevelAtLeast(initialLevel);
+        if (Feature.WORK_LIMITS.release().generation() <= initialLevel) {
+            for (JarVersion jar : genesisJars) {
+                initial = initial.withLimits(jar.service(), WorkLimits.DEFAULT);
+            }
+        }
+        this.initialSettings = initial;
         this.storedSettings =
                 store.systemEntry(StoredSettings.KEY).map(this::decode).orElse(initialSettings);
         this.isStored = store.systemEntry(StoredSettings.KEY).isPresent();
@@ -95,6 +103,27 @@ final class ActiveSettings {
 
     void setJars(List<JarVersion> jars) {
         storedSettings = storedSettings.withJars(jars);
+    }
+
+    /** Returns the work limits of each service that has some. */
+    Map<String, WorkLimits> limits() {
+        return storedSettings.limits();
+    }
+
+    void setLimits(String service, WorkLimits limits) {
+        storedSettings = storedSettings.withLimits(service, limits);
+    }
+
+    /** Returns the limits that a change would record now. */
+    Optional<WorkLimits> limitsFor(Action.ChangeJar change) {
+        if (isActive(Feature.WORK_LIMITS)) {
+            return change.limits().or(() -> Optional.of(WorkLimits.DEFAULT));
+        }
+        if (change.limits().isPresent()) {
+            // This message becomes a replicated result, so it must not change.
+            throw new IllegalStateException("work limits need feature level 4. Activate pbft-features=4 first");
+        }
+        return Optional.empty();
     }
 
     QuotaTable quotas() {

@@ -18,6 +18,7 @@ import io.pbft.protocol.membership.LayerChecks;
 import io.pbft.protocol.membership.ServiceChange;
 import io.pbft.protocol.membership.TimerCancellation;
 import io.pbft.protocol.service.JarVersion;
+import io.pbft.protocol.service.WorkLimits;
 import io.pbft.replica.core.Effect;
 import io.pbft.replica.core.Input;
 import io.pbft.replica.core.ResultBudget;
@@ -26,6 +27,7 @@ import io.pbft.replica.service.PinnedServices;
 import io.pbft.replica.timer.TimerAdministration;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Optional;
 import java.util.Set;
 import java.util.function.BiConsumer;
 import java.util.function.Consumer;
@@ -99,7 +101,7 @@ final class OperationRunner {
     void useActiveJars() {
         if (pinned != null || !settings.jars().isEmpty()) {
             retryWithJar(() -> {
-                requirePinnedServices().use(settings.jars());
+                requirePinnedServices().use(settings.jars(), settings.limits());
                 requirePinnedServices().setRandomActive(settings.isActive(Feature.OPERATION_RANDOM));
                 return true;
             });
@@ -229,7 +231,9 @@ final class OperationRunner {
         PinnedServices services = requirePinnedServices();
         ServiceCallTracker.ofThisThread().beginMigration(change.next().service());
         return runActivation(client, budgetMeter, events, view -> {
-            settings.setJars(retryWithJar(() -> services.change(settings.jars(), change, view)));
+            Optional<WorkLimits> limits = settings.limitsFor(change);
+            settings.setJars(retryWithJar(() -> services.change(settings.jars(), change, limits, view)));
+            limits.ifPresent(recorded -> settings.setLimits(change.next().service(), recorded));
             return change.next().version();
         });
     }

@@ -23,6 +23,7 @@ import io.pbft.protocol.service.Bundle;
 import io.pbft.protocol.service.JarVersion;
 import io.pbft.protocol.service.Service;
 import io.pbft.protocol.service.Timer;
+import io.pbft.protocol.service.WorkLimits;
 import io.pbft.replica.core.Effect;
 import io.pbft.replica.core.Input;
 import io.pbft.replica.core.ResultBudget;
@@ -140,7 +141,11 @@ class PinnedServicesTest {
     }
 
     private static Effect.OperationCall change(JarVersion next, Digest replaced) {
-        JarChange change = new JarChange(new Action.ChangeJar(next, replaced), 0);
+        return change(new Action.ChangeJar(next, replaced));
+    }
+
+    private static Effect.OperationCall change(Action.ChangeJar action) {
+        JarChange change = new JarChange(action, 0);
         return administer(new AdminOperation.ChangeJar(new JarChange.Approved(change, List.of())));
     }
 
@@ -198,6 +203,35 @@ class PinnedServicesTest {
 
         assertThat(run(activateRelease(FeatureLevel.SERVICE, 3, 4), write("random"), write("nested")))
                 .containsExactly(DONE, "1: a random timed", "1: a nested random timed");
+    }
+
+    @Test
+    void activationRecordsLimitsOnlyFromFeatureLevel4() {
+        WorkLimits chosen = new WorkLimits(50_000, 20);
+        Effect.OperationCall upgrade =
+                change(new Action.ChangeJar(second.version(), first.version().digest()).withLimits(chosen));
+        assertThat(run(add(), upgrade).get(1)).contains("need feature level 4");
+        run(activateRelease(FeatureLevel.SERVICE, 3, 4));
+        assertThat(settings.limits()).isEmpty();
+
+        assertThat(run(upgrade)).containsExactly(DONE);
+        List<StateView.Entry> checkpoint = systemEntries();
+        settings = new ActiveSettings(store, Digest.ZERO);
+        settings.reload(checkpoint);
+        assertThat(settings.limits()).isEqualTo(Map.of("log", chosen));
+
+        PinnedJar third = jar(3, state -> {});
+        jars.add(third);
+        run(change(third.version(), second.version().digest()));
+        assertThat(settings.limits()).isEqualTo(Map.of("log", WorkLimits.DEFAULT));
+    }
+
+    @Test
+    void jarsOfAGenesisHaveLimitsOnlyIfItStartsAtFeatureLevel4() {
+        List<JarVersion> genesis = List.of(first.version());
+        assertThat(new ActiveSettings(store, Digest.ZERO, genesis, 3).limits()).isEmpty();
+        assertThat(new ActiveSettings(store, Digest.ZERO, genesis, 4).limits())
+                .isEqualTo(Map.of("log", WorkLimits.DEFAULT));
     }
 
     @Test

@@ -28,6 +28,7 @@ import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.jar.JarFile;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -54,7 +55,7 @@ class PinnedJarTest {
         assertThat(files.store().find(version.digest())).isPresent();
         assertThat(System.getProperty(PinnedEcho.RAN + "unreviewed")).isNull();
 
-        services.pinnedServices().orElseThrow().use(List.of(version));
+        services.pinnedServices().orElseThrow().use(List.of(version), Map.of());
         assertThat(System.getProperty(PinnedEcho.RAN + "unreviewed")).isNotNull();
     }
 
@@ -73,7 +74,7 @@ class PinnedJarTest {
         assertThat(store.find(version.digest())).isEmpty();
         assertThat(store.versions()).doesNotContain(version);
         Services services = Services.of(new KvStateMachine()).withJars(store.add(checked));
-        services.pinnedServices().orElseThrow().use(List.of(version));
+        services.pinnedServices().orElseThrow().use(List.of(version), Map.of());
         assertThat(answer(services)).isEqualTo("ab");
     }
 
@@ -140,8 +141,13 @@ class PinnedJarTest {
         State state = new MemoryStateStore(new MemoryStateStore.Disk()).state();
         ClassLoader host = Thread.currentThread().getContextClassLoader();
 
-        pinned.use(pinned.change(
-                List.of(JarVersion.retired("echo", 1)), new Action.ChangeJar(jar.version(), Digest.ZERO), state));
+        pinned.use(
+                pinned.change(
+                        List.of(JarVersion.retired("echo", 1)),
+                        new Action.ChangeJar(jar.version(), Digest.ZERO),
+                        Optional.empty(),
+                        state),
+                Map.of());
 
         assertThat(services.apply(Operation.of(TestJars.CALL), state).toUtf8()).isEqualTo("own");
         assertThat(answer(services)).isEqualTo("own");
@@ -161,7 +167,7 @@ class PinnedJarTest {
                 return provider;
             });
             store.add(watched);
-            services.pinnedServices().orElseThrow().use(List.of(watched.version()));
+            services.pinnedServices().orElseThrow().use(List.of(watched.version()), Map.of());
             assertThat(answer(services)).isEqualTo("v" + version);
         }
         Eventually.holds("the old class loaders are collected", () -> {

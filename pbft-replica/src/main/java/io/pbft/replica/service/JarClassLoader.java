@@ -32,11 +32,19 @@ final class JarClassLoader extends ClassLoader {
 
     private final Map<String, byte[]> entries;
 
-    JarClassLoader(Map<String, byte[]> entries) {
+    /** Whether the jar's activation records work limits. Otherwise the jar must behave exactly as in release 0.5.0. */
+    private final boolean limited;
+
+    JarClassLoader(Map<String, byte[]> entries, boolean limited) {
         super("pinned-jar", getPlatformClassLoader());
+        this.limited = limited;
         this.entries = entries;
         // Otherwise a replica that runs with -ea would compute different results.
         clearAssertionStatus();
+    }
+
+    boolean isLimited() {
+        return limited;
     }
 
     static String entryName(String className) {

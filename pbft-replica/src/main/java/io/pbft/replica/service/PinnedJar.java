@@ -16,6 +16,7 @@ import java.util.Arrays;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.function.Function;
 import java.util.function.Supplier;
 import java.util.jar.Attributes;
 import java.util.jar.JarFile;
@@ -51,9 +52,11 @@ public final class PinnedJar {
     private static final int PREVIEW_MINOR_VERSION = 0xFFFF;
 
     private final JarVersion version;
-    private final Supplier<? extends ServiceProvider> providers;
 
-    private PinnedJar(JarVersion version, Supplier<? extends ServiceProvider> providers) {
+    /** Creates a provider, given whether the jar's activation records work limits. */
+    private final Function<Boolean, ServiceProvider> providers;
+
+    private PinnedJar(JarVersion version, Function<Boolean, ServiceProvider> providers) {
         this.version = version;
         this.providers = providers;
     }
@@ -61,7 +64,7 @@ public final class PinnedJar {
     /** Returns a substitute for tests, which needs no file. Its digest covers only the name and the version. */
     public static PinnedJar of(String service, int version, Supplier<? extends ServiceProvider> providers) {
         Digest digest = Digest.of(Bytes.utf8("pbft.test-jar " + service + " " + version));
-        return new PinnedJar(new JarVersion(service, version, digest), providers);
+        return new PinnedJar(new JarVersion(service, version, digest), limited -> providers.get());
     }
 
     /** Returns whether the file is a readable jar whose manifest has one of the two attributes. */
@@ -99,7 +102,7 @@ public final class PinnedJar {
         JarVersion version = declaredVersion(entries, Digest.of(content));
         requireSupportedClasses(entries);
         String provider = providerClass(entries);
-        return new PinnedJar(version, () -> instantiate(provider, entries));
+        return new PinnedJar(version, limited -> instantiate(provider, entries, limited));
     }
 
     private static IOException tooLarge() {
@@ -195,8 +198,8 @@ public final class PinnedJar {
         return names.get(0);
     }
 
-    private static ServiceProvider instantiate(String name, Map<String, byte[]> entries) {
-        ClassLoader loader = new JarClassLoader(entries);
+    private static ServiceProvider instantiate(String name, Map<String, byte[]> entries, boolean limited) {
+        ClassLoader loader = new JarClassLoader(entries, limited);
         Thread thread = Thread.currentThread();
         ClassLoader host = thread.getContextClassLoader();
         thread.setContextClassLoader(loader);
@@ -222,6 +225,10 @@ public final class PinnedJar {
 
     /** Runs the jar's code to create its provider. Each call uses a new class loader, so providers share no static fields. */
     public ServiceProvider newProvider() {
-        return providers.get();
+        return newProvider(true);
+    }
+
+    ServiceProvider newProvider(boolean limited) {
+        return providers.apply(limited);
     }
 }

@@ -8,6 +8,7 @@ import io.pbft.protocol.ConfigException;
 import io.pbft.protocol.governance.Action;
 import io.pbft.protocol.service.JarVersion;
 import io.pbft.protocol.service.Service;
+import io.pbft.protocol.service.WorkLimits;
 import io.pbft.replica.Operation;
 import io.pbft.replica.StateMachine;
 import io.pbft.replica.VersionedService;
@@ -36,6 +37,8 @@ public final class PinnedServices {
     private Map<Bytes, LoadedService> services = Map.of();
 
     private volatile List<JarVersion> jarsInUse = List.of();
+
+    private Map<String, WorkLimits> limitsInUse = Map.of();
 
     private boolean randomActive = true;
 
@@ -84,18 +87,22 @@ public final class PinnedServices {
      */
     @ApiStatus.Internal
     @SuppressWarnings("exports")
-    public void use(List<JarVersion> active) {
-        if (active.equals(jarsInUse)) {
+    public void use(List<JarVersion> active, Map<String, WorkLimits> limits) {
+        if (active.equals(jarsInUse) && limits.equals(limitsInUse)) {
             return;
         }
         Map<Bytes, LoadedService> next = new TreeMap<>();
         for (JarVersion jar : active) {
             Bytes prefix = Service.prefix(jar.service());
             LoadedService known = services.get(prefix);
-            next.put(prefix, known != null && known.jar().equals(jar) ? known : load(jar));
+            Optional<WorkLimits> own = Optional.ofNullable(limits.get(jar.service()));
+            boolean isLoaded =
+                    known != null && known.jar().equals(jar) && known.limits().equals(own);
+            next.put(prefix, isLoaded ? known : load(jar, own));
         }
         services = next;
         jarsInUse = active;
+        limitsInUse = limits;
     }
 
     /** Internal. Sets whether the jars may call {@link Operation#newRandom}, which replicas of release 0.5.0 lack. */
@@ -109,15 +116,16 @@ public final class PinnedServices {
         return randomActive ? operation : operation.withoutRandom();
     }
 
-    private LoadedService load(JarVersion version) {
+    private LoadedService load(JarVersion version, Optional<WorkLimits> limits) {
         if (version.isRetired()) {
-            return new LoadedService(this, version, null, PinnedServices.class.getClassLoader());
+            return new LoadedService(this, version, limits, null, PinnedServices.class.getClassLoader());
         }
         PinnedJar jar = store.require(version);
         try {
-            ServiceProvider provider = newProvider(jar);
+            ServiceProvider provider = newProvider(jar, limits);
             ClassLoader loader = provider.getClass().getClassLoader();
-            return new LoadedService(this, version, JarCode.run(loader, () -> create(version, jar, provider)), loader);
+            return new LoadedService(
+                    this, version, limits, JarCode.run(loader, () -> create(version, jar, provider)), loader);
         } catch (RuntimeException e) {
             // The jar has worked at its activation, so the cause may be local and must not become a result.
             throw new ConfigException(
@@ -128,8 +136,8 @@ public final class PinnedServices {
     }
 
     /** A jar from a file sets its own class loader, which does not exist before this call. */
-    private static ServiceProvider newProvider(PinnedJar jar) {
-        return JarCode.run(PinnedServices.class.getClassLoader(), jar::newProvider);
+    private static ServiceProvider newProvider(PinnedJar jar, Optional<WorkLimits> limits) {
+        return JarCode.run(PinnedServices.class.getClassLoader(), () -> jar.newProvider(limits.isPresent()));
     }
 
     private static StateMachine create(JarVersion version, PinnedJar jar, ServiceProvider provider) {
@@ -158,7 +166,8 @@ public final class PinnedServices {
      */
     @ApiStatus.Internal
     @SuppressWarnings("exports")
-    public List<JarVersion> change(List<JarVersion> active, Action.ChangeJar change, State state) {
+    public List<JarVersion> change(
+            List<JarVersion> active, Action.ChangeJar change, Optional<WorkLimits> limits, State state) {
         JarVersion next = change.next();
         State own = ServiceState.ofService(state, Service.prefix(next.service()), false);
         Optional<JarVersion> before = JarVersion.find(active, next.service());
@@ -183,7 +192,7 @@ public final class PinnedServices {
         }
         if (jar != null) {
             // These classes are discarded, so a replica that has restarted since has the same static fields.
-            ServiceProvider provider = newProvider(jar);
+            ServiceProvider provider = newProvider(jar, limits);
             JarCode.run(provider.getClass().getClassLoader(), () -> {
                 StateMachine machine = create(next, jar, provider);
                 if (previous > 0) {
@@ -207,7 +216,11 @@ public final class PinnedServices {
 
     /** A service with its state machine, which is null if the service was retired. */
     private record LoadedService(
-            PinnedServices host, JarVersion jar, @Nullable StateMachine machine, ClassLoader loader)
+            PinnedServices host,
+            JarVersion jar,
+            Optional<WorkLimits> limits,
+            @Nullable StateMachine machine,
+            ClassLoader loader)
             implements StateMachine {
         @Override
         public Bytes apply(Operation operation, State state) {

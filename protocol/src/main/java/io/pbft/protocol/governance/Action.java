@@ -11,6 +11,8 @@ import io.pbft.protocol.ClusterConfig.ReplicaInfo;
 import io.pbft.protocol.membership.Approvals;
 import io.pbft.protocol.service.JarVersion;
 import io.pbft.protocol.service.Timer;
+import io.pbft.protocol.service.WorkLimits;
+import java.util.Optional;
 import java.util.Set;
 
 /** One step of a {@link Proposal}. Constructors throw {@link IllegalArgumentException} for an invalid value. */
@@ -229,8 +231,19 @@ public sealed interface Action {
      * or retires the active one.
      *
      * @param replaced the digest of the active jar, or {@link Digest#ZERO} if the service is new, retired or not pinned yet
+     * @param limits replaces {@link WorkLimits#DEFAULT} for this version. Below feature level 4 a jar has no limits, and a
+     *     change that chooses some fails
      */
-    record ChangeJar(JarVersion next, Digest replaced) implements Action {
+    record ChangeJar(JarVersion next, Digest replaced, Optional<WorkLimits> limits) implements Action {
+        public ChangeJar(JarVersion next, Digest replaced) {
+            this(next, replaced, Optional.empty());
+        }
+
+        /** Returns this change with the given limits. */
+        public ChangeJar withLimits(WorkLimits chosen) {
+            return new ChangeJar(next, replaced, Optional.of(chosen));
+        }
+
         /** Returns the version that must have been active last, unless the service is new. */
         public int previousVersion() {
             return next.isRetired() ? next.version() : next.version() - 1;

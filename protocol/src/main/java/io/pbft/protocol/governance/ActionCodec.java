@@ -8,6 +8,7 @@ import io.pbft.crypto.PublicKey;
 import io.pbft.protocol.BuiltInService;
 import io.pbft.protocol.ClusterConfig.ReplicaInfo;
 import io.pbft.protocol.service.JarVersion;
+import io.pbft.protocol.service.WorkLimits;
 import io.pbft.protocol.wire.WireReader;
 import io.pbft.protocol.wire.WireWriter;
 import java.util.List;
@@ -83,7 +84,9 @@ final class ActionCodec {
         } else if (action instanceof Action.CancelTimers it) {
             return List.of(19, it.client(), it.name());
         } else if (action instanceof Action.ChangeJar it) {
-            return List.of(20, it.next(), it.replaced());
+            return it.limits()
+                    .map(limits -> List.<Object>of(25, it.next(), it.replaced(), limits.steps(), limits.depth()))
+                    .orElse(List.of(20, it.next(), it.replaced()));
         } else if (action instanceof Action.SetLedgerBudget it) {
             return List.of(21, it.organization(), it.bytesPerDay());
         } else if (action instanceof Action.SetGrant it) {
@@ -125,6 +128,7 @@ final class ActionCodec {
             case 22 -> new Action.SetGrant(Grant.read(in));
             case 23 -> new Action.WithdrawGrant(text(in));
             case 24 -> new Action.UseGrant(text(in), in.signature("keyProof"));
+            case 25 -> new Action.ChangeJar(JarVersion.read(in), in.digest("replaced")).withLimits(WorkLimits.read(in));
             default -> throw new IllegalArgumentException("action " + code + " is unknown to this release");
         };
     }

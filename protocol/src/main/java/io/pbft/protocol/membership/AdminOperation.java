@@ -169,7 +169,7 @@ public sealed interface AdminOperation {
             out.u8(17);
             submit.approved().put(out);
         } else if (this instanceof ChangeJar jar) {
-            out.u8(18);
+            out.u8(jar.change().change().action().limits().isEmpty() ? 18 : 19);
             jar.change().put(out);
         }
         return out.toBytes();
@@ -183,7 +183,7 @@ public sealed interface AdminOperation {
     static AdminOperation decode(Bytes encoding) {
         WireReader in = new WireReader(encoding);
         try {
-            int code = in.u8("code", 18);
+            int code = in.u8("code", 19);
             AdminOperation operation = switch (code) {
                 case 1 -> new ChangeRegistration(Change.read(in));
                 case 2 -> new ListRegistrations(in.u32("from", Integer.MAX_VALUE));
@@ -202,8 +202,8 @@ public sealed interface AdminOperation {
                 case 15 -> new ListQuotas(in.u32("from", Integer.MAX_VALUE));
                 case 16 -> new ChangeQuota(QuotaChange.Approved.read(in));
                 case 17 -> new SubmitProposal(Proposal.Approved.read(in));
-                case 18 -> new ChangeJar(JarChange.Approved.read(in));
-                default -> throw in.malformed(Reason.UNKNOWN_CODE, "code", "1 to 18", code);
+                case 18, 19 -> new ChangeJar(JarChange.Approved.read(in, code == 19));
+                default -> throw in.malformed(Reason.UNKNOWN_CODE, "code", "1 to 19", code);
             };
             in.requireEnd();
             return operation;

@@ -41,7 +41,10 @@ public enum Feature {
     LAYER_CHECKS(Release.V0_5),
 
     /** Pinned jars can draw random values from an operation. Before the activation, that fails as in release 0.5.0. */
-    OPERATION_RANDOM(Release.V0_6);
+    OPERATION_RANDOM(Release.V0_6),
+
+    /** The activation of a pinned jar records limits for its work. Jars that were activated earlier have none. */
+    WORK_LIMITS(Release.V0_6);
 
     private final Release release;
     private final String reportedName;

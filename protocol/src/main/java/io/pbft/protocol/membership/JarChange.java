@@ -5,6 +5,7 @@ import io.pbft.crypto.SignatureScheme;
 import io.pbft.crypto.Signer;
 import io.pbft.protocol.governance.Action;
 import io.pbft.protocol.service.JarVersion;
+import io.pbft.protocol.service.WorkLimits;
 import io.pbft.protocol.wire.WireReader;
 import io.pbft.protocol.wire.WireWriter;
 import java.nio.charset.StandardCharsets;
@@ -34,8 +35,9 @@ public record JarChange(Action.ChangeJar action, long validUntilMillis) {
             Approvals.put(out, approvals);
         }
 
-        static Approved read(WireReader in) {
+        static Approved read(WireReader in, boolean hasLimits) {
             Action.ChangeJar action = new Action.ChangeJar(JarVersion.read(in), in.digest("replaced"));
+            action = hasLimits ? action.withLimits(WorkLimits.read(in)) : action;
             return new Approved(new JarChange(action, in.i64("validUntilMillis")), Approvals.read(in));
         }
     }
@@ -52,6 +54,7 @@ public record JarChange(Action.ChangeJar action, long validUntilMillis) {
     private void put(WireWriter out) {
         action.next().put(out);
         out.digest(action.replaced());
+        action.limits().ifPresent(limits -> limits.put(out));
         out.i64(validUntilMillis);
     }
 }

@@ -6,12 +6,17 @@ import io.pbft.protocol.ClusterSettings;
 import io.pbft.protocol.Limits;
 import io.pbft.protocol.MalformedMessage;
 import io.pbft.protocol.membership.ClusterIds;
+import io.pbft.protocol.membership.Feature;
 import io.pbft.protocol.membership.FeatureLevel;
 import io.pbft.protocol.service.JarVersion;
+import io.pbft.protocol.service.WorkLimits;
 import io.pbft.protocol.wire.WireReader;
 import io.pbft.protocol.wire.WireWriter;
+import java.util.Collections;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
+import java.util.TreeMap;
 
 /**
  * The system entry with the cluster's settings. It exists only once the cluster has changed them, or has a pinned jar or a
@@ -24,17 +29,20 @@ import java.util.Optional;
  *     there are any
  * @param featureLevel the cluster's {@link FeatureLevel}, which is encoded only above the base level. Release 0.5.0 skips
  *     unknown entries, but it rejects additional bytes in this entry, so it cannot run or restore such a state
+ * @param limits the work limits of each service whose jar was activated with {@link Feature#WORK_LIMITS}
  */
 public record StoredSettings(
         ClusterSettings settings,
         Bytes nextUnmeasuredKey,
         boolean layerChecksActivated,
         List<JarVersion> jars,
-        int featureLevel) {
+        int featureLevel,
+        Map<String, WorkLimits> limits) {
     public static final Bytes KEY = SystemEntry.SETTINGS.key();
 
     public StoredSettings {
         jars = List.copyOf(jars);
+        limits = Collections.unmodifiableMap(new TreeMap<>(limits));
     }
 
     /** Returns the settings of a cluster whose state has no such entry. */
@@ -44,7 +52,8 @@ public record StoredSettings(
                 Bytes.EMPTY,
                 false,
                 jars,
-                FeatureLevel.BASE);
+                FeatureLevel.BASE,
+                Collections.emptyMap());
     }
 
     /** Returns the pinned jars in a checkpoint's entry for {@link #KEY}. */
@@ -61,8 +70,12 @@ public record StoredSettings(
                     in.bytes("cursor", Limits.KEY_BYTES_MAX),
                     in.remaining() > 0 && in.bool("layerChecks"),
                     in.remaining() > 0 ? JarVersion.readAll(in) : List.of(),
-                    in.remaining() > 0 ? in.u32("featureLevel", Integer.MAX_VALUE) : FeatureLevel.BASE);
+                    in.remaining() > 0 ? in.u32("featureLevel", Integer.MAX_VALUE) : FeatureLevel.BASE,
+                    Collections.emptyMap());
             FeatureLevel.requireSupported(stored.featureLevel);
+            for (JarVersion jar : in.remaining() > 0 ? stored.jars : List.<JarVersion>of()) {
+                stored = in.bool("hasLimits") ? stored.withLimits(jar.service(), WorkLimits.read(in)) : stored;
+            }
             in.requireEnd();
             return stored;
         } catch (MalformedMessage | IllegalArgumentException e) {
@@ -71,20 +84,26 @@ public record StoredSettings(
     }
 
     public StoredSettings withSettings(ClusterSettings next) {
-        return new StoredSettings(next, nextUnmeasuredKey, layerChecksActivated, jars, featureLevel);
+        return new StoredSettings(next, nextUnmeasuredKey, layerChecksActivated, jars, featureLevel, limits);
     }
 
     public StoredSettings withJars(List<JarVersion> next) {
-        return new StoredSettings(settings, nextUnmeasuredKey, layerChecksActivated, next, featureLevel);
+        return new StoredSettings(settings, nextUnmeasuredKey, layerChecksActivated, next, featureLevel, limits);
+    }
+
+    public StoredSettings withLimits(String service, WorkLimits chosen) {
+        Map<String, WorkLimits> next = new TreeMap<>(limits);
+        next.put(service, chosen);
+        return new StoredSettings(settings, nextUnmeasuredKey, layerChecksActivated, jars, featureLevel, next);
     }
 
     public StoredSettings withLayerChecks() {
-        return new StoredSettings(settings, nextUnmeasuredKey, true, jars, featureLevel);
+        return new StoredSettings(settings, nextUnmeasuredKey, true, jars, featureLevel, limits);
     }
 
     public StoredSettings withLevelAtLeast(int level) {
         return new StoredSettings(
-                settings, nextUnmeasuredKey, layerChecksActivated, jars, Math.max(featureLevel, level));
+                settings, nextUnmeasuredKey, layerChecksActivated, jars, Math.max(featureLevel, level), limits);
     }
 
     /** Returns whether the level differs from that of a state without one. */
@@ -104,7 +123,8 @@ public record StoredSettings(
                 nextKey,
                 layerChecksActivated,
                 jars,
-                featureLevel);
+                featureLevel,
+                limits);
     }
 
     /** Returns whether the size includes this key. */
@@ -124,6 +144,11 @@ public record StoredSettings(
         }
         if (hasFeatureLevel()) {
             out.u32(featureLevel);
+        }
+        for (JarVersion jar : limits.isEmpty() ? List.<JarVersion>of() : jars) {
+            Optional<WorkLimits> own = Optional.ofNullable(limits.get(jar.service()));
+            out.bool(own.isPresent());
+            own.ifPresent(present -> present.put(out));
         }
         return out.toBytes();
     }
