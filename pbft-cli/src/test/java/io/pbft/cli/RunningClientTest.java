@@ -15,11 +15,13 @@ import io.pbft.protocol.Place;
 import io.pbft.protocol.ProtocolParameters;
 import io.pbft.protocol.kv.KvEvent;
 import io.pbft.protocol.kv.KvOperation;
+import io.pbft.protocol.service.Service;
 import io.pbft.protocol.service.Timer;
 import io.pbft.replica.kv.KvStateMachine;
 import io.pbft.replica.server.NewCluster;
 import io.pbft.replica.server.ReplicaServer;
 import io.pbft.replica.server.net.FreePorts;
+import io.pbft.replica.service.Services;
 import io.pbft.replica.service.Timers;
 import java.io.PrintWriter;
 import java.io.StringWriter;
@@ -63,7 +65,8 @@ class RunningClientTest {
 
     private static void start(Path cluster) {
         for (int id = 0; id < 4; id++) {
-            SERVERS.add(ReplicaServer.fromDirectory(cluster, id, Timers.over(new KvStateMachine())));
+            SERVERS.add(ReplicaServer.fromDirectory(
+                    cluster, id, Timers.over(Services.of(new KvStateMachine()).with("bank", new KvStateMachine()))));
         }
     }
 
@@ -187,6 +190,25 @@ class RunningClientTest {
         CommandRun resumed = CommandRun.of("watch", "--dir", restored, "--after", lost, "--limit", 1, "--timeout", 60);
         assertThat(resumed.exit()).as(resumed.out()).isEqualTo(Exit.NEGATIVE_RESULT);
         assertThat(resumed.err()).contains("restored from a backup");
+    }
+
+    @Test
+    void watchPrintsTheEventsOfANamedService() {
+        run("put", "--dir", dir, "ab", "unnamed");
+        try (PbftClient client = connect(0)) {
+            for (String key : List.of("other", "ab")) {
+                client.call(
+                        Service.prefix("bank").concat(new KvOperation.Put(Bytes.utf8(key), Bytes.utf8("z")).encode()));
+            }
+        }
+
+        assertThat(run("watch", "--dir", dir, "--service", "bank", "61", "--encoding=hex", "--after=0", "--limit=1"))
+                .endsWith("\tevent\t6162\t017a\n");
+        assertThat(run("watch", "--dir", dir, "--service", "bank", "--json", "--after=0", "--limit=1"))
+                .contains("other", "body")
+                .doesNotContain("deleted");
+        assertThat(CommandRun.of("watch", "--dir", dir, "--service", "Bank").err())
+                .contains("--service: ", "a to z");
     }
 
     @Test

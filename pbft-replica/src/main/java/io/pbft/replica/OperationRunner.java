@@ -103,6 +103,7 @@ final class OperationRunner {
             retryWithJar(() -> {
                 requirePinnedServices().use(settings.jars(), settings.limits());
                 requirePinnedServices().setRandomActive(settings.isActive(Feature.OPERATION_RANDOM));
+                requirePinnedServices().setBundlesActive(settings.isActive(Feature.JAR_BUNDLES));
                 return true;
             });
         }

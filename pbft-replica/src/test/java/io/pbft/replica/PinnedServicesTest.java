@@ -15,6 +15,7 @@ import io.pbft.protocol.ConfigException;
 import io.pbft.protocol.Outcome;
 import io.pbft.protocol.Rights;
 import io.pbft.protocol.governance.Action;
+import io.pbft.protocol.kv.KvOperation;
 import io.pbft.protocol.membership.AdminOperation;
 import io.pbft.protocol.membership.FeatureLevel;
 import io.pbft.protocol.membership.JarChange;
@@ -203,6 +204,47 @@ class PinnedServicesTest {
 
         assertThat(run(activateRelease(FeatureLevel.SERVICE, 3, 4), write("random"), write("nested")))
                 .containsExactly(DONE, "1: a random timed", "1: a nested random timed");
+    }
+
+    private static Effect.OperationCall bundle(Bytes... parts) {
+        return new Effect.OperationCall(0, Bundle.of(List.of(parts)), Rights.ALL);
+    }
+
+    private static String results(String... texts) {
+        return Bundle.ofResults(Stream.of(texts).map(Bytes::utf8).toList()).toUtf8();
+    }
+
+    @Test
+    void bundlesReachPinnedJarsOnceTheFeatureLevelIsRaised() {
+        Effect.OperationCall both = bundle(write("a").operation(), write("b").operation());
+        List<String> released = run(both);
+        assertThat(run(add(), both)).containsExactly(DONE, released.get(0));
+
+        assertThat(run(activateRelease(FeatureLevel.SERVICE, 3, 4), both))
+                .containsExactly(DONE, results("1: a", "1: a b"));
+        assertThat(run(bundle(write("c").operation(), write("crash").operation())))
+                .containsExactly(ERROR);
+        Input.Result read = new OperationRunner(machine, store, settings, failure -> {})
+                .query(new Effect.RunQuery(0, 0, seq, seq, true, both.operation(), Rights.ALL));
+        assertThat(read.content().toUtf8()).isEqualTo(results("1: a b", "1: a b"));
+    }
+
+    @Test
+    void bundlesForOtherServicesKeepTheirResultsOrNeedTheLayer() {
+        Bytes put = new KvOperation.Put(Bytes.utf8("k"), Bytes.EMPTY).encode();
+        Effect.OperationCall truncated = new Effect.OperationCall(0, Bytes.fromHex("fe01"), Rights.ALL);
+        Effect.OperationCall mixed = bundle(write("a").operation(), put);
+        List<String> released = run(bundle(put), truncated, mixed);
+        run(activateRelease(FeatureLevel.SERVICE, 3, 4));
+        assertThat(run(bundle(put), truncated, mixed)).isEqualTo(released);
+
+        run(add());
+        assertThat(run(bundle(put), truncated)).isEqualTo(released.subList(0, 2));
+        assertThat(run(mixed, bundle(Service.prefix("lag")))).allMatch(error -> error.contains("has no pinned jar"));
+        assertThat(query()).isEqualTo("1: ");
+
+        machine = Bundles.over(machine);
+        assertThat(run(mixed).get(0)).contains("1: a");
     }
 
     @Test

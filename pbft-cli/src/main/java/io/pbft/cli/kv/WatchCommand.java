@@ -10,10 +10,15 @@ import io.pbft.client.EventsEndedException;
 import io.pbft.client.Follower;
 import io.pbft.client.PbftClient;
 import io.pbft.client.PbftException;
-import io.pbft.client.kv.KvClient;
+import io.pbft.client.WrongServiceException;
+import io.pbft.client.service.ServiceClient;
 import io.pbft.crypto.Bytes;
+import io.pbft.protocol.Emitted;
+import io.pbft.protocol.MalformedMessage;
 import io.pbft.protocol.Place;
 import io.pbft.protocol.kv.KvEvent;
+import io.pbft.protocol.service.Format;
+import io.pbft.protocol.service.Service;
 import java.io.PrintWriter;
 import java.util.List;
 import java.util.Optional;
@@ -36,13 +41,16 @@ import picocli.CommandLine.Spec;
         description = {
             "Stream changes to the keys that start with a prefix until interrupted.",
             "Each change is printed once, in order, after enough replicas confirm it. A line has the"
-                    + " position, the action, the key and the value, separated by tabs."
+                    + " position, the action, the key and the value, separated by tabs.",
+            "With --service, the lines are the events that the service emits. Their action is 'event', and their"
+                    + " value is the event's body."
         },
         footer = {
             "Examples:",
             "  pbft watch --dir D",
             "  pbft watch --dir D user/ --after 17.0     resume after that change",
             "  pbft watch --dir D --after 0 --limit 10   the first ten changes",
+            "  pbft watch --dir D --service bank         the events of a named service",
             "",
             "To resume without gaps or duplicates, pass the position of the last processed line to" + " --after.",
             "Exits with 1 if those changes are no longer retained, if the position predates a"
@@ -76,6 +84,12 @@ public final class WatchCommand implements Callable<Integer> {
     @Option(names = "--limit", paramLabel = "N", description = "Exit after N changes.")
     private Optional<Long> limit = Optional.empty();
 
+    @Option(
+            names = "--service",
+            paramLabel = "NAME",
+            description = "Watch the events of this service (default: the changes of the key-value service).")
+    private String service = "";
+
     @Override
     public Integer call() throws Exception {
         if (options.receiptFile().isPresent()) {
@@ -85,10 +99,15 @@ public final class WatchCommand implements Callable<Integer> {
         if (limit.orElse(1L) < 1) {
             throw CliException.usage("--limit: expected at least 1, found " + limit.get());
         }
+        parseArgument("--service: ", this::rawService);
         Bytes watched = parseArgument("", () -> data.decodeArgument("PREFIX", prefix));
         Place from = parseArgument("--after: ", () -> Place.parse(afterPosition));
         CompletableFuture<Integer> end = new CompletableFuture<>();
         return ShutdownSignal.runWithStopHook(() -> watch(watched, from, end), () -> end.complete(Exit.OK));
+    }
+
+    private Service<Bytes, Bytes> rawService() {
+        return Service.of(Format.bytes(), Format.bytes()).named(service);
     }
 
     private static <T> T parseArgument(String option, Supplier<T> reading) {
@@ -101,7 +120,7 @@ public final class WatchCommand implements Callable<Integer> {
 
     private int watch(Bytes watched, Place from, CompletableFuture<Integer> end) throws InterruptedException {
         try (PbftClient client = PbftClient.connect(options.config())) {
-            Printer printer = new Printer(new KvClient(client), watched, from, end);
+            Printer printer = new Printer(new ServiceClient<>(client, rawService()), watched, from, end);
             printer.subscribe(from);
             CompletableFuture<Place> started = printer.startPosition;
             CompletableFuture.anyOf(started, end).get(options.timeout().toMillis(), TimeUnit.MILLISECONDS);
@@ -124,7 +143,7 @@ public final class WatchCommand implements Callable<Integer> {
         }
     }
 
-    private static RuntimeException toCommandError(ExecutionException e, Place from) {
+    private RuntimeException toCommandError(ExecutionException e, Place from) {
         if (e.getCause() instanceof EventsEndedException ended) {
             return switch (ended.reason()) {
                 case GONE -> CliException.failed(eventsGoneMessage(ended, from));
@@ -137,20 +156,22 @@ public final class WatchCommand implements Callable<Integer> {
                 : new IllegalStateException("the watch failed", e);
     }
 
-    private static String eventsGoneMessage(EventsEndedException ended, Place from) {
+    private String eventsGoneMessage(EventsEndedException ended, Place from) {
         boolean aheadOfCluster = !from.equals(Place.NOW) && ended.place().compareTo(from) < 0;
         if (aheadOfCluster) {
             return String.valueOf(ended.getMessage());
         }
         return "Cannot continue the watch: changes up to " + ended.place() + " are no longer retained, or the cluster"
-                + " was restored from a backup. Read the current keys with pbft scan, then continue with --after "
+                + " was restored from a backup. Read the current "
+                + (service.isEmpty() ? "keys with pbft scan" : "state with pbft call --query")
+                + ", then continue with --after "
                 + ended.place();
     }
 
-    private final class Printer implements Follower<KvEvent> {
+    private final class Printer implements Follower<Emitted> {
         private final PrintWriter out = spec.commandLine().getOut();
         private final CompletableFuture<Integer> exitCode;
-        private final KvClient client;
+        private final ServiceClient<Bytes, Bytes> client;
         private final Bytes keyPrefix;
 
         /** Whether the watch starts at the oldest retained change, wherever that is. */
@@ -159,7 +180,7 @@ public final class WatchCommand implements Callable<Integer> {
         private final CompletableFuture<Place> startPosition = new CompletableFuture<>();
         private long printedCount;
 
-        Printer(KvClient client, Bytes keyPrefix, Place from, CompletableFuture<Integer> exitCode) {
+        Printer(ServiceClient<Bytes, Bytes> client, Bytes keyPrefix, Place from, CompletableFuture<Integer> exitCode) {
             this.client = client;
             this.keyPrefix = keyPrefix;
             this.fromOldest = from.equals(Place.START);
@@ -168,12 +189,12 @@ public final class WatchCommand implements Callable<Integer> {
 
         void subscribe(Place from) {
             // If the subscription fails, onEnd reports the cause.
-            var unused = client.watch(keyPrefix, from, this).sync().thenAccept(startPosition::complete);
+            var unused = client.follow(keyPrefix, from, this).sync().thenAccept(startPosition::complete);
         }
 
         @Override
-        public void onEvents(List<KvEvent> events) {
-            for (KvEvent event : events) {
+        public void onEvents(List<Emitted> events) {
+            for (Emitted event : events) {
                 if (exitCode.isDone()) {
                     return;
                 }
@@ -190,10 +211,10 @@ public final class WatchCommand implements Callable<Integer> {
             }
         }
 
-        private void print(KvEvent event) {
-            Optional<Bytes> value = event.value();
+        private void print(Emitted event) {
+            Optional<Bytes> value = service.isEmpty() ? storedValue(event) : Optional.of(event.body());
             if (!options.json()) {
-                String done = value.isPresent() ? "put" : "delete";
+                String done = !service.isEmpty() ? "event" : value.isPresent() ? "put" : "delete";
                 String last = value.map(bytes -> "\t" + escapeForLine(bytes)).orElse("");
                 out.println(event.place() + "\t" + done + "\t" + escapeForLine(event.key()) + last);
                 return;
@@ -203,8 +224,10 @@ public final class WatchCommand implements Callable<Integer> {
             document.put("timeMillis", event.timeMillis());
             document.put("client", event.client());
             data.putEncoded(document, "key", event.key());
-            document.put("deleted", value.isEmpty());
-            value.ifPresent(bytes -> data.putEncoded(document, "value", bytes));
+            if (service.isEmpty()) {
+                document.put("deleted", value.isEmpty());
+            }
+            value.ifPresent(bytes -> data.putEncoded(document, service.isEmpty() ? "value" : "body", bytes));
             Json.print(out, document);
         }
 
@@ -219,6 +242,15 @@ public final class WatchCommand implements Callable<Integer> {
             } else {
                 exitCode.completeExceptionally(cause);
             }
+        }
+    }
+
+    private static Optional<Bytes> storedValue(Emitted event) {
+        try {
+            return KvEvent.of(event).value();
+        } catch (MalformedMessage e) {
+            throw new WrongServiceException(
+                    "the replicas do not run the key-value service: they sent an event in a different format", e);
         }
     }
 

@@ -61,16 +61,16 @@ public final class ServiceClient<Q, R> {
     }
 
     /**
-     * Executes the operations atomically and waits for the results. If one fails, none takes effect. The replicas must
-     * run the {@code Bundles} layer.
+     * Executes the operations atomically and waits for the results. If one fails, none takes effect. The service needs a
+     * pinned jar and feature level 4, or else the {@code Bundles} layer around the replicas' whole state machine.
      */
     public List<R> callAll(List<Q> operations) {
         return decodeResults(client.call(encodeBundle(operations)));
     }
 
     /**
-     * Runs several queries against the same state as one fast read, and waits for the results. The replicas must run
-     * the {@code Bundles} layer, and the call fails if any query fails.
+     * Runs several queries against the same state as one fast read, and waits for the results. The call fails if any
+     * query fails. It has the same requirements as {@link #callAll}.
      */
     public List<R> queryAll(List<Q> queries) {
         return decodeResults(client.query(encodeBundle(queries), ReadMode.FAST_RESULT_ONLY));

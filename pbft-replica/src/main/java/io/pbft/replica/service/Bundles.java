@@ -16,7 +16,7 @@ import java.util.function.Function;
 
 /**
  * A layer that executes the operations of a {@link Bundle} atomically. Bundled queries all see the same state. Other
- * operations pass through unchanged.
+ * operations pass through unchanged. Pinned jars do not need this layer; see {@link Services#withJars}.
  *
  * <pre>{@code
  * StateMachine machine = Bundles.over(Services.of(new KvStateMachine()).with("bank", new BankLedger()));
@@ -54,7 +54,7 @@ public final class Bundles implements StateMachine {
         return inner.versionedServices();
     }
 
-    private static Bytes runEach(Operation operation, Function<Operation, Bytes> run) {
+    static Bytes runEach(Operation operation, Function<Operation, Bytes> run) {
         if (!Bundle.is(operation.payloadView())) {
             return run.apply(operation);
         }

@@ -41,6 +41,7 @@ public final class PinnedServices {
     private Map<String, WorkLimits> limitsInUse = Map.of();
 
     private boolean randomActive = true;
+    private boolean bundlesActive = true;
 
     PinnedServices(JarStore store) {
         this.store = store;
@@ -110,6 +111,18 @@ public final class PinnedServices {
     @SuppressWarnings("exports")
     public void setRandomActive(boolean active) {
         randomActive = active;
+    }
+
+    /** Internal. Sets whether {@link Services} executes the bundles for these jars, which release 0.5.0 does not. */
+    @ApiStatus.Internal
+    @SuppressWarnings("exports")
+    public void setBundlesActive(boolean active) {
+        bundlesActive = active;
+    }
+
+    /** Is false until the first activation, so that replicas can add {@link Services#withJars} one at a time. */
+    boolean runsBundles() {
+        return bundlesActive && !services.isEmpty();
     }
 
     private Operation forJar(Operation operation) {

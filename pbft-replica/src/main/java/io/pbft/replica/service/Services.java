@@ -4,6 +4,7 @@ import io.pbft.checkpoint.State;
 import io.pbft.checkpoint.StateView;
 import io.pbft.crypto.Bytes;
 import io.pbft.protocol.BuiltInService;
+import io.pbft.protocol.service.Bundle;
 import io.pbft.protocol.service.Service;
 import io.pbft.replica.Operation;
 import io.pbft.replica.StateMachine;
@@ -64,6 +65,8 @@ public final class Services implements StateMachine {
      * Returns a copy that also runs the pinned jars that the cluster activates. Such a jar replaces a service of the same name
      * from {@link #with}. Call this method once for each replica, and do not put the result inside a {@link
      * io.pbft.replica.Releases} or a named service.
+     *
+     * <p>From feature level 4 on, the result also executes a {@link Bundle} whose operations are all for pinned jars.
      */
     public Services withJars(JarStore store) {
         return new Services(unnamed, named, new PinnedServices(store));
@@ -106,6 +109,9 @@ public final class Services implements StateMachine {
 
     @Override
     public Bytes apply(Operation operation, State state) {
+        if (isBundleForJars(operation.payloadView())) {
+            return Bundles.runEach(operation, part -> apply(part, state));
+        }
         Bytes prefix = enabledServicePrefix(operation);
         return machineForPrefix(prefix)
                 .apply(stripPrefix(prefix, operation), ServiceState.ofService(state, prefix, unnamedIsVersioned));
@@ -113,9 +119,38 @@ public final class Services implements StateMachine {
 
     @Override
     public Bytes query(Operation operation, StateView state) {
+        if (isBundleForJars(operation.payloadView())) {
+            return Bundles.runEach(operation, part -> query(part, state));
+        }
         Bytes prefix = enabledServicePrefix(operation);
         return machineForPrefix(prefix)
                 .query(stripPrefix(prefix, operation), ServiceState.ofService(state, prefix, unnamedIsVersioned));
+    }
+
+    /** A payload that is not a bundle with an operation for a named service belongs to the unnamed service. */
+    private boolean isBundleForJars(Bytes payload) {
+        if (!Bundle.is(payload) || pinned == null || !pinned.runsBundles()) {
+            return false;
+        }
+        List<Bytes> prefixes;
+        try {
+            prefixes = Bundle.operations(payload).stream()
+                    .map(Services::servicePrefix)
+                    .toList();
+        } catch (IllegalArgumentException malformed) {
+            return false;
+        }
+        if (prefixes.stream().allMatch(Bytes::isEmpty)) {
+            return false;
+        }
+        for (Bytes prefix : prefixes) {
+            if (pinned.machineFor(prefix) == null) {
+                // This message becomes a replicated result, so it must not change.
+                throw new IllegalArgumentException("the bundle has an operation for a service that does not exist or"
+                        + " has no pinned jar. Check the service's name, or send that operation separately");
+            }
+        }
+        return true;
     }
 
     /** Every path to a named service ends here, so this check covers any layers around it. */

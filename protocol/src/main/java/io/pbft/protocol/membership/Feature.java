@@ -40,6 +40,9 @@ public enum Feature {
     /** Bundles and timers cannot reach a disabled service. {@link LayerChecks} describes its activation. */
     LAYER_CHECKS(Release.V0_5),
 
+    /** A bundle reaches pinned jars without a layer around the services. Before, the unnamed service receives it. */
+    JAR_BUNDLES(Release.V0_6),
+
     /** Pinned jars can draw random values from an operation. Before the activation, that fails as in release 0.5.0. */
     OPERATION_RANDOM(Release.V0_6),
 

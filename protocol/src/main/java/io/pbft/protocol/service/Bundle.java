@@ -9,8 +9,9 @@ import java.util.ArrayList;
 import java.util.List;
 
 /**
- * Encodes several operations as one atomic operation. The replicas' state machine must be wrapped in the {@code
- * Bundles} layer. A bundle may combine operations for different named services.
+ * Encodes several operations as one atomic operation. A bundle may combine operations for different named
+ * services. Either they all have pinned jars and the cluster has feature level 4, or the replicas' state machine must be
+ * wrapped in the {@code Bundles} layer.
  *
  * <pre>
  * operations   0xFE, count, then the length and bytes of each operation

@@ -180,6 +180,7 @@ final class UserApplication implements Application {
         /** A simulated cluster ID has no generation, but the jars should run as in a new cluster. */
         private StateMachine withCurrentFeatures() {
             pinnedServices().ifPresent(jars -> jars.setRandomActive(true));
+            pinnedServices().ifPresent(jars -> jars.setBundlesActive(true));
             return machine;
         }
 
