@@ -20,7 +20,7 @@ import java.util.regex.Pattern;
  * that has passed, so its coercions, default limits and order of checks do not reach replicated results.
  */
 final class EvolvingJsonFormat<T> implements Format<T> {
-    private static final int DEPTH_MAX = 128;
+    static final int DEPTH_MAX = 128;
     private static final int NUMBER_CHARS_MAX = 500;
 
     /** JDK versions disagree on the largest exponent of a BigDecimal. */
@@ -29,7 +29,7 @@ final class EvolvingJsonFormat<T> implements Format<T> {
     /** Jackson accepts some characters beyond ASCII as hexadecimal digits, and a later version may not. */
     private static final Pattern INVALID_ESCAPE = Pattern.compile("\\\\u(?!\\p{XDigit}{4})");
 
-    private static final String SYNTAX =
+    static final String SYNTAX =
             "one JSON value in UTF-8, with no repeated field, at most " + DEPTH_MAX + " levels, and numbers of at most "
                     + NUMBER_CHARS_MAX + " characters whose exponent has at most 3 digits.";
 
@@ -109,21 +109,31 @@ final class EvolvingJsonFormat<T> implements Format<T> {
         return true;
     }
 
-    /** Returns the text without a byte order mark, after checking its syntax and limits. */
-    private String checkedText(Bytes bytes) throws IOException {
+    /** Returns the text without a byte order mark, after checking its UTF-8 and its Unicode escapes. */
+    static String text(Bytes bytes) throws IOException {
         String decoded = StandardCharsets.UTF_8
                 .newDecoder()
                 .decode(ByteBuffer.wrap(bytes.toByteArray()))
                 .toString();
         String text = decoded.startsWith("\uFEFF") ? decoded.substring(1) : decoded;
-        if (INVALID_ESCAPE.matcher(text.replace("\\\\", "_")).find()) {
+        if (text.contains("\\u")
+                && INVALID_ESCAPE.matcher(text.replace("\\\\", "_")).find()) {
             throw new IOException("A Unicode escape is invalid.");
         }
+        return text;
+    }
+
+    static boolean isWithinLimits(String number) {
+        return number.length() <= NUMBER_CHARS_MAX
+                && !LONG_EXPONENT.matcher(number).find();
+    }
+
+    /** Returns the {@link #text}, after checking its syntax and limits. */
+    private String checkedText(Bytes bytes) throws IOException {
+        String text = text(bytes);
         try (JsonParser parser = mapper.createParser(text)) {
             while (parser.nextToken() != null) {
-                if (parser.currentToken().isNumeric()
-                        && (parser.getTextLength() > NUMBER_CHARS_MAX
-                                || LONG_EXPONENT.matcher(parser.getText()).find())) {
+                if (parser.currentToken().isNumeric() && !isWithinLimits(parser.getText())) {
                     throw new IOException("A number is too long.");
                 }
             }

@@ -35,8 +35,37 @@ public interface Format<T> {
     }
 
     /**
-     * Returns the JSON format for operations and stored values. It supports the components of {@link #canonicalJson},
-     * but no classes other than records and no customization with Jackson's annotations.
+     * Returns the JSON format of typed services and tables. Its bytes and messages are the same on every JDK, and it rejects
+     * a value instead of altering it, for example a string with an unpaired surrogate or a set with a repeated element.
+     *
+     * <p>It supports records, sealed interfaces of records, primitives, strings, enums, big numbers, UUIDs, {@link Bytes},
+     * lists, sets, maps and {@code java.time} values without a time zone. Times are written as in RFC 3339. Set elements
+     * and map keys must be strings, whole numbers, enums, UUIDs, times or {@code Bytes}, and are sorted. In Kotlin, use
+     * {@code @JvmRecord data class} and {@code data object}.
+     *
+     * <p>A component may be absent if it is an {@link java.util.Optional}, is annotated with {@code @Nullable}, or has a
+     * nullable type in Kotlin. It is omitted while it is empty, so a later version may add one. An element of a collection
+     * must not be null. Decoding rejects an unknown field.
+     *
+     * @throws IllegalArgumentException naming a component that cannot be encoded and decoded
+     */
+    static <T> Format<T> exactJson(Class<T> type) {
+        return ExactJsonFormat.of(type, false);
+    }
+
+    /**
+     * Returns the format in which clients read results and events. It differs from {@link #exactJson} only in that decoding
+     * skips unknown fields.
+     *
+     * @throws IllegalArgumentException naming a component that cannot be encoded and decoded
+     */
+    static <T> Format<T> tolerantExactJson(Class<T> type) {
+        return ExactJsonFormat.of(type, true);
+    }
+
+    /**
+     * Returns the predecessor of {@link #exactJson} for operations and stored values. It supports the components of {@link
+     * #canonicalJson}, but no classes other than records and no customization with Jackson's annotations.
      *
      * <p>A later version of a service may add an {@link java.util.Optional} or {@code @Nullable} component. Such a
      * component may be absent from the input and is omitted while it is empty, so existing values keep their bytes.
@@ -66,7 +95,7 @@ public interface Format<T> {
 
     /**
      * Returns a JSON format for a record or a sealed interface of records. These records can never gain a component,
-     * so prefer {@link #strictJson} and {@link #tolerantJson} for new services.
+     * so prefer {@link #exactJson} for new services.
      *
      * <p>Components may be primitives, strings, enums, arrays, lists, sets, maps, {@link Bytes}, {@link
      * java.util.Optional}, the {@code java.time} types without a time zone, other records and sealed interfaces. The

@@ -16,7 +16,7 @@ import java.util.stream.Stream;
 /** The JSON values that {@link JsonSchema} accepts for a type without components, and their replicated description. */
 record JsonScalar(String description, Predicate<JsonNode> accepts) {
     private static final List<String> NOT_FINITE = List.of("NaN", "Infinity", "-Infinity");
-    private static final Pattern UUID_TEXT = Pattern.compile("\\p{XDigit}{8}(-\\p{XDigit}{4}){3}-\\p{XDigit}{12}");
+    static final Pattern UUID_TEXT = Pattern.compile("\\p{XDigit}{8}(-\\p{XDigit}{4}){3}-\\p{XDigit}{12}");
 
     private static final JsonScalar FLOATING =
             new JsonScalar("a number", node -> node.isNumber() || NOT_FINITE.contains(node.asText()));

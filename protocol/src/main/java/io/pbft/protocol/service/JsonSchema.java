@@ -24,13 +24,14 @@ import java.util.TreeMap;
 import java.util.function.Consumer;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Checks JSON against a Java type for {@link EvolvingJsonFormat}. The messages and the order of the checks are
  * replicated, so they must never change. Thread-safe.
  */
 final class JsonSchema {
-    private static final String TYPE_FIELD = "type";
+    static final String TYPE_FIELD = "type";
     private static final int QUOTED_CHARS_MAX = 40;
     private static final Pattern INTEGER_KEY = Pattern.compile("0|-?[1-9][0-9]{0,499}");
 
@@ -132,10 +133,7 @@ final class JsonSchema {
             JsonNode name = node.path(TYPE_FIELD);
             Consumer<JsonNode> subtype = name.isTextual() ? subtypes.get(name.textValue()) : null;
             if (subtype == null) {
-                String fault = name.isTextual()
-                        ? " has the unknown type " + quote(name.textValue())
-                        : " needs a string in the field \"type\"";
-                throw invalid(location + fault + ". Its types are: " + list(subtypes.keySet()));
+                throw invalid(location + describeWrongType(name.textValue(), subtypes.keySet()));
             }
             subtype.accept(node);
         };
@@ -168,7 +166,7 @@ final class JsonSchema {
         // Unknown fields come first, because a misspelled field is also a missing one.
         node.fieldNames().forEachRemaining(name -> {
             if (!tolerant && !fields.containsKey(name) && !(typed && name.equals(TYPE_FIELD))) {
-                throw invalid(record + " has no field " + quote(name) + ". Its fields are: " + list(fields.keySet()));
+                throw invalid(record + describeWrongField(name, fields.keySet()));
             }
         });
         fields.forEach((name, field) -> {
@@ -184,8 +182,14 @@ final class JsonSchema {
 
     /** Rejects annotations that would make Jackson read or write something other than this class checks. */
     private void requireNoJacksonAnnotations(Class<?> type) {
+        findJacksonAnnotation(type).ifPresent(name -> {
+            throw unsupported(type.getSimpleName() + " uses @" + name + ". Remove it, or use Format.canonicalJson.");
+        });
+    }
+
+    static Optional<String> findJacksonAnnotation(Class<?> type) {
         if (type.getPackageName().startsWith("java.")) {
-            return;
+            return Optional.empty();
         }
         List<AnnotatedElement> members = Stream.<AnnotatedElement[]>of(
                         new AnnotatedElement[] {type},
@@ -202,12 +206,20 @@ final class JsonSchema {
                                 && include.value() == JsonInclude.Include.ALWAYS
                                 && !(member instanceof Class));
                 if (!harmless && annotation.annotationType().getName().startsWith("com.fasterxml.jackson.")) {
-                    throw unsupported(type.getSimpleName() + " uses @"
-                            + annotation.annotationType().getSimpleName()
-                            + ". Remove it, or use Format.canonicalJson.");
+                    return Optional.of(annotation.annotationType().getSimpleName());
                 }
             }
         }
+        return Optional.empty();
+    }
+
+    static String describeWrongType(@Nullable String name, Collection<String> known) {
+        return (name == null ? " needs a string in the field \"type\"" : " has the unknown type " + quote(name))
+                + ". Its types are: " + list(known);
+    }
+
+    static String describeWrongField(String name, Collection<String> known) {
+        return " has no field " + quote(name) + ". Its fields are: " + list(known);
     }
 
     private static String list(Collection<String> names) {

@@ -38,7 +38,8 @@ public final class Service<Q, R> {
      * @throws IllegalArgumentException if the format of the operations is {@link Format#tolerantJson}
      */
     public static <Q, R> Service<Q, R> of(Format<Q> operations, Format<R> results) {
-        if (operations instanceof EvolvingJsonFormat<Q> json && json.isTolerant()) {
+        if ((operations instanceof EvolvingJsonFormat<Q> json && json.isTolerant())
+                || (operations instanceof ExactJsonFormat<Q> exact && exact.tolerant())) {
             throw new IllegalArgumentException("Cannot use Format.tolerantJson for operations, because the service"
                     + " would ignore a misspelled or newer field. Use Format.strictJson.");
         }
