@@ -46,10 +46,13 @@ public final class LogSetup {
     }
 
     public static void setUp(Level standard, boolean verbose, Format format) {
-        if (!(LoggerFactory.getILoggerFactory() instanceof LoggerContext context)) {
-            return;
+        if (LoggerFactory.getILoggerFactory() instanceof LoggerContext context) {
+            context.reset();
+            configure(context, standard, verbose, format);
         }
-        context.reset();
+    }
+
+    static void configure(LoggerContext context, Level standard, boolean verbose, Format format) {
         LayoutBase<ILoggingEvent> layout = format == Format.JSON ? new JsonLayout() : new TextLayout(verbose);
         layout.setContext(context);
         layout.start();

@@ -3,16 +3,56 @@ package io.pbft.cli.support;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.catchThrowable;
 
+import ch.qos.logback.classic.ClassicConstants;
 import ch.qos.logback.classic.Level;
+import ch.qos.logback.classic.Logger;
+import ch.qos.logback.classic.LoggerContext;
+import ch.qos.logback.classic.util.ContextInitializer;
+import ch.qos.logback.core.ConsoleAppender;
+import ch.qos.logback.core.joran.spi.JoranException;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import java.io.ByteArrayOutputStream;
 import java.io.PrintStream;
 import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.Path;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
 import org.slf4j.LoggerFactory;
 
 class LogSetupTest {
+    /** Initializes Logback as the first use of a logger does in a program that has pbft.jar on its class path. */
+    private static Logger rootOfANewProgram() throws JoranException {
+        LoggerContext context = new LoggerContext();
+        new ContextInitializer(context).autoConfig();
+        return context.getLogger(Logger.ROOT_LOGGER_NAME);
+    }
+
+    @Test
+    void programWithoutAConfigurationLogsOnlyWarningsToStandardError() throws JoranException {
+        Logger root = rootOfANewProgram();
+
+        assertThat(root.getLevel()).isEqualTo(Level.WARN);
+        assertThat(root.iteratorForAppenders())
+                .toIterable()
+                .extracting(appender -> ((ConsoleAppender<?>) appender).getTarget())
+                .containsExactly("System.err");
+    }
+
+    @Test
+    void programKeepsItsOwnConfiguration(@TempDir Path temp) throws Exception {
+        Path file = Files.writeString(temp.resolve("own.xml"), "<configuration><root level='TRACE'/></configuration>");
+        System.setProperty(ClassicConstants.CONFIG_FILE_PROPERTY, file.toString());
+        try {
+            Logger root = rootOfANewProgram();
+            assertThat(root.getLevel()).isEqualTo(Level.TRACE);
+            assertThat(root.iteratorForAppenders()).isExhausted();
+        } finally {
+            System.clearProperty(ClassicConstants.CONFIG_FILE_PROPERTY);
+        }
+    }
+
     @Test
     void textLogEscapesControlCharacters() {
         PrintStream before = System.err;
