@@ -11,6 +11,7 @@ module io.pbft.replica {
     requires jdk.management;
     requires micrometer.core;
     requires micrometer.registry.prometheus;
+    requires org.objectweb.asm;
     requires org.slf4j;
     requires static com.google.errorprone.annotations;
     requires static org.jetbrains.annotations;

@@ -7,6 +7,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import io.pbft.checkpoint.durable.LmdbStateStore;
 import io.pbft.checkpoint.store.StateStore;
 import io.pbft.checkpoint.tree.StateEntry;
+import io.pbft.cli.service.TestJars;
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Digest;
 import io.pbft.crypto.Ed25519;
@@ -67,6 +68,8 @@ class FeatureActivationTest {
             start(replica);
         }
         ClusterFixture.awaitEra(servers, 0);
+        Object[] activateJar = {"service", "activate", "--dir", dir, "--dry-run", TestJars.pinned(dir, 1, "one")};
+        assertThat(CommandRun.of(activateJar).err()).contains("below feature level 4", "Multi-Release");
 
         assertThat(activate(FeatureLevel.NEWEST + 1).err()).contains("needs version", "Nothing was changed");
         assertThat(activate(FeatureLevel.NEWEST).out()).contains("replaces version 3");
@@ -75,6 +78,8 @@ class FeatureActivationTest {
         Eventually.holds(
                 "the status shows the level",
                 () -> run("upgrade", "status", "--dir", dir).contains("pbft-features"));
+        Eventually.holds(
+                "the warning ends", () -> !CommandRun.of(activateJar).err().contains("below feature level"));
     }
 
     @Test

@@ -1,5 +1,6 @@
 package io.pbft.cli.admin;
 
+import io.pbft.cli.determinism.JarScan;
 import io.pbft.cli.governance.ProposeOptions;
 import io.pbft.cli.service.ServiceFiles;
 import io.pbft.cli.service.ServiceListing;
@@ -8,6 +9,7 @@ import io.pbft.cli.support.Json;
 import io.pbft.client.admin.AdminClient;
 import io.pbft.client.admin.internal.JarChanges;
 import io.pbft.protocol.governance.Action;
+import io.pbft.protocol.membership.Feature;
 import io.pbft.protocol.membership.ServiceReport;
 import io.pbft.protocol.service.JarVersion;
 import java.io.PrintWriter;
@@ -24,7 +26,7 @@ import picocli.CommandLine.Spec;
 /** {@code pbft service activate} and {@code pbft service retire}. */
 abstract class ServiceJarCommand implements Callable<Integer> {
     @Spec
-    private CommandSpec spec;
+    CommandSpec spec;
 
     @Mixin
     private AdminOptions options;
@@ -78,7 +80,21 @@ abstract class ServiceJarCommand implements Callable<Integer> {
         @Override
         public Integer call() {
             JarVersion jar = ServiceFiles.readPinned(file).version();
-            return run(admin -> admin.jarActivation(jar), changes -> changes.activation(jar));
+            JarScan.print(file, spec.commandLine().getErr());
+            return run(
+                    admin -> warnOfOldRules(admin.featureLevel(), admin.jarActivation(jar)),
+                    changes -> warnOfOldRules(changes.featureLevel(), changes.activation(jar)));
+        }
+
+        private Action.ChangeJar warnOfOldRules(int level, Action.ChangeJar change) {
+            int needed = Feature.WORK_LIMITS.release().generation();
+            if (level < needed) {
+                PrintWriter err = spec.commandLine().getErr();
+                err.println("Warning: below feature level " + needed + ", this version gets no work limits, and"
+                        + " replicas ignore its Multi-Release attribute and any @Nullable that it does not bundle."
+                        + " See 'pbft upgrade activate'.");
+            }
+            return change;
         }
     }
 

@@ -20,7 +20,7 @@ enum Hazard {
             "java/util/(Splittable)?Random\\.<init>\\(\\)",
             "java/security/SecureRandom\\.(<init>|getInstance)",
             "java/util/concurrent/ThreadLocalRandom\\.current\\(",
-            "java/util/random/RandomGenerator\\.(of|getDefault)\\(",
+            "java/util/random/RandomGenerator(Factory)?\\.(of|getDefault)\\(",
             "java/lang/(Strict)?Math\\.random\\(",
             "java/lang/System\\.identityHashCode\\(",
             "java/util/UUID\\.randomUUID\\(",
@@ -48,6 +48,12 @@ enum Hazard {
             "java/lang/Runtime\\.(exec|\\w+Memory|availableProcessors|version)",
             "java/lang/(ProcessBuilder\\.start|ProcessHandle\\.)",
             "kotlin/io/FilesKt\\."),
+    CLASS_PATH(
+            "cannot find a pinned jar, which a replica loads from memory. Use Class.getResourceAsStream",
+            "java/lang/ClassLoader\\.getSystem",
+            "java/security/CodeSource\\.getLocation\\(",
+            "java/net/JarURLConnection\\.getJarFile",
+            "java/nio/file/FileSystems\\.newFileSystem\\("),
     LOCALE(
             "uses the default locale. Pass Locale.ROOT",
             "java/lang/String\\.(to(Lower|Upper)Case\\(\\)|format\\(Ljava/lang/String;|formatted\\()",

@@ -1,8 +1,11 @@
 package io.pbft.cli.determinism;
 
+import io.pbft.cli.text.TerminalText;
+import io.pbft.replica.service.PinnedJar;
 import io.pbft.replica.service.ServiceProvider;
 import java.io.IOException;
 import java.io.InputStream;
+import java.io.PrintWriter;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
 import java.util.ArrayDeque;
@@ -13,6 +16,7 @@ import java.util.List;
 import java.util.Set;
 import java.util.SortedMap;
 import java.util.TreeMap;
+import java.util.jar.JarFile;
 import java.util.regex.Pattern;
 import java.util.zip.ZipEntry;
 import java.util.zip.ZipFile;
@@ -20,8 +24,8 @@ import org.objectweb.asm.ClassReader;
 import org.objectweb.asm.tree.analysis.AnalyzerException;
 
 /**
- * Searches the bytecode of a jar for likely causes of non-determinism, without running it. It reads only the classes that the
- * providers refer to, directly or indirectly, because a jar often also contains the service's client.
+ * Searches the bytecode of a jar for likely causes of non-determinism and of failures to load, without running it. It reads only
+ * the classes that the providers refer to, directly or indirectly, because a jar often also contains the service's client.
  */
 public final class JarScan {
     private static final int WARNINGS_MAX = 50;
@@ -40,7 +44,9 @@ public final class JarScan {
     /** Returns a warning for each finding, ordered by class. */
     public static List<String> warnings(Path file) {
         SortedMap<String, List<String>> byClass = new TreeMap<>();
-        try (ZipFile jar = new ZipFile(file.toFile())) {
+        boolean pinned = PinnedJar.isPinned(file);
+        try (JarFile jar = new JarFile(file.toFile(), false, ZipFile.OPEN_READ, Runtime.Version.parse("17"))) {
+            byClass.put("", pinned ? LoadingScan.ofEntries(jar) : List.of());
             Deque<String> pending = new ArrayDeque<>();
             new String(read(jar, "META-INF/services/" + ServiceProvider.class.getName()), StandardCharsets.UTF_8)
                     .lines()
@@ -55,7 +61,9 @@ public final class JarScan {
                 try {
                     if (code.length > 0) {
                         pending.addAll(possibleClassNames(code));
-                        byClass.put(name, ClassScan.warnings(ClassFiles.parse(code)));
+                        List<String> found = new ArrayList<>(pinned ? LoadingScan.ofClass(jar, code) : List.of());
+                        found.addAll(ClassScan.warnings(ClassFiles.parse(code)));
+                        byClass.put(name, found);
                     }
                 } catch (AnalyzerException | RuntimeException e) {
                     byClass.put(name, List.of("cannot scan the class " + name.replace('/', '.') + ", because of " + e));
@@ -70,6 +78,13 @@ public final class JarScan {
             shown.add("the scan has " + (all.size() - WARNINGS_MAX) + " more findings");
         }
         return shown;
+    }
+
+    /** Prints the warnings, for a command that makes a cluster run the jar. */
+    public static void print(Path file, PrintWriter err) {
+        warnings(file)
+                .forEach(warning ->
+                        err.println(TerminalText.escapeLine("Warning: " + file.getFileName() + ": " + warning)));
     }
 
     /** Returns no bytes if the jar has no such entry. */

@@ -5,6 +5,7 @@ import io.pbft.cli.backup.SuccessorState;
 import io.pbft.cli.cluster.ClusterDirOption;
 import io.pbft.cli.cluster.ClusterDirectory;
 import io.pbft.cli.cluster.UnassignedKeyStore;
+import io.pbft.cli.determinism.JarScan;
 import io.pbft.cli.service.ServiceFiles;
 import io.pbft.cli.support.CliException;
 import io.pbft.cli.support.CommandGroup;
@@ -132,6 +133,7 @@ public final class GenesisCommand extends CommandGroup {
                 throw CliException.usage("cannot build the genesis: " + e.getMessage(), e);
             }
             review.print(spec.commandLine().getErr());
+            jars.forEach(jar -> JarScan.print(Path.of(jar), spec.commandLine().getErr()));
             new TextBlock(
                             TextBlock.Kind.GENESIS,
                             Bytes.utf8(Json.parse(genesis.toJson()).toString()))

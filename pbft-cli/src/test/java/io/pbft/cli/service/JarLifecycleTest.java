@@ -76,6 +76,20 @@ class JarLifecycleTest {
         found(first);
         assertThat(call()).isEqualTo("one");
 
+        Map<String, String> entries = TestJars.pinnedEntries(2, "native");
+        entries.put("libfast.so", "");
+        Path doubtful = TestJars.write(temp.resolve("native.jar"), entries);
+        assertThat(CommandRun.of(
+                                "service",
+                                "activate",
+                                "--dir",
+                                a,
+                                doubtful,
+                                "--propose",
+                                temp.resolve("native.proposal"))
+                        .err())
+                .contains("Warning: native.jar: libfast.so: native code");
+
         Path proposal = propose("service", "activate", second);
         assertThat(run("proposal", "show", "--dir", temp.resolve("b"), proposal))
                 .contains("version 2 of the service echo", TestJars.sha256(second), TestJars.sha256(first));

@@ -29,6 +29,7 @@ import java.util.Arrays;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.TreeMap;
 import java.util.jar.JarFile;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -100,6 +101,20 @@ class PinnedJarTest {
         assertRejected(TestJars.PROVIDERS, "com.example.Gone", "exactly one of its classes");
         assertRejected("New.class", "\u00ca\u00fe\u00ba\u00be\0\0\1\0", "newer Java");
         assertRejected("zeros", "\0".repeat((64 << 20) + 1), "more than 64 MiB");
+    }
+
+    @Test
+    void springBootExecutableIsRejectedAsSuch() throws IOException {
+        Map<String, String> entries = new TreeMap<>();
+        TestJars.pinnedEntries(1, "one")
+                .forEach((name, content) ->
+                        entries.put(name.equals(JarFile.MANIFEST_NAME) ? name : "BOOT-INF/classes/" + name, content));
+        Path file = TestJars.write(temp.resolve("boot.jar"), entries);
+        assertThatThrownBy(() -> PinnedJar.read(file)).hasMessageContainingAll("Spring Boot", "BOOT-INF");
+
+        String content = Files.readString(file, StandardCharsets.ISO_8859_1);
+        Files.writeString(file, "#!/bin/bash\n" + content, StandardCharsets.ISO_8859_1);
+        assertThatThrownBy(() -> PinnedJar.read(file)).hasMessageContaining("launch script");
     }
 
     /** Tools such as unzip would show a reviewer the index, while the class loader reads the entries. */

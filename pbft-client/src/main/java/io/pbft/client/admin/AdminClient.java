@@ -37,6 +37,7 @@ import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
 import java.util.OptionalInt;
+import org.jetbrains.annotations.ApiStatus;
 
 /**
  * Changes a running cluster, with the same checks as the {@code pbft} command.
@@ -336,6 +337,13 @@ public final class AdminClient implements AutoCloseable {
     /** Returns the action for {@link #activateJar}. All but f replicas must hold the jar when the proposal is submitted. */
     public Action.ChangeJar jarActivation(JarVersion jar) {
         return new JarChanges(connection).activation(jar);
+    }
+
+    /** Internal. Returns the feature level that f + 1 replicas report. */
+    @ApiStatus.Internal
+    @SuppressWarnings("exports")
+    public int featureLevel() {
+        return new JarChanges(connection).featureLevel();
     }
 
     /** Returns the action for {@link #retireService}. */

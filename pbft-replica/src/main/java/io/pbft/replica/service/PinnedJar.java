@@ -25,6 +25,7 @@ import java.util.zip.ZipEntry;
 import java.util.zip.ZipException;
 import java.util.zip.ZipFile;
 import java.util.zip.ZipInputStream;
+import org.jetbrains.annotations.ApiStatus;
 
 /**
  * A jar with one version of one service, which a cluster identifies by its digest. The manifest names both, so reading the
@@ -92,6 +93,9 @@ public final class PinnedJar {
             throw new IOException("it is not a regular file. Specify the jar itself");
         }
         byte[] content = Files.readAllBytes(file);
+        if (content.length > 0 && content[0] == '#') {
+            throw new IOException("it starts with a launch script, like a Spring Boot executable. Use the plain jar");
+        }
         Map<String, byte[]> entries;
         try {
             entries = unpack(content);
@@ -173,7 +177,7 @@ public final class PinnedJar {
             boolean isClass = entry.getKey().endsWith(".class")
                     && !entry.getKey().startsWith("META-INF/")
                     && entry.getValue().length >= Long.BYTES;
-            if (isClass && ByteBuffer.wrap(entry.getValue()).getChar(6) > release + CLASS_VERSION_OFFSET) {
+            if (isClass && needsNewerJavaThan(release, entry.getValue())) {
                 throw new IOException("it was compiled for a newer Java than " + release
                         + ". Upgrade Java, or compile it with --release " + release);
             }
@@ -182,6 +186,17 @@ public final class PinnedJar {
                         + " Compile it without --enable-preview");
             }
         }
+    }
+
+    static boolean needsNewerJavaThan(int release, byte[] classFile) {
+        return classFile.length >= Long.BYTES && ByteBuffer.wrap(classFile).getChar(6) > release + CLASS_VERSION_OFFSET;
+    }
+
+    /** Internal. Returns whether a replica supplies this class of the JDK or pbft, and ignores a copy in the jar. */
+    @ApiStatus.Internal
+    @SuppressWarnings("exports")
+    public static boolean isSupplied(String className) {
+        return JarClassLoader.isSupplied(className);
     }
 
     private static String providerClass(Map<String, byte[]> entries) throws IOException {
@@ -193,6 +208,11 @@ public final class PinnedJar {
         if (names.size() != 1
                 || !(entries.containsKey(JarClassLoader.entryName(names.get(0)))
                         || JarClassLoader.mayBelongToPbft(names.get(0)))) {
+            if (entries.keySet().stream().anyMatch(name -> name.startsWith("BOOT-INF/"))) {
+                throw new IOException(
+                        "it is a Spring Boot executable, whose classes in BOOT-INF only Spring Boot's launcher"
+                                + " can load. Use the plain jar, and bundle its dependencies with a shade plugin");
+            }
             throw new IOException("its file " + PROVIDER_FILE + " must name exactly one of its classes");
         }
         return names.get(0);

@@ -5,6 +5,7 @@ import io.pbft.client.admin.AdminException.Reason;
 import io.pbft.crypto.Digest;
 import io.pbft.protocol.ClusterConfig;
 import io.pbft.protocol.governance.Action;
+import io.pbft.protocol.membership.FeatureLevel;
 import io.pbft.protocol.membership.JarChange;
 import io.pbft.protocol.membership.ReplicaSummary;
 import io.pbft.protocol.membership.ServiceReport;
@@ -35,6 +36,10 @@ public final class JarChanges {
         return ServiceReport.confirmed(
                 summaries.values().stream().map(ReplicaSummary::serviceReport).toList(),
                 activeConfig.quorum().weak());
+    }
+
+    public int featureLevel() {
+        return find(FeatureLevel.SERVICE).map(Entry::version).orElse(FeatureLevel.BASE);
     }
 
     Optional<Entry> find(String service) {
