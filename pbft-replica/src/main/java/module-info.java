@@ -21,6 +21,7 @@ module io.pbft.replica {
     exports io.pbft.replica.kv;
     exports io.pbft.replica.server;
     exports io.pbft.replica.service;
+    exports io.pbft.replica.table;
     // Corruption exposes these types.
     exports io.pbft.replica.core;
     exports io.pbft.replica.core.engine to

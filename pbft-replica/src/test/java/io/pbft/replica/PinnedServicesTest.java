@@ -36,6 +36,9 @@ import io.pbft.replica.service.PinnedJar;
 import io.pbft.replica.service.ServiceProvider;
 import io.pbft.replica.service.Services;
 import io.pbft.replica.service.Timers;
+import io.pbft.replica.table.Index;
+import io.pbft.replica.table.Table;
+import io.pbft.replica.table.Tables;
 import java.io.IOException;
 import java.lang.reflect.Proxy;
 import java.nio.file.Files;
@@ -191,6 +194,60 @@ class PinnedServicesTest {
                 .map(entry ->
                         new StateView.Entry(entry.getKey(), entry.getValue().orElseThrow()))
                 .toList();
+    }
+
+    record Word(String text) {}
+
+    /** Stores each operation as a row, and returns the rows in the order of its index. */
+    private record Words(Index<Word> index, Tables tables, Table<String, Word> table)
+            implements ServiceProvider, StateMachine {
+        static PinnedJar jar(int version, Index<Word> index, boolean listed) {
+            Table<String, Word> table = Table.of("words", Word.class, String.class, Word::text, index);
+            return PinnedJar.of("log", version, () -> new Words(index, listed ? Tables.of(table) : Tables.of(), table));
+        }
+
+        @Override
+        public String name() {
+            return "log";
+        }
+
+        @Override
+        public StateMachine create() {
+            return this;
+        }
+
+        @Override
+        public Bytes apply(Operation operation, State state) {
+            table.put(state, new Word(operation.payload().toUtf8()));
+            return query(operation, state);
+        }
+
+        @Override
+        public Bytes query(Operation operation, StateView state) {
+            return Bytes.utf8(
+                    table.rowsBy(index).list(state).stream().map(Word::text).collect(Collectors.joining(" ")));
+        }
+    }
+
+    @Test
+    void activationBuildsANewIndexAndRefusesAnUnlistedTable() {
+        Index<Word> byLength =
+                Index.of("length", Integer.class, word -> word.text().length());
+        PinnedJar initial = Words.jar(1, Index.of("text", String.class, Word::text), true);
+        PinnedJar indexed = Words.jar(2, byLength, true);
+        PinnedJar unlisted = Words.jar(3, byLength, false);
+        machine = hosting(JarStore.of().add(initial).add(indexed).add(unlisted));
+        run(activateRelease(FeatureLevel.SERVICE, 3, 4), change(initial.version(), Digest.ZERO));
+
+        assertThat(run(
+                        write("aa"),
+                        write("b"),
+                        change(indexed.version(), initial.version().digest())))
+                .containsExactly("aa", "aa b", DONE);
+        assertThat(query()).isEqualTo("b aa");
+        assertThat(run(change(unlisted.version(), indexed.version().digest())).get(0))
+                .contains("the table words has rows, but the new version omits it");
+        assertThat(query()).isEqualTo("b aa");
     }
 
     @Test

@@ -1,14 +1,25 @@
 package io.pbft.cli.ledger;
 
+import io.pbft.cli.support.CliException;
 import io.pbft.cli.text.ArgumentBytes;
 import io.pbft.crypto.Bytes;
 import io.pbft.etcd.codec.KeyRange;
+import io.pbft.replica.table.RowName;
 import java.util.Optional;
 
 /** The clients and keys that {@code pbft ledger show} lists. */
-record OperationFilter(Optional<Integer> client, Optional<Bytes> key, Optional<Bytes> prefix) {
-    static OperationFilter of(Optional<Integer> client, Optional<String> key, Optional<String> prefix) {
-        return new OperationFilter(client, key.map(ArgumentBytes::toBytes), prefix.map(ArgumentBytes::toBytes));
+record OperationFilter(Optional<Integer> client, Optional<Bytes> key, Optional<Bytes> prefix, Optional<RowName> rows) {
+    static OperationFilter of(
+            Optional<Integer> client, Optional<String> key, Optional<String> prefix, Optional<String> table) {
+        try {
+            return new OperationFilter(
+                    client,
+                    key.filter(text -> table.isEmpty()).map(ArgumentBytes::toBytes),
+                    prefix.map(ArgumentBytes::toBytes),
+                    table.map(name -> new RowName(name, key.orElse("[]"))));
+        } catch (IllegalArgumentException e) {
+            throw CliException.usage("invalid --table or --key: " + e.getMessage(), e);
+        }
     }
 
     boolean selectsClient(int id) {
@@ -16,12 +27,13 @@ record OperationFilter(Optional<Integer> client, Optional<Bytes> key, Optional<B
     }
 
     boolean restrictsKeys() {
-        return key.isPresent() || prefix.isPresent();
+        return key.isPresent() || prefix.isPresent() || rows.isPresent();
     }
 
     boolean selectsKey(Bytes used) {
         return prefix.map(used::startsWith).orElse(true)
-                && key.map(used::equals).orElse(true);
+                && key.map(used::equals).orElse(true)
+                && rows.map(name -> name.matches(used)).orElse(true);
     }
 
     /** A range contains a selected key if and only if it starts with one, or contains the lowest one. */

@@ -20,6 +20,7 @@ import io.pbft.replica.ledger.proof.LedgerProof;
 import io.pbft.replica.ledger.proof.LedgerProver;
 import io.pbft.replica.ledger.proof.ProofException;
 import io.pbft.replica.ledger.proof.ProofFile;
+import io.pbft.replica.table.RowName;
 import java.io.ByteArrayInputStream;
 import java.io.IOException;
 import java.io.InputStream;
@@ -82,6 +83,13 @@ final class ProveCommand implements Callable<Integer> {
     private Optional<String> service = Optional.empty();
 
     @Option(
+            names = "--table",
+            paramLabel = "NAME",
+            description =
+                    "Prove a row of this table. --key is then the row's key as text, or its parts as a JSON array.")
+    private Optional<String> table = Optional.empty();
+
+    @Option(
             names = "--encoding",
             paramLabel = "text|hex|base64",
             defaultValue = "text",
@@ -109,6 +117,9 @@ final class ProveCommand implements Callable<Integer> {
         }
         if (service.isPresent() && keyText.isEmpty()) {
             throw CliException.usage("--service applies only to --key");
+        }
+        if (table.isPresent() && keyText.isEmpty()) {
+            throw CliException.usage("--table applies only to --key");
         }
         CliException.checkRange("--from-era", fromEra, 0, (int) Era.NUMBER_MAX);
         LedgerSource source = LedgerOptions.open(location);
@@ -146,23 +157,42 @@ final class ProveCommand implements Callable<Integer> {
         }
     }
 
-    /** Requests the proof without its history, so that the response is bounded. The history comes from the files. */
     private LedgerProof proveKey(LedgerSource source, String text) {
         String name = service.orElse("");
         Bytes key;
         Bytes stored;
         try {
-            key = encoding.decode(text);
+            Bytes given = encoding.decode(text);
+            key = table.map(rows -> new RowName(rows, given.toUtf8()))
+                    .map(row -> row.storedKey(
+                            fetchProof(source, row.layoutKey()).path().value()))
+                    .orElse(given);
             stored = ProvenKey.storedKey(name, key);
             CliException.checkRange(
                     "the size of --key", key.size(), 1, Limits.KEY_BYTES_MAX - stored.size() + key.size());
         } catch (IllegalArgumentException e) {
-            throw CliException.usage("invalid --key or --service: " + e.getMessage(), e);
+            String options = table.isPresent() ? "--table, --key" : "--key";
+            throw CliException.usage(
+                    "invalid " + options + " or --service: " + TerminalText.escapeLine("" + e.getMessage()), e);
         }
-        String query = "key?hex=" + key.toHex() + "&service=" + name;
+        LedgerProof.Key proof = fetchProof(source, key);
+        if (service.isEmpty() && proof.path().value().isEmpty()) {
+            requireAbsentElsewhere(key, fetch(source, keyQuery(key)));
+        }
+        return proof;
+    }
+
+    private String keyQuery(Bytes key) {
+        return "key?hex=" + key.toHex() + "&service=" + service.orElse("");
+    }
+
+    /** Requests the proof without its history, so that the response is bounded. The history comes from the files. */
+    private LedgerProof.Key fetchProof(LedgerSource source, Bytes key) {
+        String name = service.orElse("");
+        Bytes stored = ProvenKey.storedKey(name, key);
         Bytes response = Files.isDirectory(Path.of(location))
                 ? Bytes.EMPTY
-                : fetch(source, "proof/" + query + "&fromEra=" + Era.NUMBER_MAX);
+                : fetch(source, "proof/" + keyQuery(key) + "&fromEra=" + Era.NUMBER_MAX);
         if (response.isEmpty()) {
             throw CliException.usage(
                     "cannot prove a key, because " + source + " has no state. Pass the URL of an observer");
@@ -172,9 +202,6 @@ final class ProveCommand implements Callable<Integer> {
                 || ProvenKey.of(proof).decoded() != ProvenKey.encodesKeys(name)) {
             throw CliException.failed(
                     source + " sent a proof that is not about this key. Upgrade that observer, or try a different one");
-        }
-        if (service.isEmpty() && proof.path().value().isEmpty()) {
-            requireAbsentElsewhere(key, fetch(source, query));
         }
         return proof;
     }

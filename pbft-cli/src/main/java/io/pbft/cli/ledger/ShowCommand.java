@@ -76,6 +76,13 @@ final class ShowCommand implements Callable<Integer> {
     private Optional<String> prefix = Optional.empty();
 
     @Option(
+            names = "--table",
+            paramLabel = "NAME",
+            description = "List only the changes to this table. --key then selects rows by the first part of their key,"
+                    + " or by several parts as a JSON array.")
+    private Optional<String> table = Optional.empty();
+
+    @Option(
             names = "--all",
             description = "Also list housekeeping: session probes, heartbeats, and the reads of administrators and"
                     + " front ends.")
@@ -103,6 +110,7 @@ final class ShowCommand implements Callable<Integer> {
     public Integer call() throws Exception {
         long sinceMillis = since.map(time -> parseTime("--since", time)).orElse(0L);
         long untilMillis = until.map(time -> parseTime("--until", time)).orElse(Long.MAX_VALUE);
+        OperationFilter filter = OperationFilter.of(client, key, prefix, table);
         SignatureScheme scheme = new Ed25519();
         ClusterConfig genesis = ledger.genesis(scheme);
         LedgerSource source = ledger.source();
@@ -121,7 +129,7 @@ final class ShowCommand implements Callable<Integer> {
                             reader, tree, from, entry -> entry.seq() > lastSeq || entry.timeMillis() >= untilMillis);
             OperationListing listing = new OperationListing(
                     new OperationDescriber(new EraCursor(reader, scheme, genesis, head.config())::at),
-                    OperationFilter.of(client, key, prefix),
+                    filter,
                     json ? Format.JSON : all ? Format.TEXT_WITH_HOUSEKEEPING : Format.TEXT,
                     head.config().charter().exists());
             ListedRange range = new ListedRange(source, genesis, head.certificate(), from, to);

@@ -13,6 +13,7 @@ import io.pbft.protocol.ReplyLeaf;
 import io.pbft.replica.ledger.LedgerSource;
 import io.pbft.replica.ledger.proof.LedgerProof;
 import io.pbft.replica.ledger.proof.LedgerProver;
+import io.pbft.replica.table.RowName;
 import java.time.Instant;
 import java.util.Map;
 import java.util.concurrent.ExecutionException;
@@ -39,14 +40,32 @@ final class Lookups {
 
     /** Proves the key in the parameter {@code hex}, within the optional {@code service}. */
     KeyLookup key(Map<String, String> query) throws InterruptedException {
-        Bytes key = readableKey(query);
+        return lookUp(query.getOrDefault("service", ""), requestedKey(query));
+    }
+
+    private KeyLookup lookUp(String service, Bytes key) throws InterruptedException {
         permits.acquire();
         try {
-            return observer.lookUp(query.getOrDefault("service", ""), key).get();
+            return observer.lookUp(service, key).get();
         } catch (ExecutionException e) {
             throw e.getCause() instanceof RuntimeException cause ? cause : new IllegalStateException(e);
         } finally {
             permits.release();
+        }
+    }
+
+    /** With the parameter {@code table}, the parameter {@code hex} has the text of a row's key. */
+    private Bytes requestedKey(Map<String, String> query) throws InterruptedException {
+        Bytes key = readableKey(query);
+        if (query.getOrDefault("table", "").isEmpty()) {
+            return key;
+        }
+        try {
+            RowName row = new RowName(query.getOrDefault("table", ""), key.toUtf8());
+            KeyLookup layout = lookUp(query.getOrDefault("service", ""), row.layoutKey());
+            return row.storedKey(layout.proof().path().value());
+        } catch (IllegalArgumentException e) {
+            throw new RequestException(400, "cannot find the row: " + e.getMessage());
         }
     }
 
@@ -56,7 +75,7 @@ final class Lookups {
         if (before != null && !before.matches("[0-9]{1,18}")) {
             throw new RequestException(400, "before must be the field older of an earlier response");
         }
-        Bytes key = readableKey(query);
+        Bytes key = requestedKey(query);
         searchPermit.acquire();
         try {
             return observer.changesOf(

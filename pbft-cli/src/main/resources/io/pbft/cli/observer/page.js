@@ -109,7 +109,7 @@ async function changesOf(query, before) {
 onLookup('key', async () => {
   const bytes = new TextEncoder().encode(byId('key').value);
   const hex = Array.from(bytes, byte => byte.toString(16).padStart(2, '0')).join('');
-  const query = new URLSearchParams({hex, service: byId('service').value});
+  const query = new URLSearchParams({hex, service: byId('service').value, table: byId('table').value});
   const found = await (await request('key?' + query)).json();
   return [
     element('p', found.statement),

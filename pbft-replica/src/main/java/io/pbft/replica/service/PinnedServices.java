@@ -211,6 +211,10 @@ public final class PinnedServices {
                 if (previous > 0) {
                     provider.migrate(own);
                 }
+                // Only an activation that replicas of release 0.5.0 cannot execute has limits.
+                if (limits.isPresent()) {
+                    provider.tables().migrate(own);
+                }
                 return machine;
             });
         }

@@ -3,6 +3,7 @@ package io.pbft.replica.service;
 import io.pbft.checkpoint.State;
 import io.pbft.crypto.Bytes;
 import io.pbft.replica.StateMachine;
+import io.pbft.replica.table.Tables;
 import java.util.List;
 import java.util.Optional;
 import java.util.random.RandomGenerator;
@@ -32,6 +33,11 @@ public interface ServiceProvider {
      * @param state all keys of the service, including those of layers such as {@link Timers}
      */
     default void migrate(State state) {}
+
+    /** Returns all tables of this version. Its activation checks them and builds their indexes after {@link #migrate}. */
+    default Tables tables() {
+        return Tables.of();
+    }
 
     /**
      * Generates an operation for {@code pbft sim}, encoded as a client would send it to the named service. The result

@@ -12,6 +12,7 @@ import io.pbft.replica.service.JarStore;
 import io.pbft.replica.service.PinnedJar;
 import io.pbft.replica.service.ServiceProvider;
 import io.pbft.replica.service.Services;
+import io.pbft.replica.table.Tables;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
@@ -123,6 +124,11 @@ final class JarRollout {
         @Override
         public void migrate(State state) {
             provider.migrate(state);
+        }
+
+        @Override
+        public Tables tables() {
+            return provider.tables();
         }
 
         @Override

@@ -33,6 +33,7 @@ final class PublicApi {
             "io.pbft.replica.kv",
             "io.pbft.replica.server",
             "io.pbft.replica.service",
+            "io.pbft.replica.table",
             "io.pbft.simulator.junit",
             "io.pbft.spring",
             "io.pbft.testing",

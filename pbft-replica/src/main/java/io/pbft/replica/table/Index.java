@@ -1,0 +1,32 @@
+package io.pbft.replica.table;
+
+import java.util.function.Function;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * A second order of the rows of a {@link Table}, which maintains the index on every write. Rows with equal index keys follow
+ * the order of the table. Immutable.
+ *
+ * @param <V> the type of the rows
+ */
+public final class Index<V> {
+    final String name;
+    final KeyType keyType;
+    final Function<V, ? extends @Nullable Object> keyOf;
+
+    private Index(String name, KeyType keyType, Function<V, ? extends @Nullable Object> keyOf) {
+        this.name = Layout.requireName(name);
+        this.keyType = keyType;
+        this.keyOf = keyOf;
+    }
+
+    /**
+     * Declares an index for {@link Table#of}, whose rules for names and keys apply.
+     *
+     * @param name identifies the stored entries. Use a new name if a later version changes {@code keyOf} for existing rows
+     * @param keyOf depends only on the row, and returns null to omit the row from the index
+     */
+    public static <K, V> Index<V> of(String name, Class<K> keyType, Function<V, @Nullable K> keyOf) {
+        return new Index<>(name, KeyType.of(keyType), keyOf);
+    }
+}

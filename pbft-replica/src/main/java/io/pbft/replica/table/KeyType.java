@@ -1,0 +1,115 @@
+package io.pbft.replica.table;
+
+import io.pbft.crypto.Bytes;
+import java.lang.reflect.InvocationTargetException;
+import java.lang.reflect.Method;
+import java.lang.reflect.RecordComponent;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Locale;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+
+/** The sequence of parts in a key. A record contributes the parts of its components, in the order of their declaration. */
+record KeyType(List<PartType> parts) {
+    private static final int DEPTH_MAX = 8;
+
+    private static final ClassValue<List<Method>> ACCESSORS = new ClassValue<>() {
+        @Override
+        protected List<Method> computeValue(Class<?> type) {
+            List<Method> accessors = Stream.of(type.getRecordComponents())
+                    .map(RecordComponent::getAccessor)
+                    .toList();
+            accessors.forEach(Method::trySetAccessible);
+            return accessors;
+        }
+    };
+
+    static KeyType of(Class<?> type) {
+        return new KeyType(partsOf(type, 0).toList());
+    }
+
+    private static Stream<PartType> partsOf(Class<?> type, int depth) {
+        if (type.isRecord() && depth < DEPTH_MAX) {
+            return ACCESSORS.get(type).stream().flatMap(accessor -> partsOf(accessor.getReturnType(), depth + 1));
+        }
+        return Stream.of(PartType.of(type)
+                .orElseThrow(() -> new IllegalArgumentException("a key cannot contain the type " + type.getSimpleName()
+                        + ". Use String, an integer type, boolean, an enum, Instant, LocalDate, UUID, Bytes,"
+                        + " or a record of these")));
+    }
+
+    /** Parses the result of {@link #toString}. */
+    static KeyType parse(String text) {
+        return new KeyType(Stream.of(text.toUpperCase(Locale.ROOT).split(",", -1))
+                .filter(name -> !name.isEmpty())
+                .map(PartType::valueOf)
+                .toList());
+    }
+
+    /** Returns the parts that remain after the given leading ones. */
+    KeyType after(Object... leading) {
+        return new KeyType(parts.subList(flatten(leading).size(), parts.size()));
+    }
+
+    KeyType followedBy(KeyType other) {
+        return new KeyType(Stream.concat(parts.stream(), other.parts.stream()).toList());
+    }
+
+    /** Encodes all parts or only the leading ones. The result is a prefix of exactly the keys that start with those parts. */
+    Bytes encode(@Nullable Object... leading) {
+        List<Object> values = flatten(leading);
+        StringBuilder text = new StringBuilder();
+        for (int i = 0; i < values.size(); i++) {
+            Class<?> type = values.get(i).getClass();
+            if (i == parts.size() || !parts.get(i).accepts(type)) {
+                throw new IllegalArgumentException("a value of the type " + type.getSimpleName() + " cannot be part "
+                        + (i + 1) + " of a key with the parts [" + this + "]");
+            }
+            text.append(parts.get(i).encode(values.get(i)));
+        }
+        return withinLimit(text.toString());
+    }
+
+    static Bytes withinLimit(String parts) {
+        Bytes encoded = Bytes.utf8(parts);
+        if (encoded.size() > Table.KEY_BYTES_MAX) {
+            throw new IllegalArgumentException(
+                    "a key of a table or index has at most " + Table.KEY_BYTES_MAX + " bytes, not " + encoded.size());
+        }
+        return encoded;
+    }
+
+    private static List<Object> flatten(@Nullable Object... values) {
+        List<Object> flat = new ArrayList<>();
+        for (Object value : values) {
+            if (value == null) {
+                throw new IllegalArgumentException("a key cannot contain null");
+            } else if (value instanceof Record) {
+                ACCESSORS.get(value.getClass()).forEach(accessor -> flat.addAll(flatten(read(accessor, value))));
+            } else {
+                flat.add(value);
+            }
+        }
+        return flat;
+    }
+
+    private static @Nullable Object read(Method accessor, Object record) {
+        try {
+            return accessor.invoke(record);
+        } catch (InvocationTargetException | IllegalAccessException e) {
+            if (e.getCause() instanceof Error error) {
+                throw error;
+            }
+            throw e.getCause() instanceof RuntimeException own
+                    ? own
+                    : new IllegalStateException("cannot read a key. Make its record public, and export its package", e);
+        }
+    }
+
+    @Override
+    public String toString() {
+        return parts.stream().map(part -> part.name().toLowerCase(Locale.ROOT)).collect(Collectors.joining(","));
+    }
+}

@@ -1,0 +1,85 @@
+package io.pbft.replica.table;
+
+import io.pbft.crypto.Bytes;
+import java.time.Instant;
+import java.time.LocalDate;
+import java.time.format.DateTimeFormatter;
+import java.time.format.DateTimeFormatterBuilder;
+import java.util.HexFormat;
+import java.util.List;
+import java.util.Locale;
+import java.util.Optional;
+import java.util.UUID;
+import java.util.stream.Stream;
+
+/**
+ * Encodes one part of a key as text whose UTF-8 bytes sort like the values. Each part ends with {@link #END}, which is lower
+ * than every other character of an encoded part, so a value sorts before its extensions and no two keys collide.
+ */
+enum PartType {
+    TEXT(String.class, Enum.class, boolean.class, Boolean.class, UUID.class, LocalDate.class),
+    INTEGER(long.class, Long.class, int.class, Integer.class, short.class, Short.class, byte.class, Byte.class),
+    INSTANT(Instant.class),
+    BYTES(Bytes.class);
+
+    static final String END = "#";
+
+    private static final int LONG_DIGITS = 19;
+    private static final DateTimeFormatter NANOSECONDS =
+            new DateTimeFormatterBuilder().appendInstant(9).toFormatter(Locale.ROOT);
+
+    @SuppressWarnings("ImmutableEnumChecker") // The list is unmodifiable.
+    private final List<Class<?>> classes;
+
+    PartType(Class<?>... classes) {
+        this.classes = List.of(classes);
+    }
+
+    static Optional<PartType> of(Class<?> type) {
+        return Stream.of(values()).filter(part -> part.accepts(type)).findFirst();
+    }
+
+    boolean accepts(Class<?> type) {
+        return classes.stream().anyMatch(known -> known.isAssignableFrom(type));
+    }
+
+    /** Encodes a value whose class this type {@link #accepts}. */
+    String encode(Object value) {
+        String encoded = switch (this) {
+            case TEXT ->
+                value instanceof LocalDate
+                        ? requireFourDigitYear(value.toString())
+                        : escape(value instanceof Enum<?> constant ? constant.name() : value.toString());
+            case INTEGER -> pad(((Number) value).longValue());
+            case INSTANT -> requireFourDigitYear(NANOSECONDS.format((Instant) value));
+            case BYTES -> ((Bytes) value).toHex();
+        };
+        return encoded + END;
+    }
+
+    private static String escape(String text) {
+        StringBuilder out = new StringBuilder();
+        text.codePoints().forEach(c -> {
+            if (c >= Character.MIN_SURROGATE && c <= Character.MAX_SURROGATE) {
+                throw new IllegalArgumentException("a key cannot contain text with an unpaired surrogate");
+            } else if (c <= '%') {
+                out.append('%').append(HexFormat.of().withUpperCase().toHexDigits((byte) c));
+            } else {
+                out.appendCodePoint(c);
+            }
+        });
+        return out.toString();
+    }
+
+    private static String pad(long number) {
+        String digits = Long.toString(number & Long.MAX_VALUE);
+        return (number < 0 ? "-" : "") + "0".repeat(LONG_DIGITS - digits.length()) + digits;
+    }
+
+    private static String requireFourDigitYear(String time) {
+        if (time.startsWith("+") || time.startsWith("-")) {
+            throw new IllegalArgumentException("a time in a key must be in the years 0 to 9999");
+        }
+        return time;
+    }
+}

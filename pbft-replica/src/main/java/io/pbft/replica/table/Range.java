@@ -1,0 +1,136 @@
+package io.pbft.replica.table;
+
+import io.pbft.checkpoint.StateView;
+import io.pbft.checkpoint.StateView.Entry;
+import io.pbft.crypto.Bytes;
+import io.pbft.protocol.service.Page;
+import io.pbft.replica.table.Table.SizedRow;
+import java.util.ArrayList;
+import java.util.Base64;
+import java.util.List;
+import java.util.Optional;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Consecutive rows of a {@link Table} or an {@link Index}, in ascending order. Bounds apply to the parts that follow the
+ * leading ones, as in {@code PAYMENTS.rows("west").from(monday).until(friday)}. Immutable.
+ *
+ * @param <V> the type of the rows
+ */
+public final class Range<V> {
+    /** Greater than every byte of UTF-8 text. */
+    private static final Bytes HIGHEST = Bytes.fromHex("ff");
+
+    private final Table<?, V> table;
+    private final @Nullable Index<V> index;
+    private final Bytes prefix;
+    private final KeyType remaining;
+
+    /** The inclusive start and the exclusive end. Like a cursor, they omit the prefix. */
+    private final Bytes start;
+
+    private final Bytes end;
+
+    private Range(
+            Table<?, V> table, @Nullable Index<V> index, Bytes prefix, KeyType remaining, Bytes start, Bytes end) {
+        this.table = table;
+        this.index = index;
+        this.prefix = prefix;
+        this.remaining = remaining;
+        this.start = start;
+        this.end = end;
+    }
+
+    static <V> Range<V> of(Table<?, V> table, @Nullable Index<V> index, Bytes base, KeyType type, Object[] leading) {
+        return new Range<>(table, index, base.concat(type.encode(leading)), type.after(leading), Bytes.EMPTY, HIGHEST);
+    }
+
+    /** Starts at the first row with these parts or greater ones. */
+    public Range<V> from(Object... parts) {
+        return new Range<>(table, index, prefix, remaining, remaining.encode(parts), end);
+    }
+
+    /** Ends before the rows with these parts. */
+    public Range<V> until(Object... parts) {
+        return new Range<>(table, index, prefix, remaining, start, remaining.encode(parts));
+    }
+
+    /** Ends after the rows with these parts. */
+    public Range<V> through(Object... parts) {
+        return new Range<>(
+                table, index, prefix, remaining, start, remaining.encode(parts).concat(HIGHEST));
+    }
+
+    /** Returns the prefix of the stored keys with the leading parts, for a client's permissions or a subscription. */
+    public Bytes prefix() {
+        return prefix;
+    }
+
+    /** Returns all rows of a range that is known to be small. The caller may change the table while it uses the list. */
+    public List<V> list(StateView view) {
+        return read(view, start, Integer.MAX_VALUE, Long.MAX_VALUE).rows();
+    }
+
+    /**
+     * Returns up to {@code limit} rows, or fewer if they would exceed {@link Table#ROW_BYTES_MAX}. Both arguments may come from
+     * a client, because no cursor leads outside this range. A cursor stays valid when rows change.
+     *
+     * @param cursor the {@link Page#next} of the previous page, or empty for the first page
+     */
+    public Page<V> page(StateView view, Optional<String> cursor, int limit) {
+        if (limit < 1) {
+            throw new IllegalArgumentException("the limit of a page must be at least 1, not " + limit);
+        }
+        Bytes first = cursor.map(Range::decodeCursor)
+                .filter(position -> position.compareTo(start) > 0)
+                .orElse(start);
+        return read(view, first, limit, Table.ROW_BYTES_MAX);
+    }
+
+    private static Bytes decodeCursor(String cursor) {
+        try {
+            return Bytes.wrap(Base64.getUrlDecoder().decode(cursor));
+        } catch (IllegalArgumentException e) {
+            // The JDK's message may differ between replicas.
+            throw new IllegalArgumentException("the cursor is invalid. Pass the field next of the previous page", e);
+        }
+    }
+
+    private Page<V> read(StateView view, Bytes first, int limit, long bytesMax) {
+        if (index == null) {
+            table.layout.check(view);
+        } else {
+            table.layout.requireBuilt(view, index);
+        }
+        List<V> rows = new ArrayList<>();
+        long bytes = 0;
+        // The cursor derives from the last returned row, so that it reveals no key that the client may not read.
+        Bytes position = first;
+        for (Scan scan = new Scan(view, prefix, prefix.concat(first)); scan.hasNext(); ) {
+            Entry entry = scan.next();
+            Bytes suffix = entry.key().view(prefix.size(), entry.key().size());
+            if (suffix.compareTo(end) >= 0) {
+                break;
+            }
+            SizedRow<V> found = rows.size() < limit ? rowOf(view, entry) : null;
+            if (found == null || (bytes + found.bytes() > bytesMax && !rows.isEmpty())) {
+                String next = Base64.getUrlEncoder().withoutPadding().encodeToString(position.toByteArray());
+                return new Page<>(rows, Optional.of(next));
+            }
+            rows.add(found.row());
+            bytes += found.bytes();
+            position = Scan.after(suffix);
+        }
+        return new Page<>(rows, Optional.empty());
+    }
+
+    private SizedRow<V> rowOf(StateView view, Entry entry) {
+        Index<V> used = index;
+        if (used == null) {
+            return table.decode(entry.key(), entry.value());
+        }
+        return table.follow(view, used, entry.key())
+                .orElseThrow(() -> new IllegalStateException("the index " + used.name + " of the table "
+                        + table.layout.table + " was built with a different key. Rename the index to rebuild it"));
+    }
+}

@@ -1,0 +1,41 @@
+package io.pbft.replica.table;
+
+import io.pbft.checkpoint.State;
+import io.pbft.crypto.Bytes;
+import java.util.List;
+
+/** All tables of one version of a service; see {@code ServiceProvider.tables}. Immutable. */
+public final class Tables {
+    private final List<Table<?, ?>> tables;
+    private final List<String> names;
+
+    private Tables(List<Table<?, ?>> tables) {
+        this.tables = tables;
+        this.names = tables.stream().map(table -> table.layout.table).toList();
+        if (names.stream().distinct().count() < names.size()) {
+            throw new IllegalArgumentException("two of the tables " + names + " have the same name");
+        }
+    }
+
+    public static Tables of(Table<?, ?>... tables) {
+        return new Tables(List.of(tables));
+    }
+
+    /**
+     * Checks the stored tables against this version, builds new and changed indexes, and deletes removed ones. The activation
+     * of a pinned jar calls this method after the provider's own migration. With {@code Releases}, call it in each migration.
+     *
+     * @throws IllegalStateException if this version has changed a key, cannot read the rows, or omits a table that has rows
+     */
+    public void migrate(State state) {
+        new Scan(state, Layout.path(Layout.LAYOUTS), Bytes.EMPTY).forEachRemaining(stored -> {
+            String name = Layout.lastName(stored.key());
+            if (!names.contains(name)
+                    && !state.scan(Layout.path(name), Bytes.EMPTY, 1).isEmpty()) {
+                throw new IllegalStateException("the table " + name + " has rows, but the new version omits it. List it"
+                        + " in the service's tables(), or drop it in a migration");
+            }
+        });
+        tables.forEach(table -> new IndexBuilder<>(table, state).activate());
+    }
+}
