@@ -17,6 +17,7 @@ import hashlib
 import io
 import json
 import os
+import re
 import struct
 import sys
 from collections import namedtuple
@@ -395,6 +396,9 @@ def verify_answer(config, content):
         proven["outcome"] = contents["outcome"].lower()
         if contents["outcome"] != "EXECUTED":
             proven["error"] = result.decode(errors="replace")
+            code = re.match(r"\[([A-Z][A-Z0-9_]{0,63})] ", proven["error"])
+            if code:
+                proven["code"] = code[1]
         elif "result" in answer:
             proven["numbers"] = "string"
             # json.loads would also read bytes as UTF-16 or UTF-32.

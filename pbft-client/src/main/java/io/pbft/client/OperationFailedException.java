@@ -1,5 +1,6 @@
 package io.pbft.client;
 
+import io.pbft.protocol.service.Rejection;
 import java.util.Optional;
 
 /**
@@ -14,6 +15,11 @@ public final class OperationFailedException extends PbftException {
     OperationFailedException(String message, Optional<Receipt> receipt) {
         super(message);
         this.receipt = receipt;
+    }
+
+    /** Returns the code of a {@link Rejection}, with which the message also starts, or empty for a different failure. */
+    public Optional<String> code() {
+        return Rejection.codeOf(String.valueOf(getMessage()));
     }
 
     /** Returns the proof of the failure, or empty for an unordered read. */

@@ -205,7 +205,7 @@ public final class PbftClient implements AutoCloseable {
 
     /**
      * Submits a read-only operation. If the read has to be ordered, the state machine executes it like any other
-     * operation.
+     * operation. The command of a typed service is rejected instead, unless the mode is {@link ReadMode#ORDERED}.
      *
      * @throws IllegalArgumentException if the operation is too large or the deadline is not positive
      */

@@ -6,10 +6,13 @@ import io.pbft.crypto.Bytes;
 import io.pbft.protocol.MachineErrors;
 import io.pbft.protocol.Rights;
 import io.pbft.protocol.governance.Ownership;
+import io.pbft.protocol.service.TypedOperation;
+import io.pbft.protocol.service.TypedOperations;
 import io.pbft.replica.Operation;
 import io.pbft.replica.OperationView;
 import io.pbft.replica.StateMachine;
 import io.pbft.replica.VersionedService;
+import io.pbft.replica.service.TypedService;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
@@ -106,6 +109,28 @@ public final class InMemoryState implements State {
     public Bytes query(StateMachine machine, Operation operation) {
         return runAtomically(
                 false, state -> OperationView.requireResultWithinLimit(machine.query(inContext(operation), state)));
+    }
+
+    /** Executes a command or query of a typed service as client 0, and returns its result as a client would decode it. */
+    public <R> R call(TypedService service, TypedOperation<R> operation) {
+        return call(service, 0, operation);
+    }
+
+    /** Executes a command or query as the first client of an organization. It adds both if they do not exist. */
+    public <R> R call(TypedService service, String organization, TypedOperation<R> operation) {
+        admit(organization);
+        int client = owners.keySet().stream()
+                .filter(id -> organization.equals(owners.get(id)))
+                .findFirst()
+                .orElseGet(() -> addClient(organization, Rights.ALL));
+        return call(service, client, operation);
+    }
+
+    private <R> R call(TypedService service, int client, TypedOperation<R> operation) {
+        Bytes result = apply(
+                service.create(),
+                Operation.of(TypedOperations.encode(operation)).withClient(client));
+        return TypedOperations.results(operation).decode(result);
     }
 
     /**

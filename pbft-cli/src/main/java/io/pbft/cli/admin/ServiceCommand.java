@@ -1,6 +1,7 @@
 package io.pbft.cli.admin;
 
 import io.pbft.cli.cluster.ServiceNames;
+import io.pbft.cli.gateway.OpenApiCommand;
 import io.pbft.cli.governance.ProposeOptions;
 import io.pbft.cli.support.CommandGroup;
 import io.pbft.protocol.BuiltInService;
@@ -24,6 +25,7 @@ import picocli.CommandLine.Spec;
         subcommands = {
             ServiceJarCommand.Activate.class,
             ServiceJarCommand.Retire.class,
+            OpenApiCommand.class,
             ServiceCommand.Disable.class,
             ServiceCommand.Enable.class
         })

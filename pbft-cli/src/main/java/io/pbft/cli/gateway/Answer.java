@@ -13,6 +13,8 @@ import io.pbft.client.RejectedException;
 import io.pbft.client.Reply;
 import io.pbft.crypto.Bytes;
 import io.pbft.protocol.Outcome;
+import io.pbft.protocol.service.Rejection;
+import io.pbft.protocol.service.TypedOperations;
 import java.util.Optional;
 
 /**
@@ -58,6 +60,20 @@ record Answer(Kind kind, String error, Optional<Reply> reply) {
         }
     }
 
+    /**
+     * Runs a query without ordering before it is ordered for a receipt, because ordering would execute a command. Returns an
+     * answer if the query must not be ordered.
+     */
+    static Optional<Answer> refuseCommand(PbftClient client, Bytes query) {
+        if (!TypedOperations.mayBeCommand(query)) {
+            return Optional.empty();
+        }
+        return Optional.of(await(client, query, false))
+                .filter(answer -> answer.kind() == Kind.FAILED
+                        ? answer.code().equals(Optional.of(Rejection.NOT_A_QUERY))
+                        : answer.kind() != Kind.EXECUTED);
+    }
+
     /** Converts the receipt of an executed or failed operation. */
     static Answer of(Receipt receipt) {
         Optional<Reply> reply = Optional.of(
@@ -80,6 +96,10 @@ record Answer(Kind kind, String error, Optional<Reply> reply) {
         return new Answer(failure instanceof OutcomeUnknownException ? Kind.TIMED_OUT : Kind.REJECTED, message);
     }
 
+    Optional<String> code() {
+        return kind == Kind.FAILED ? Rejection.codeOf(error) : Optional.empty();
+    }
+
     Optional<Receipt> receipt() {
         return reply.flatMap(Reply::receipt);
     }
@@ -90,6 +110,7 @@ record Answer(Kind kind, String error, Optional<Reply> reply) {
             Payloads.put(document, "result", reply.orElseThrow().result(), style);
         } else {
             document.put("error", error);
+            code().ifPresent(code -> document.put("code", code));
         }
         reply.ifPresent(known -> document.put("seq", known.seq()).put("timeMillis", known.timeMillis()));
         return document;

@@ -73,8 +73,9 @@ public final class CallCommand implements Callable<Integer> {
         ClientConfig config = options.configForOneCall();
         Answer answer;
         try (PbftClient client = PbftClient.connect(config)) {
-            answer = Answer.await(
-                    client, operation, !query || options.receiptFile().isPresent());
+            boolean ordered = !query || options.receiptFile().isPresent();
+            Optional<Answer> refusal = query && ordered ? Answer.refuseCommand(client, operation) : Optional.empty();
+            answer = refusal.orElseGet(() -> Answer.await(client, operation, ordered));
         }
         PrintWriter out = spec.commandLine().getOut();
         PrintWriter err = spec.commandLine().getErr();

@@ -6,6 +6,7 @@ import com.fasterxml.jackson.core.JsonParser;
 import com.fasterxml.jackson.core.JsonProcessingException;
 import com.fasterxml.jackson.core.StreamReadConstraints;
 import com.fasterxml.jackson.databind.node.ObjectNode;
+import com.fasterxml.jackson.databind.node.TextNode;
 import com.fasterxml.jackson.databind.util.RawValue;
 import io.pbft.cli.support.Json;
 import io.pbft.crypto.Bytes;
@@ -89,6 +90,20 @@ final class Payloads {
             }
             return found.group(1) == null ? "$0" : "$1";
         }));
+    }
+
+    /**
+     * Inserts the field {@code "type"} at the start of an object.
+     *
+     * @throws IllegalArgumentException unless the input is a JSON object
+     */
+    static Bytes withType(String type, Bytes input) {
+        String json = requireJson(input).toUtf8().strip();
+        if (!json.startsWith("{")) {
+            throw new IllegalArgumentException("the operation must be a JSON object, because the path names its type");
+        }
+        String rest = json.substring(1).strip();
+        return Bytes.utf8("{\"type\":" + TextNode.valueOf(type) + (rest.equals("}") ? "" : ",") + rest);
     }
 
     private static Optional<String> syntaxError(String text) {

@@ -42,7 +42,8 @@ final class Routes {
     /** An unsent operation is rejected at its deadline, and that answer is more useful than "unknown". */
     private static final long DEADLINE_MARGIN_MILLIS = 500;
 
-    private static final Pattern PATH = Pattern.compile("/v1(?:/services/([^/]+))?/(operations|queries|events)");
+    private static final Pattern PATH =
+            Pattern.compile("/v1(?:/services/([^/]+))?/(operations|queries|events(?!/))(?:/([^/]+))?");
     private static final String BINARY = "application/octet-stream";
 
     private interface Step {
@@ -140,7 +141,8 @@ final class Routes {
             stream(exchange, target, service);
         } else {
             requireMethod(exchange, "POST");
-            call(exchange, target, prefix, path.group(2).equals("queries"));
+            String type = URLDecoder.decode(Objects.toString(path.group(3), ""), StandardCharsets.UTF_8);
+            call(exchange, target, prefix, type, path.group(2).equals("queries"));
         }
     }
 
@@ -151,7 +153,7 @@ final class Routes {
         }
     }
 
-    private void call(Exchange exchange, URI target, Bytes prefix, boolean query) {
+    private void call(Exchange exchange, URI target, Bytes prefix, String type, boolean query) {
         Map<String, String> parameters = parameters(
                 target,
                 Map.of("receipt", "true|false", "fromEra", "[0-9]{1,9}", "encoding", "hex", "numbers", "string"));
@@ -163,10 +165,11 @@ final class Routes {
         exchange.readBody(
                 Payloads.bytesMax(prefix),
                 body -> runOnWorker(exchange, () -> {
-                    Bytes operation = prefix.concat(json ? parseJson(body, parameters.containsKey("numbers")) : body);
-                    Answer answer = key.isEmpty()
-                            ? Answer.await(operations.client(), operation, ordered)
-                            : awaitKeyed(key, operation);
+                    Bytes payload = json ? parseJson(body, parameters.containsKey("numbers")) : body;
+                    Bytes operation = prefix.concat(type.isEmpty() ? payload : addType(type, payload, prefix));
+                    Optional<Answer> refusal =
+                            query && ordered ? Answer.refuseCommand(operations.client(), operation) : Optional.empty();
+                    Answer answer = refusal.isPresent() ? refusal.get() : await(key, operation, ordered);
                     ObjectNode document = answer.toJson(style(parameters));
                     Optional<Receipt> receipt = answer.receipt();
                     if (withReceipt && receipt.isPresent()) {
@@ -177,7 +180,19 @@ final class Routes {
                 }));
     }
 
-    private Answer awaitKeyed(List<String> key, Bytes operation) throws InterruptedException, ExecutionException {
+    private static Bytes addType(String type, Bytes body, Bytes prefix) {
+        Bytes payload = parse(400, () -> Payloads.withType(type, body));
+        if (payload.size() > Payloads.bytesMax(prefix)) {
+            throw new RequestException(413, "the operation has more than " + Payloads.bytesMax(prefix) + " bytes");
+        }
+        return payload;
+    }
+
+    private Answer await(List<String> key, Bytes operation, boolean ordered)
+            throws InterruptedException, ExecutionException {
+        if (key.isEmpty()) {
+            return Answer.await(operations.client(), operation, ordered);
+        }
         try {
             return operations
                     .submit(key, operation)

@@ -123,7 +123,10 @@ final class ShopCluster implements AutoCloseable {
             servers.add(ReplicaServer.fromDirectory(
                     acme,
                     id,
-                    Services.of(new KvStateMachine()).with("count", new Count()).with("echo", new Echo())));
+                    Services.of(new KvStateMachine())
+                            .with("count", new Count())
+                            .with("echo", new Echo())
+                            .with("agenda", new Agenda().create())));
         }
     }
 

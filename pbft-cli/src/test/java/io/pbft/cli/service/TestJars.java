@@ -41,6 +41,13 @@ public final class TestJars {
                 Files.createDirectories(directory).resolve("echo-" + version + ".jar"), pinnedEntries(version, answer));
     }
 
+    /** Writes a pinned jar that only names a provider on the class path. */
+    public static Path pinned(Path directory, Class<?> provider) throws IOException {
+        String manifest = "Pbft-Service: test\r\nPbft-Service-Version: 1\r\n";
+        return write(
+                directory.resolve("test.jar"), Map.of(JarFile.MANIFEST_NAME, manifest, PROVIDERS, provider.getName()));
+    }
+
     /** Writes a pinned jar with {@link BuggyEcho}. */
     static Path buggy(Path directory) throws IOException {
         return write(directory.resolve("buggy.jar"), pinnedEntries(BuggyEcho.class, 1, ""));

@@ -1,9 +1,11 @@
 package io.pbft.client.core;
 
 import io.pbft.crypto.Bytes;
+import io.pbft.protocol.Outcome;
 import io.pbft.protocol.Quorum;
 import io.pbft.protocol.membership.Members;
 import io.pbft.protocol.message.client.ReadReply;
+import io.pbft.protocol.service.Rejection;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.Collections;
@@ -114,6 +116,18 @@ final class ReadInFlight {
 
     int replyCount() {
         return select(reply -> true).size();
+    }
+
+    /** Returns whether a correct replica has run the operation without rejecting it as a command. */
+    boolean provesQuery(Quorum quorum) {
+        Predicate<ReadReply> accepted = reply -> reply.outcome() == Outcome.EXECUTED
+                || reply.result().filter(ReadInFlight::isOtherFailure).isPresent();
+        return select(accepted).stream().anyMatch(reply -> countMatching(reply) >= quorum.weak())
+                || select(accepted).size() >= quorum.weak();
+    }
+
+    private static boolean isOtherFailure(Bytes text) {
+        return !Rejection.codeOf(text.toUtf8()).equals(Optional.of(Rejection.NOT_A_QUERY));
     }
 
     boolean hasReplyFrom(int replica) {

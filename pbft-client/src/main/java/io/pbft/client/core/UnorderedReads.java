@@ -4,11 +4,13 @@ import io.pbft.crypto.Bytes;
 import io.pbft.protocol.Administrators;
 import io.pbft.protocol.message.client.ReadReply;
 import io.pbft.protocol.message.client.ReadRequest;
+import io.pbft.protocol.service.TypedOperations;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.TreeMap;
+import java.util.TreeSet;
 import java.util.function.Supplier;
 
 /**
@@ -18,6 +20,11 @@ import java.util.function.Supplier;
  * <p>Any f replicas may stay silent, so a read waits for them only briefly (rule: late results). If the result is agreed
  * but the designated replica has not sent its bytes, the client fetches them from a replica that sent the digest. If a
  * quorum has replied without an agreement, the read is ordered.
+ *
+ * <p>A replica cannot distinguish an ordered read from a write, so ordering would execute the command of a typed service that was
+ * sent as a query by mistake. A read that may be such a command is therefore ordered only after f + 1 replicas, and thus a
+ * correct one, have replied without rejecting it as a command. If the failed read lacks these replies, a stale read collects
+ * them, which no replica delays.
  */
 final class UnorderedReads {
     /** Receives the reads that fall back to ordering. */
@@ -46,6 +53,9 @@ final class UnorderedReads {
 
     /** The reads that must not be ordered, by ticket. They are blocked instead, and so are sent again. */
     private final TreeMap<Long, QueuedRead> neverOrdered = new TreeMap<>();
+
+    /** The tickets whose current stale read only checks that they are queries. */
+    private final TreeSet<Long> checking = new TreeSet<>();
 
     private long lastNonce;
     private long fallbackCount;
@@ -95,6 +105,7 @@ final class UnorderedReads {
     /** Abandons a read, and returns whether the ticket belonged to one. */
     boolean abandon(long ticket) {
         neverOrdered.remove(ticket);
+        checking.remove(ticket);
         Long sent = nonceOfTicket.get(ticket);
         if (sent != null) {
             removeInFlight(sent);
@@ -119,15 +130,16 @@ final class UnorderedReads {
             int needed = read.linearizable()
                     ? replicas.quorum().quorum()
                     : replicas.quorum().weak();
-            if (reachable < needed && !sessionOpen && !isAdministrator()) {
+            boolean isCheck = checking.contains(entry.getKey());
+            if (reachable < needed && (isCheck || (!sessionOpen && !isAdministrator()))) {
                 blocked.put(entry.getKey(), read);
                 continue;
             }
             if (reachable < needed) {
-                order(entry.getKey(), read.operation());
+                order(entry.getKey(), read.operation(), false);
                 continue;
             }
-            int fullResultReplica = replicas.nextFullResultReplica(resultDelays);
+            int fullResultReplica = isCheck ? -1 : replicas.nextFullResultReplica(resultDelays);
             if (read.linearizable() && immediateReads.isUseful(tick)) {
                 sendToAll(
                         immediateReads.start(
@@ -173,7 +185,10 @@ final class UnorderedReads {
         Optional<Ignored> ignored = read.recordReply(from, reply);
         Optional<AgreedRead> agreed = read.agreedRead(replicas.quorum());
         boolean immediate = read.kind == ReadInFlight.Kind.IMMEDIATE;
-        if (agreed.isPresent()) {
+        if (checking.contains(read.ticket) && read.provesQuery(replicas.quorum())) {
+            fallBackToOrdering(read);
+        } else if (agreed.isPresent()) {
+            checking.remove(read.ticket);
             neverOrdered.remove(read.ticket);
             immediateReads.onCompleted(read, agreed.get(), tick);
             removeInFlight(immediate ? read.nonce + 1 : read.nonce);
@@ -272,14 +287,18 @@ final class UnorderedReads {
                 read.fullResultReplica,
                 1 + replicas.distanceMillis() / config.get().tickMillis());
         removeInFlight(read.nonce);
-        order(read.ticket, read.operation);
+        order(read.ticket, read.operation, read.provesQuery(replicas.quorum()));
     }
 
-    private void order(long ticket, Bytes operation) {
+    private void order(long ticket, Bytes operation, boolean isQuery) {
         QueuedRead repeated = neverOrdered.get(ticket);
         if (repeated != null) {
             blocked.put(ticket, repeated);
+        } else if (!isQuery && !isAdministrator() && TypedOperations.mayBeCommand(operation)) {
+            checking.add(ticket);
+            submit(ticket, operation, false, false);
         } else {
+            checking.remove(ticket);
             fallbackCount++;
             orderingFallback.order(ticket, operation);
         }

@@ -14,6 +14,10 @@ public final class Answer<R> {
         this.reply = reply;
     }
 
+    <T> Answer<T> with(T other) {
+        return new Answer<>(other, reply);
+    }
+
     public R value() {
         return value;
     }

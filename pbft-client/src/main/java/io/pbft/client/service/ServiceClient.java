@@ -141,7 +141,7 @@ public final class ServiceClient<Q, R> {
         }
     }
 
-    private static WrongServiceException wrongServiceException(IllegalArgumentException cause) {
+    static WrongServiceException wrongServiceException(IllegalArgumentException cause) {
         return new WrongServiceException(
                 "the cluster's reply is not a result of this service, or needs a newer client: " + cause.getMessage(),
                 cause);

@@ -202,7 +202,7 @@ final class ExactCodecs {
         return new Codec(reader, writer, Map.of("type", "object", "additionalProperties", element.schema()));
     }
 
-    /** Returns the codec for several records, which the field {@code "type"} tells apart. */
+    /** Returns the codec for several records, which the field {@code "type"} distinguishes. */
     Codec union(String name, List<JavaType> members, String location) {
         Map<String, Codec> byName = new TreeMap<>();
         Map<String, Object> references = new TreeMap<>();

@@ -1,5 +1,6 @@
 package io.pbft.replica.server.runtime;
 
+import io.pbft.protocol.service.Rejection;
 import io.pbft.replica.OperationFailure;
 import io.pbft.replica.PlainText;
 import java.time.Duration;
@@ -71,7 +72,9 @@ final class FailureLog {
             return Level.DEBUG;
         }
         // State machines reject invalid input with exactly this class, which is no reason to alert an operator.
-        return failure.cause().getClass() == IllegalArgumentException.class ? Level.INFO : Level.WARN;
+        boolean expected =
+                failure.cause().getClass() == IllegalArgumentException.class || failure.cause() instanceof Rejection;
+        return expected ? Level.INFO : Level.WARN;
     }
 
     private static String stackFingerprint(Exception cause) {

@@ -1,0 +1,116 @@
+package io.pbft.replica.service;
+
+import io.pbft.checkpoint.State;
+import io.pbft.checkpoint.StateView;
+import io.pbft.checkpoint.StorageFailure;
+import io.pbft.crypto.Bytes;
+import io.pbft.protocol.service.Command;
+import io.pbft.protocol.service.Format;
+import io.pbft.protocol.service.Query;
+import io.pbft.protocol.service.Rejection;
+import io.pbft.protocol.service.TypedOperation;
+import io.pbft.protocol.service.TypedOperations;
+import io.pbft.replica.Operation;
+import io.pbft.replica.StateMachine;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Optional;
+import java.util.function.BiFunction;
+import java.util.function.Supplier;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+
+/** The state machine of a {@link TypedService}. Its messages are replicated, so they must never change. */
+final class TypedDispatcher implements StateMachine {
+    record Handler(Class<?> type, BiFunction<Object, QueryContext, @Nullable Object> code) {}
+
+    private final Map<Class<?>, Handler> handlers = new LinkedHashMap<>();
+    private final Format<Object> operations;
+
+    TypedDispatcher(Class<?> service, List<Handler> registered) {
+        for (Handler handler : registered) {
+            Class<?> type = handler.type();
+            require(handlers.put(type, handler) == null, type.getName() + " has two handlers. Remove one.");
+            require(
+                    !Command.class.isAssignableFrom(type) || !Query.class.isAssignableFrom(type),
+                    type.getName() + " is both a Command and a Query. Choose one.");
+            // Creating the format checks the type.
+            TypedOperations.results(type);
+        }
+        List<String> unhandled = Stream.concat(Stream.of(service), handlers.keySet().stream())
+                .flatMap(TypedDispatcher::relatives)
+                .filter(type -> TypedOperation.class.isAssignableFrom(type) && !type.isInterface())
+                .filter(type -> !handlers.containsKey(type))
+                .map(Class::getName)
+                .distinct()
+                .sorted()
+                .toList();
+        require(
+                unhandled.isEmpty(),
+                "Register a handler with onCommand or onQuery for " + String.join(", ", unhandled) + ".");
+        this.operations = TypedOperations.format("the operation", handlers.keySet());
+    }
+
+    /** Returns the classes that are declared in a service, or together with an operation. */
+    private static Stream<Class<?>> relatives(Class<?> type) {
+        Class<?> scope = TypedService.class.isAssignableFrom(type) ? type : type.getDeclaringClass();
+        return Stream.concat(
+                scope == null ? Stream.empty() : Stream.of(scope.getDeclaredClasses()),
+                Stream.of(type.getInterfaces())
+                        .filter(Class::isSealed)
+                        .flatMap(parent -> Stream.of(parent.getPermittedSubclasses())));
+    }
+
+    private static void require(boolean condition, String reason) {
+        if (!condition) {
+            throw new IllegalArgumentException("Cannot create the service. " + reason);
+        }
+    }
+
+    @Override
+    public Bytes apply(Operation operation, State state) {
+        Object value = decode(operation);
+        return run(
+                value, value instanceof Query ? new QueryContext(operation, state) : new Transaction(operation, state));
+    }
+
+    @Override
+    public Bytes query(Operation operation, StateView state) {
+        Object value = decode(operation);
+        if (value instanceof Command) {
+            throw new Rejection(
+                    Rejection.NOT_A_QUERY,
+                    value.getClass().getSimpleName() + " is a command, so "
+                            + (operation.rights().readOnly()
+                                    ? "a client that may only read cannot send it."
+                                    : "it cannot be sent as a query."));
+        }
+        return run(value, new QueryContext(operation, state));
+    }
+
+    private Object decode(Operation operation) {
+        return withCode(Rejection.INVALID_OPERATION, () -> operations.decode(operation.payloadView()));
+    }
+
+    @SuppressWarnings("NullAway") // The format accepts null for Void, and explains why it rejects any other null.
+    private Bytes run(Object value, QueryContext context) {
+        Handler handler = Objects.requireNonNull(handlers.get(value.getClass()));
+        Format<Object> results = TypedOperations.results(handler.type());
+        return withCode(Rejection.REJECTED, () -> results.encode(handler.code().apply(value, context)));
+    }
+
+    /** An exception without a message of the service, such as a NullPointerException, passes unchanged. */
+    private static <T> T withCode(String code, Supplier<T> work) {
+        try {
+            return work.get();
+        } catch (Exception e) {
+            Optional<Rejection> rejection = e instanceof StorageFailure ? Optional.empty() : Rejection.find(e, code);
+            if (rejection.isPresent()) {
+                throw rejection.get();
+            }
+            throw e;
+        }
+    }
+}

@@ -1,0 +1,123 @@
+package io.pbft.replica.service;
+
+import io.pbft.crypto.Bytes;
+import io.pbft.protocol.service.Command;
+import io.pbft.protocol.service.Query;
+import io.pbft.protocol.service.Service;
+import io.pbft.protocol.service.TypedOperation;
+import io.pbft.protocol.service.TypedOperations;
+import io.pbft.replica.StateMachine;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Optional;
+import java.util.function.BiFunction;
+import java.util.random.RandomGenerator;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * A service with one handler for each operation. It is its own provider, and enforces the permissions of clients like a
+ * {@link Guard}. The determinism rules of {@link StateMachine} apply to the handlers.
+ *
+ * <pre>{@code
+ * public final class Clock extends TypedService {
+ *     public record Now() implements Query<Instant> {}
+ *
+ *     public Clock() {
+ *         super("clock");
+ *         onQuery(Now.class, (query, view) -> view.now());
+ *     }
+ * }
+ * }</pre>
+ *
+ * <p>To refuse an operation, throw a {@link io.pbft.protocol.service.Rejection}. It reaches the caller even as the cause of
+ * another exception.
+ */
+public abstract class TypedService implements ServiceProvider {
+    private final String name;
+    private final List<TypedDispatcher.Handler> handlers = new ArrayList<>();
+
+    /**
+     * Creates a service, whose own constructor then registers the handlers.
+     *
+     * @param name 1 to 32 letters from a to z, digits and hyphens. It must never change
+     */
+    protected TypedService(String name) {
+        this.name = name;
+    }
+
+    /** Registers the handler of a command. */
+    protected final <C extends Command<R>, R extends @Nullable Object> void onCommand(
+            Class<C> type, BiFunction<C, Transaction, R> handler) {
+        handlers.add(
+                new TypedDispatcher.Handler(type, (value, tx) -> handler.apply(type.cast(value), (Transaction) tx)));
+    }
+
+    /** Registers the handler of a query. */
+    protected final <Q extends Query<R>, R extends @Nullable Object> void onQuery(
+            Class<Q> type, BiFunction<Q, QueryContext, R> handler) {
+        handlers.add(new TypedDispatcher.Handler(type, (value, view) -> handler.apply(type.cast(value), view)));
+    }
+
+    /**
+     * Returns typical commands and queries, from which {@code pbft sim} and {@code pbft service try} draw one at a time. The
+     * result must depend only on the arguments. By default there are none.
+     *
+     * @param organizations the cluster's organizations, or an empty list if it has no charter
+     */
+    protected List<TypedOperation<?>> samples(RandomGenerator random, List<String> organizations) {
+        return List.of();
+    }
+
+    /** Returns the records of the commands and queries, in the order of their registration. */
+    public final List<Class<?>> operationTypes() {
+        return handlers.stream()
+                .<Class<?>>map(TypedDispatcher.Handler::type)
+                .filter(TypedOperation.class::isAssignableFrom)
+                .toList();
+    }
+
+    @Override
+    public final String name() {
+        return name;
+    }
+
+    /**
+     * Checks the operations and creates the state machine. An activation fails with the message of this check.
+     *
+     * @throws IllegalArgumentException if two operations have the same name, a type is unsupported, or an operation has no
+     *     handler. The check finds the operations that are declared in the service's class, in the same class as one with
+     *     a handler, or below the same sealed interface
+     */
+    @Override
+    public final StateMachine create() {
+        return Guard.over(new TypedDispatcher(getClass(), handlers));
+    }
+
+    @Override
+    public final Optional<Bytes> sampleOperation(long number, RandomGenerator random) {
+        return sampleOperation(number, random, List.of());
+    }
+
+    @Override
+    public final Optional<Bytes> sampleOperation(long number, RandomGenerator random, List<String> organizations) {
+        return draw(Command.class, random, organizations);
+    }
+
+    @Override
+    public final Optional<Bytes> sampleQuery(long number, RandomGenerator random) {
+        return sampleQuery(number, random, List.of());
+    }
+
+    @Override
+    public final Optional<Bytes> sampleQuery(long number, RandomGenerator random, List<String> organizations) {
+        return draw(Query.class, random, organizations);
+    }
+
+    private Optional<Bytes> draw(Class<?> kind, RandomGenerator random, List<String> organizations) {
+        List<?> all =
+                samples(random, organizations).stream().filter(kind::isInstance).toList();
+        return all.isEmpty()
+                ? Optional.empty()
+                : Optional.of(Service.prefix(name).concat(TypedOperations.encode(all.get(random.nextInt(all.size())))));
+    }
+}
