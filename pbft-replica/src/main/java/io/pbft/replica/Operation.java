@@ -149,7 +149,7 @@ public record Operation(
      * a proposal.
      *
      * <p>A name never denotes two organizations. If {@code acme} is expelled and that name is admitted again, a service
-     * sees the newcomer as {@code acme.2}.
+     * sees the newcomer as {@code acme.2}, unless the organizations vote to restore its earlier identity.
      */
     public List<String> organizations() {
         return ownership.organizations();

@@ -89,7 +89,8 @@ public final class ReplayDriver {
         execution.replayNextBatch(digest, batch, effects);
         for (Effect effect : effects.drain()) {
             if (effect instanceof Effect.Execute call) {
-                execution.onExecuted(new Input.Executed(call.seq(), operationRunner.run(call)), effects);
+                List<Input.Result> results = operationRunner.run(call);
+                execution.onExecuted(new Input.Executed(call.seq(), results, settings.featureLevel()), effects);
             }
         }
         return applyEffects();

@@ -434,7 +434,7 @@ public final class ReplicaDriver {
         agreedTimeMillis = batch.timeMillis();
         batch.calls().forEach(call -> readThrottle.markActive(call.client()));
         dependencies.listener().onStageEntered(batch.seq(), Stage.REPLY);
-        handle(new Input.Executed(batch.seq(), results));
+        handle(new Input.Executed(batch.seq(), results, settings.featureLevel()));
     }
 
     private void journalPromise(Promise promise) {

@@ -94,6 +94,8 @@ final class CharterModel {
         if (action instanceof Action.RevokeClient revoke) {
             return clients.containsKey(revoke.id())
                     && clients.get(revoke.id()).owner().equals(revoke.owner());
+        } else if (action instanceof Action.RestoreIdentity restore) {
+            return organizations.containsKey(restore.identity()) && expelled.contains(restore.identity());
         } else if (action instanceof Action.SetKeys set) {
             return !usedKeys.contains(set.approvalKey());
         }
@@ -132,6 +134,8 @@ final class CharterModel {
             agents.remove(expel.name());
             expelled.add(expel.name());
             clients.values().removeIf(client -> client.owner().equals(expel.name()));
+        } else if (action instanceof Action.RestoreIdentity restore) {
+            expelled.remove(restore.identity());
         } else if (action instanceof Action.SetThreshold set) {
             threshold = set.threshold();
         } else if (action instanceof Action.SetRecoveryAgent agent) {

@@ -245,6 +245,11 @@ public final class CharterScenario {
         checkState();
         enact(addClient("a", key("newcomer")));
         checkCaller(model.clients.lastKey(), "newcomer");
+        enact(new Action.RestoreIdentity("a.3"));
+        if (random.nextBoolean()) {
+            enact(new Action.RestoreIdentity("a"));
+        }
+        checkCaller(model.clients.lastKey(), "newcomer");
     }
 
     private void checkCaller(int client, String keyName) {

@@ -111,10 +111,10 @@ final class SuccessorCheck {
         require(active.equals(expected), "the clients are " + active.keySet() + " instead of " + expected.keySet());
         for (StateView.Entry entry : backup) {
             String key = new String(entry.key().toByteArray(), StandardCharsets.ISO_8859_1);
-            if (key.matches("(OG|U).+")) {
+            if (key.matches("(OG|OI|U).+")) {
                 require(
-                        entries.contains(entry) == continuing.contains(key.replaceFirst("OG|U", "")),
-                        "the grant or budget " + key + " is wrong if " + continuing + " continue");
+                        entries.contains(entry) == continuing.contains(key.replaceFirst("OG|OI|U", "")),
+                        "the grant, identity or budget " + key + " is wrong if " + continuing + " continue");
             } else if (!key.matches(NOT_COPIED)) {
                 require(entries.contains(entry), "the entry " + entry.key() + " is lost");
             }

@@ -1,5 +1,6 @@
 package io.pbft.cli.admin;
 
+import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.ArrayNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.pbft.cli.governance.AwaitedProposal;
@@ -7,6 +8,7 @@ import io.pbft.cli.governance.CancellationReview;
 import io.pbft.cli.governance.CharterReport;
 import io.pbft.cli.governance.GrantReport;
 import io.pbft.cli.governance.OrganizationDirectory;
+import io.pbft.cli.governance.ReservationReview;
 import io.pbft.cli.service.ServiceListing;
 import io.pbft.cli.support.CliException;
 import io.pbft.cli.support.Exit;
@@ -16,6 +18,7 @@ import io.pbft.client.admin.internal.GrantQueries;
 import io.pbft.client.admin.internal.JarChanges;
 import io.pbft.client.admin.internal.PendingPlan;
 import io.pbft.client.admin.internal.RegistrySnapshot;
+import io.pbft.client.admin.internal.ReservationQueries;
 import io.pbft.client.admin.internal.SettingsChanges;
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Digest;
@@ -31,6 +34,7 @@ import io.pbft.protocol.governance.GrantStatus;
 import io.pbft.protocol.governance.LedgerBudget;
 import io.pbft.protocol.governance.Proposal;
 import io.pbft.protocol.membership.AdminResult;
+import io.pbft.protocol.membership.AdminResult.Reservations;
 import io.pbft.protocol.membership.Change;
 import io.pbft.protocol.membership.Plan;
 import io.pbft.protocol.membership.Registration;
@@ -114,11 +118,18 @@ public final class ConfigCommand implements Callable<Integer> {
             boolean showsBudgets = showsCharter && active.parameters().hasLedger();
             List<LedgerBudget> budgets = showsBudgets ? session.ledgerBudgets() : List.of();
             List<GrantStatus> grants = showsCharter ? new GrantQueries(session).list() : List.of();
+            Optional<Reservations> reserved =
+                    showsCharter ? new ReservationQueries(session).read(services) : Optional.empty();
+            ObjectNode saved = Json.object();
             if (showsCharter) {
                 grants.stream().map(GrantReport::toJson).forEach(document.putArray("grants")::add);
                 budgets.stream().map(SettingsReport::toJson).forEach(document.putArray("ledgerBudgets")::add);
                 document.set("charter", CharterReport.toJson(active));
-                saveForReviews(document, pending);
+                reserved.ifPresent(current -> {
+                    document.set("identities", CharterReport.toJson(active.charter(), current.identities()));
+                    ReservationReview.save(current, active.charter(), saved);
+                });
+                saveForReviews(saved.setAll(document), pending);
             }
             if (options.json()) {
                 Json.print(out, document);
@@ -132,10 +143,10 @@ public final class ConfigCommand implements Callable<Integer> {
                     SettingsReport.printLedgerBudgets(budgets, out);
                 }
                 if (showsCharter) {
-                    CharterReport.print(EraConfig.of(active), out);
+                    CharterReport.print(EraConfig.of(active), reserved.map(Reservations::identities), out);
                     grants.forEach(grant -> GrantReport.print(grant, out));
                 }
-                pending.ifPresent(plan -> print(plan, snapshot, out));
+                pending.ifPresent(plan -> print(plan, snapshot, saved, out));
             }
         }
         out.flush();
@@ -272,9 +283,9 @@ public final class ConfigCommand implements Callable<Integer> {
         return node;
     }
 
-    private static void print(PendingPlan pending, RegistrySnapshot now, PrintWriter out) {
+    private static void print(PendingPlan pending, RegistrySnapshot now, JsonNode saved, PrintWriter out) {
         if (pending.plan().proposal().isPresent()) {
-            CharterReport.printWaiting(pending.plan().proposal().get().proposal(), pending.activeConfig(), out);
+            CharterReport.printWaiting(pending.plan().proposal().get().proposal(), pending.activeConfig(), saved, out);
             return;
         }
         out.println("pending change " + pending.digestHex() + ": " + pending.describe());

@@ -20,6 +20,7 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
+import java.util.Optional;
 import java.util.concurrent.Callable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
@@ -131,7 +132,7 @@ final class OrgAdoptCommand implements Callable<Integer> {
                 charter);
         ReviewText text = new ReviewText();
         text.line("Charter " + charter.id().toHex());
-        text.organizations(adopted);
+        text.organizations(adopted, Optional.empty());
         text.outcome(adopted);
         text.line("These programs stop working if they use a release before 0.4.0, which the replicas cannot detect");
         clients.stream()

@@ -36,6 +36,7 @@ import picocli.CommandLine.Spec;
             OrgCommand.Admit.class,
             OrgCommand.Join.class,
             OrgCommand.Expel.class,
+            OrgCommand.RestoreIdentity.class,
             OrgCommand.Threshold.class,
             OrgCommand.Rotate.class,
             OrgAdoptCommand.class
@@ -168,6 +169,24 @@ public final class OrgCommand extends CommandGroup {
                         problem + "Add a replica of a remaining member with --host, --port and --public-key,"
                                 + " or a newcomer with --admit");
             }
+        }
+    }
+
+    @Command(
+            name = "restore-identity",
+            description = {
+                "Propose to give a readmitted member its earlier identity.",
+                "Services see a readmitted member west as west.2. With the identity west, it takes over all assets,"
+                        + " rights and obligations that they record for the earlier member. Needs feature level 4."
+            },
+            footer = {"Example:", "  pbft org restore-identity --dir D west --propose restore.proposal"})
+    static final class RestoreIdentity extends ProposingCommand {
+        @Parameters(paramLabel = "IDENTITY", description = "The earlier identity, such as west or west.2.")
+        private String identity;
+
+        @Override
+        List<Action> actions(AdminClient admin) {
+            return List.of(new Action.RestoreIdentity(identity));
         }
     }
 

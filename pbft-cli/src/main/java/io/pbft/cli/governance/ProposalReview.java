@@ -91,6 +91,7 @@ final class ProposalReview {
             text.line("Admit the organization " + admit.name());
             text.value("approval key", newKey(admit.approvalKey()));
             text.value("operator key", newKey(admit.operatorKey()));
+            new ReservationReview(cluster, lastConfig).describeNewcomer(admit.name(), text);
         } else if (action instanceof Action.Expel expel) {
             text.line("Expel the organization " + expel.name());
             text.value(
@@ -189,6 +190,8 @@ final class ProposalReview {
             GrantReport.review(set.grant(), lastConfig, text);
         } else if (action instanceof Action.WithdrawGrant withdraw) {
             GrantReport.reviewWithdrawal(withdraw.organization(), lastConfig, text);
+        } else if (action instanceof Action.RestoreIdentity restore) {
+            new ReservationReview(cluster, lastConfig).describe(restore, text);
         } else if (action instanceof Action.RevokeClient revoke) {
             text.line("Revoke " + clientName(revoke.id()) + " permanently");
             text.value("effect", "its timers no longer fire, and its data remains");

@@ -1,5 +1,7 @@
 package io.pbft.cli.governance;
 
+import com.fasterxml.jackson.databind.JsonNode;
+import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.pbft.cli.cluster.ClusterDirectory;
 import io.pbft.cli.support.CliException;
 import io.pbft.cli.support.Exit;
@@ -123,7 +125,7 @@ public final class ProposeOptions {
             }
             ClusterConfig cluster = own().discover(List.of());
             Proposal proposal = propose(validity -> Proposals.propose(cluster, actions.get(), validity));
-            printReview(proposal, cluster);
+            printReview(proposal, cluster, own().lastConfig());
             spec.commandLine()
                     .getErr()
                     .println("Warning: The cluster does not respond, so the proposal builds on era "
@@ -137,15 +139,20 @@ public final class ProposeOptions {
         try (AdminClient admin = own().connect(own().directory().operatorKeyFile(), timeout)) {
             Proposal proposal = propose(admin, builder);
             ClusterConfig cluster = admin.activeEra();
-            printReview(proposal, cluster);
+            ObjectNode known = own().lastConfig() instanceof ObjectNode saved ? saved : Json.object();
+            if (proposal.actions().stream()
+                    .anyMatch(action -> action instanceof Action.Admit || action instanceof Action.RestoreIdentity)) {
+                admin.reservations().ifPresent(current -> ReservationReview.save(current, cluster.charter(), known));
+            }
+            printReview(proposal, cluster, known);
             CancellationReview.warnOnline(admin, proposal, spec.commandLine().getErr());
             own().warnOfLedgerGaps(cluster, proposal, spec.commandLine().getErr());
             return proposal;
         }
     }
 
-    private void printReview(Proposal proposal, ClusterConfig cluster) {
-        Signable.of(proposal, cluster, own())
+    private void printReview(Proposal proposal, ClusterConfig cluster, JsonNode lastConfig) {
+        Signable.of(proposal, cluster, own(), lastConfig)
                 .review()
                 .print(
                         isSet("--json")

@@ -7,6 +7,7 @@ import io.pbft.protocol.Quorum;
 import io.pbft.protocol.Rights;
 import io.pbft.protocol.governance.Charter;
 import io.pbft.protocol.governance.EraConfig;
+import io.pbft.protocol.governance.Identities;
 import io.pbft.protocol.governance.Organization;
 import io.pbft.protocol.service.JarVersion;
 import io.pbft.replica.server.doctor.CharterChecks;
@@ -16,6 +17,7 @@ import java.util.HexFormat;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Locale;
+import java.util.Optional;
 import java.util.Set;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
@@ -77,9 +79,10 @@ final class ReviewText {
     }
 
     /** Lists each organization with its keys and replicas. */
-    void organizations(EraConfig config) {
+    void organizations(EraConfig config, Optional<Identities> identities) {
         for (Organization organization : config.charter().organizations()) {
             line("Organization " + organization.name());
+            identities.ifPresent(all -> value("identity", all.of(organization.name())));
             value("approval key", organization.approvalKey());
             value("operator key", organization.operatorKey());
             config.replicas().stream()

@@ -116,7 +116,7 @@ record Signable(
             text.line("Successor of " + old.describe());
             text.value("built at", Instant.ofEpochMilli(old.foundedMillis()));
         });
-        text.organizations(EraConfig.of(genesis));
+        text.organizations(EraConfig.of(genesis), Optional.empty());
         int[] values = ParameterValues.toArray(genesis.parameters());
         int[] defaults = ParameterValues.toArray(ProtocolParameters.NEW_CLUSTER);
         for (int i = 0; i < values.length; i++) {
@@ -145,6 +145,10 @@ record Signable(
     }
 
     static Signable of(Proposal proposal, ClusterConfig cluster, OrganizationDirectory own) {
+        return of(proposal, cluster, own, own.lastConfig());
+    }
+
+    static Signable of(Proposal proposal, ClusterConfig cluster, OrganizationDirectory own, JsonNode lastConfig) {
         Path directory = own.directory().path();
         if (!proposal.clusterId().equals(cluster.clusterId())) {
             throw CliException.failed(
@@ -159,13 +163,12 @@ record Signable(
                     + directory + ". Update the directory with: pbft config --dir " + directory
                     + ". If this error remains, check with 'pbft proposal status' whether it was already executed");
         }
-        JsonNode lastConfig = own.lastConfig();
         ReviewText review;
         try {
             review = ProposalReview.of(proposal, cluster, lastConfig);
             review.value(
                     "based on",
-                    lastConfig.isEmpty()
+                    !lastConfig.has("registered")
                             ? "cluster.json only. Run 'pbft config' to check against clients and waiting proposals"
                             : "the 'pbft config' of "
                                     + lastConfig.path("savedAt").asText("an unknown time") + ", which may be outdated");
@@ -173,6 +176,9 @@ record Signable(
             throw CliException.failed(
                     "the proposal cannot be applied: " + ReviewText.escape(String.valueOf(e.getMessage())));
         }
+        Optional<String> reusedKey = new ReservationReview(cluster, lastConfig).reusedKeyProblem(proposal);
+        reusedKey.ifPresent(problem ->
+                review.warn("Unless it was already executed, the proposal will fail, because " + problem + "."));
         byte[] payload = proposal.signingPayload();
         List<PublicKey> signers = cluster.charter().organizations().stream()
                 .map(Organization::approvalKey)
@@ -182,7 +188,7 @@ record Signable(
                 Bytes.wrap(payload),
                 cluster.charter(),
                 signers,
-                obstacle(proposal),
+                obstacle(proposal).or(() -> reusedKey),
                 approval -> Documents.approval(payload, approval));
     }
 

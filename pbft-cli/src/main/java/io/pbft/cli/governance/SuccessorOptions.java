@@ -8,6 +8,8 @@ import io.pbft.cli.support.Failures;
 import io.pbft.protocol.ClusterConfig;
 import io.pbft.protocol.Quorum;
 import io.pbft.protocol.governance.EraConfig;
+import io.pbft.protocol.governance.Identities;
+import io.pbft.protocol.governance.Organization;
 import io.pbft.protocol.membership.ParameterValues;
 import io.pbft.replica.core.replicated.StoredSettings;
 import java.nio.file.Path;
@@ -112,7 +114,11 @@ final class SuccessorOptions {
         }
         for (String name : state.inheritance().leaving()) {
             text.warn(name + " is expelled, because no founder has its name and approval key. Its clients are"
-                    + " revoked, and a new organization of that name inherits nothing.");
+                    + " revoked, and a new organization of that name inherits nothing without a vote.");
+        }
+        Identities identities = state.inheritance().identities();
+        for (Organization founder : genesis.charter().organizations()) {
+            text.value("identity", identities.of(founder.name()) + " for " + founder.name());
         }
         state.inheritance()
                 .droppedProposal()

@@ -59,6 +59,7 @@ record AdminText(Supplier<Optional<ClusterConfig>> era, Function<PublicKey, Opti
                 || operation instanceof AdminOperation.ReadEraStatus
                 || operation instanceof AdminOperation.ListTimers
                 || operation instanceof AdminOperation.ReadSettings
+                || operation instanceof AdminOperation.ListReservations
                 || operation instanceof AdminOperation.ListQuotas;
     }
 

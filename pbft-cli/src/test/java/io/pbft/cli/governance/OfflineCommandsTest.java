@@ -343,6 +343,7 @@ class OfflineCommandsTest {
                 Map.entry(
                         List.of(new Action.SetGrant(new Grant("acme", List.of("bank"), Rights.ALL, 7, 8, 9))),
                         "services bank access reads and writes all keys quota 7 bytes"),
+                Map.entry(List.of(new Action.RestoreIdentity("acme")), "hands over all assets, rights and obligations"),
                 Map.entry(List.of(new Action.WithdrawGrant("acme")), "grant of acme revokes all clients"),
                 Map.entry(
                         List.of(

@@ -10,6 +10,7 @@ import io.pbft.client.admin.internal.PendingPlan;
 import io.pbft.client.admin.internal.ProposalStatusQuery;
 import io.pbft.client.admin.internal.Proposals;
 import io.pbft.client.admin.internal.Reconfiguration;
+import io.pbft.client.admin.internal.ReservationQueries;
 import io.pbft.client.admin.internal.ServiceActivation;
 import io.pbft.client.admin.internal.SettingsChanges;
 import io.pbft.crypto.Bytes;
@@ -29,6 +30,7 @@ import io.pbft.protocol.governance.GrantStatus;
 import io.pbft.protocol.governance.LedgerBudget;
 import io.pbft.protocol.governance.Organization;
 import io.pbft.protocol.governance.Proposal;
+import io.pbft.protocol.membership.AdminResult;
 import io.pbft.protocol.membership.Change.Approval;
 import io.pbft.protocol.membership.Plan;
 import io.pbft.protocol.service.JarVersion;
@@ -372,6 +374,13 @@ public final class AdminClient implements AutoCloseable {
 
     private Reconfiguration newReconfiguration() {
         return new Reconfiguration(connection, new Reconfiguration.Listener() {});
+    }
+
+    /** Internal. Returns the identities and used keys, or empty below feature level 4. */
+    @ApiStatus.Internal
+    @SuppressWarnings("exports")
+    public Optional<AdminResult.Reservations> reservations() {
+        return new ReservationQueries(connection).read();
     }
 
     @Override

@@ -5,6 +5,7 @@ import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Digest;
 import io.pbft.protocol.Outcome;
 import io.pbft.protocol.Verified;
+import io.pbft.protocol.membership.FeatureLevel;
 import java.util.List;
 
 /** An input to the core. Inputs are the core's only source of information about the outside world. */
@@ -62,10 +63,15 @@ public sealed interface Input {
      * An {@link Effect.Execute} completed.
      *
      * @param results one result per operation, in order
+     * @param featureLevel the cluster's {@link FeatureLevel} after these operations
      */
-    record Executed(long seq, List<Result> results) implements Input {
+    record Executed(long seq, List<Result> results, int featureLevel) implements Input {
         public Executed {
             results = List.copyOf(results);
+        }
+
+        public Executed(long seq, List<Result> results) {
+            this(seq, results, FeatureLevel.BASE);
         }
     }
 

@@ -34,6 +34,7 @@ public sealed interface Action {
                 || this instanceof SetLedgerBudget
                 || this instanceof SetGrant
                 || this instanceof WithdrawGrant
+                || this instanceof RestoreIdentity
                 || this instanceof UseGrant) {
             return Kind.CLIENT;
         }
@@ -187,6 +188,28 @@ public sealed interface Action {
     record WithdrawGrant(String organization) implements Action {
         public WithdrawGrant {
             Fields.requireOrganizationName(organization);
+        }
+    }
+
+    /**
+     * Lets services see a member under an earlier identity of its name, so that it takes over everything that they record for
+     * that identity. It needs feature level 4. It starts no era, because earlier clients must decode every such proposal.
+     *
+     * @param identity the member's name, such as {@code west}, or that name with a generation, such as {@code west.2}
+     */
+    record RestoreIdentity(String identity) implements Action {
+        public RestoreIdentity {
+            Fields.require(identity, "[^.]*(\\.([2-9]|[1-9][0-9]{1,8}))?", "an identity has the form west or west.2");
+            Fields.requireOrganizationName(identity.replaceFirst("\\..*", ""));
+        }
+
+        public String organization() {
+            return identity.replaceFirst("\\..*", "");
+        }
+
+        /** Returns the number after the dot, or 1 if there is none. */
+        public int generation() {
+            return identity.contains(".") ? Integer.parseInt(identity.substring(identity.indexOf('.') + 1)) : 1;
         }
     }
 

@@ -95,6 +95,8 @@ final class ActionCodec {
             return List.of(23, it.organization());
         } else if (action instanceof Action.UseGrant it) {
             return List.of(24, it.organization(), it.keyProof());
+        } else if (action instanceof Action.RestoreIdentity it) {
+            return List.of(26, it.identity());
         }
         throw new IllegalStateException("no code is assigned to " + action);
     }
@@ -129,6 +131,7 @@ final class ActionCodec {
             case 23 -> new Action.WithdrawGrant(text(in));
             case 24 -> new Action.UseGrant(text(in), in.signature("keyProof"));
             case 25 -> new Action.ChangeJar(JarVersion.read(in), in.digest("replaced")).withLimits(WorkLimits.read(in));
+            case 26 -> new Action.RestoreIdentity(text(in));
             default -> throw new IllegalArgumentException("action " + code + " is unknown to this release");
         };
     }

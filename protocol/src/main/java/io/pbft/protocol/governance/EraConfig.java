@@ -6,7 +6,12 @@ import io.pbft.protocol.ClusterConfig.ReplicaInfo;
 import io.pbft.protocol.ProtocolParameters;
 import io.pbft.protocol.membership.Plan;
 import io.pbft.protocol.membership.RecoveryPolicy;
+import java.util.HashSet;
 import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
+import java.util.TreeMap;
 import java.util.stream.Stream;
 import org.jetbrains.annotations.ApiStatus;
 
@@ -40,6 +45,48 @@ public record EraConfig(
                         charter.keys().stream())
                 .flatMap(keys -> keys)
                 .toList();
+    }
+
+    /** Returns the keys of a later era that do not have the same role in this one. */
+    public List<PublicKey> newKeysIn(EraConfig next) {
+        Map<String, PublicKey> assigned = next.keysByRole();
+        keysByRole().forEach(assigned::remove);
+        return List.copyOf(assigned.values());
+    }
+
+    private Map<String, PublicKey> keysByRole() {
+        Map<String, PublicKey> keys = new TreeMap<>();
+        replicas.forEach(replica -> keys.put("replica " + replica.id(), replica.publicKey()));
+        recovery.agents().forEach(agent -> keys.put("agent " + agent.replica(), agent.key()));
+        for (Organization organization : charter.organizations()) {
+            keys.put("approver " + organization.name(), organization.approvalKey());
+            keys.put("operator " + organization.name(), organization.operatorKey());
+        }
+        return keys;
+    }
+
+    /** Returns the keys that must be unused for replicas to accept a proposal, which must be applicable. */
+    public List<PublicKey> keysAssignedBy(Proposal proposal) {
+        if (proposal.kind() == Action.Kind.ERA) {
+            return newKeysIn(preview(proposal));
+        }
+        return proposal.actions().stream()
+                .filter(action -> !(action instanceof Action.UpdateClient update
+                        && update.before().key().equals(update.after().key())))
+                .flatMap(action -> ClientRecord.introducedBy(action).stream())
+                .map(ClientRecord::key)
+                .toList();
+    }
+
+    /** Describes the first key that a proposal assigns twice, or that is in this era or among the {@code used} keys. */
+    public Optional<String> reusedKeyProblem(Proposal proposal, List<PublicKey> used) {
+        Set<PublicKey> seen = new HashSet<>(used);
+        seen.addAll(keys());
+        return keysAssignedBy(proposal).stream()
+                .filter(key -> !seen.add(key))
+                .findFirst()
+                .map(key -> "the key " + key + " is or was already in use. Its owner must generate a new key, and a"
+                        + " returning organization must run 'pbft org create' in a new directory");
     }
 
     /**

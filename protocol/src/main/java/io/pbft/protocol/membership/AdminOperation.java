@@ -1,6 +1,7 @@
 package io.pbft.protocol.membership;
 
 import io.pbft.crypto.Bytes;
+import io.pbft.crypto.PublicKey;
 import io.pbft.protocol.Limits;
 import io.pbft.protocol.MalformedMessage;
 import io.pbft.protocol.MalformedMessage.Reason;
@@ -118,6 +119,13 @@ public sealed interface AdminOperation {
     /** Adds, upgrades or retires a service with pinned jars, and returns {@link AdminResult.ChangeResult} with its version. */
     record ChangeJar(JarChange.Approved change) implements AdminOperation {}
 
+    /**
+     * Lists the identities and used keys as {@link AdminResult.Reservations}. It needs {@link Feature#MEMBER_IDENTITIES}.
+     *
+     * @param afterKey the last key of the previous page, or empty for the first page
+     */
+    record ListReservations(Bytes afterKey) implements AdminOperation {}
+
     default Bytes encode() {
         WireWriter out = new WireWriter();
         if (this instanceof ChangeRegistration make) {
@@ -171,6 +179,9 @@ public sealed interface AdminOperation {
         } else if (this instanceof ChangeJar jar) {
             out.u8(jar.change().change().action().limits().isEmpty() ? 18 : 19);
             jar.change().put(out);
+        } else if (this instanceof ListReservations list) {
+            out.u8(20);
+            out.bytes(list.afterKey());
         }
         return out.toBytes();
     }
@@ -183,7 +194,7 @@ public sealed interface AdminOperation {
     static AdminOperation decode(Bytes encoding) {
         WireReader in = new WireReader(encoding);
         try {
-            int code = in.u8("code", 19);
+            int code = in.u8("code", 20);
             AdminOperation operation = switch (code) {
                 case 1 -> new ChangeRegistration(Change.read(in));
                 case 2 -> new ListRegistrations(in.u32("from", Integer.MAX_VALUE));
@@ -203,7 +214,8 @@ public sealed interface AdminOperation {
                 case 16 -> new ChangeQuota(QuotaChange.Approved.read(in));
                 case 17 -> new SubmitProposal(Proposal.Approved.read(in));
                 case 18, 19 -> new ChangeJar(JarChange.Approved.read(in, code == 19));
-                default -> throw in.malformed(Reason.UNKNOWN_CODE, "code", "1 to 19", code);
+                case 20 -> new ListReservations(in.bytes("after", PublicKey.SIZE));
+                default -> throw in.malformed(Reason.UNKNOWN_CODE, "code", "1 to 20", code);
             };
             in.requireEnd();
             return operation;

@@ -2,6 +2,7 @@ package io.pbft.protocol.membership;
 
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Digest;
+import io.pbft.crypto.PublicKey;
 import io.pbft.protocol.Administrators;
 import io.pbft.protocol.ClientQuota;
 import io.pbft.protocol.ClusterSettings;
@@ -9,6 +10,7 @@ import io.pbft.protocol.Limits;
 import io.pbft.protocol.MalformedMessage;
 import io.pbft.protocol.MalformedMessage.Reason;
 import io.pbft.protocol.governance.GrantStatus;
+import io.pbft.protocol.governance.Identities;
 import io.pbft.protocol.governance.LedgerBudget;
 import io.pbft.protocol.wire.WireReader;
 import io.pbft.protocol.wire.WireWriter;
@@ -153,6 +155,13 @@ public sealed interface AdminResult {
     /** The grant of one organization. */
     record GrantEntry(GrantStatus status) implements AdminResult {}
 
+    /** The identities, and a page of the used keys in ascending order. The keys that clients have now are omitted. */
+    record Reservations(Identities identities, List<PublicKey> keys, boolean hasMore) implements AdminResult {
+        public Reservations {
+            keys = List.copyOf(keys);
+        }
+    }
+
     default Bytes encode() {
         WireWriter out = new WireWriter();
         if (this instanceof ChangeResult changeResult) {
@@ -206,6 +215,12 @@ public sealed interface AdminResult {
         } else if (this instanceof GrantEntry entry) {
             out.u8(10);
             out.raw(entry.status().encode());
+        } else if (this instanceof Reservations page) {
+            out.u8(11);
+            page.identities().put(out);
+            out.u32(page.keys().size());
+            page.keys().forEach(key -> Registration.putKey(out, key));
+            out.bool(page.hasMore());
         }
         return out.toBytes();
     }
@@ -218,7 +233,7 @@ public sealed interface AdminResult {
     static AdminResult decode(Bytes encoding) {
         WireReader in = new WireReader(encoding);
         try {
-            int code = in.u8("code", 10);
+            int code = in.u8("code", 11);
             AdminResult result = switch (code) {
                 case 1 -> new ChangeResult(Verdict.of(in.u8("verdict", 255)), in.i64("number"));
                 case 2 -> readRegistrationPage(in);
@@ -230,7 +245,8 @@ public sealed interface AdminResult {
                 case 8 -> readQuotas(in);
                 case 9 -> new LedgerBudgets(LedgerBudget.readAll(in));
                 case 10 -> new GrantEntry(GrantStatus.read(in));
-                default -> throw in.malformed(Reason.UNKNOWN_CODE, "code", "1 to 10", code);
+                case 11 -> readReservations(in);
+                default -> throw in.malformed(Reason.UNKNOWN_CODE, "code", "1 to 11", code);
             };
             in.requireEnd();
             return result;
@@ -272,6 +288,15 @@ public sealed interface AdminResult {
             timers.add(TimerInfo.read(in));
         }
         return new TimerPage(timers, in.bytes("next", Limits.KEY_BYTES_MAX));
+    }
+
+    private static Reservations readReservations(WireReader in) {
+        Identities identities = Identities.read(in);
+        List<PublicKey> keys = new ArrayList<>();
+        for (int left = in.elementCount("keys", Integer.MAX_VALUE, PublicKey.SIZE); left > 0; left--) {
+            keys.add(Registration.readKey(in));
+        }
+        return new Reservations(identities, keys, in.bool("more"));
     }
 
     private static QuotaPage readQuotas(WireReader in) {

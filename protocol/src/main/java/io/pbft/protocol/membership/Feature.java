@@ -40,6 +40,9 @@ public enum Feature {
     /** Bundles and timers cannot reach a disabled service. {@link LayerChecks} describes its activation. */
     LAYER_CHECKS(Release.V0_5),
 
+    /** A proposal can restore a member's earlier identity, and operators can list the identities and used keys. */
+    MEMBER_IDENTITIES(Release.V0_6),
+
     /** A bundle reaches pinned jars without a layer around the services. Before, the unnamed service receives it. */
     JAR_BUNDLES(Release.V0_6),
 

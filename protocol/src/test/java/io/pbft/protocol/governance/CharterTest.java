@@ -112,7 +112,7 @@ class CharterTest {
         Descriptor.Signed signed = descriptor("a").sign(signer("a"));
 
         // Later actions have their own tests, so that the digest below still covers only the released formats.
-        assertThat(actions).hasSize(Action.class.getPermittedSubclasses().length - 5);
+        assertThat(actions).hasSize(Action.class.getPermittedSubclasses().length - 6);
         assertThat(Descriptor.Signed.decode(signed.encode())).isEqualTo(signed);
         assertThat(signed.isSigned(SCHEME)).isTrue();
         all.digest(genesis.charter().id());
@@ -133,6 +133,8 @@ class CharterTest {
                         + " 0000000000000007 00000008 00000009",
                 new Action.WithdrawGrant("a"),
                 "00000017 0000000161",
+                new Action.RestoreIdentity("a.2"),
+                "0000001a 00000003612e32",
                 use,
                 "00000018 0000000161" + use.keyProof().toHex());
         Action add = new Action.AddClient(new ClientRecord(key("x"), "", "a", Rights.ALL), 0);
@@ -142,6 +144,14 @@ class CharterTest {
             assertThat(proposal.encode().toHex()).contains(hex.replace(" ", ""));
             assertThat(proposal.needsExtendedCharter()).isTrue();
         });
+    }
+
+    @Test
+    void identityHasOneSpelling() {
+        for (String invalid : List.of("", "A", "a.", "a.1", "a.0", "a.02", "a.2.2", ".2", "a.9999999999")) {
+            assertThatThrownBy(() -> new Action.RestoreIdentity(invalid)).isInstanceOf(IllegalArgumentException.class);
+        }
+        assertThat(new Action.RestoreIdentity("a-1.10").generation()).isEqualTo(10);
     }
 
     @Test

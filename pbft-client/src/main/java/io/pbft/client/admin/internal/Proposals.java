@@ -70,8 +70,11 @@ public final class Proposals {
     }
 
     public Proposal propose(List<Action> actions, Duration validity) {
-        Proposal proposal = propose(activeConfig(), actions, validity);
+        ClusterConfig active = activeConfig();
+        Proposal proposal = propose(active, actions, validity);
         new GrantQueries(connection).requirePermitted(proposal);
+        new ReservationQueries(connection).requireUnusedKeys(active, proposal);
+        new ReservationQueries(connection).requireRestorable(active, proposal);
         return proposal;
     }
 
@@ -123,6 +126,7 @@ public final class Proposals {
                 .verdict();
         if (verdict == Verdict.NOT_POSSIBLE) {
             new GrantQueries(connection).requirePermitted(proposal);
+            new ReservationQueries(connection).requireRestorable(active, proposal);
         }
         if (verdict != Verdict.DONE) {
             throw ProposalErrors.explain(verdict, active, approved);
@@ -170,6 +174,7 @@ public final class Proposals {
 
     /** Release 0.4.0 cannot decode such a proposal. Up to f replicas may stop, so that no organization gains a veto. */
     void requireSupport(ClusterConfig active, Proposal proposal) {
+        new ReservationQueries(connection).requireSupport(proposal);
         if (!proposal.needsExtendedCharter()) {
             return;
         }

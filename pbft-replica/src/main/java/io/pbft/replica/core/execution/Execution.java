@@ -290,6 +290,7 @@ public final class Execution {
         }
         InvariantViolation.check(
                 next == results.size(), "the number of results differs from the number of executed operations");
+        state.registry.setFeatureLevel(executed.featureLevel());
         // Administrative operations run last, because the other results were charged against a budget without them.
         for (ClientTable.PlannedOperation planned : administrators) {
             unsignedReplies.add(replies.buildReply(planned, executeAdminOperation(done.seq(), planned)));

@@ -1,6 +1,7 @@
 package io.pbft.replica.core.replicated;
 
 import io.pbft.crypto.Bytes;
+import io.pbft.crypto.PublicKey;
 import io.pbft.protocol.MalformedMessage;
 import io.pbft.protocol.governance.Charter;
 import io.pbft.protocol.membership.AdminOperation;
@@ -16,6 +17,8 @@ import java.util.ArrayList;
 import java.util.Collection;
 import java.util.List;
 import java.util.Optional;
+import java.util.Set;
+import java.util.TreeSet;
 import java.util.stream.Stream;
 
 /** Executes the administrative operations that change or list the {@link Registry}. Not thread-safe. */
@@ -139,11 +142,31 @@ final class AdminExecutor {
         if (operation instanceof AdminOperation.ReadEraStatus) {
             return reconfiguration.eraStatus();
         }
+        if (operation instanceof AdminOperation.ListReservations list) {
+            return clients.identities.isActive()
+                    ? reservations(list.afterKey(), pageBytes)
+                    : result(AdminResult.Verdict.NOT_POSSIBLE);
+        }
         AdminOperation.ReadChangeProof read = (AdminOperation.ReadChangeProof) operation;
         return clients.grants()
                 .at(read.grantIndex())
                 .<AdminResult>map(AdminResult.GrantEntry::new)
                 .orElseGet(() -> history.proofOfChange(read.configuration()));
+    }
+
+    private AdminResult reservations(Bytes afterKey, long pageBytes) {
+        TreeSet<Bytes> used = new TreeSet<>(registrations.registeredKeys());
+        reconfiguration.adoptedKeys().forEach(key -> used.add(key.encoded()));
+        registrations.all().stream()
+                .filter(client -> !client.isAdministrator())
+                .forEach(client -> used.remove(client.key().encoded()));
+        Set<Bytes> rest = used.tailSet(afterKey, false);
+        // The other half of the page is left for the identities.
+        List<PublicKey> page = rest.stream()
+                .limit(Math.max(1, pageBytes / 2 / PublicKey.SIZE))
+                .map(PublicKey::new)
+                .toList();
+        return new AdminResult.Reservations(clients.identities.snapshot(), page, page.size() < rest.size());
     }
 
     /** Returns the registrations from an ID on. The operators of a charter take the place of the administrators. */

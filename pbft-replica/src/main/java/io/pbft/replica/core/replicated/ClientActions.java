@@ -36,12 +36,14 @@ final class ClientActions {
     private final List<Integer> changedKeys = new ArrayList<>();
 
     final LedgerBudgets ledgerBudgets;
+    final MemberIdentities identities;
 
     ClientActions(Registrations registrations, ConfigurationHistory history, ReconfigurationState reconfiguration) {
         this.registrations = registrations;
         this.history = history;
         this.reconfiguration = reconfiguration;
         this.ledgerBudgets = new LedgerBudgets(registrations, reconfiguration);
+        this.identities = new MemberIdentities(reconfiguration);
     }
 
     Grants grants() {
@@ -103,6 +105,8 @@ final class ClientActions {
                 verdict = isMember(set.grant().organization()) ? Verdict.DONE : Verdict.NOT_POSSIBLE;
             } else if (action instanceof Action.WithdrawGrant withdraw) {
                 verdict = grants.of(withdraw.organization()).isPresent() ? Verdict.DONE : Verdict.OUTDATED;
+            } else if (action instanceof Action.RestoreIdentity restore) {
+                verdict = identities.permits(restore) ? Verdict.DONE : Verdict.NOT_POSSIBLE;
             } else {
                 Action.SetQuota set = (Action.SetQuota) action;
                 quotas.put(set.id(), set.quotaBytes());
@@ -115,6 +119,7 @@ final class ClientActions {
         changed.values().forEach(next -> register(new Change.Approved(new Change(next, expiresMillis), List.of())));
         quotas.forEach((id, bytes) -> pendingQuotas.put(ClientTable.encodeLongs(id), bytes));
         budgets.forEach(ledgerBudgets::set);
+        actions.forEach(identities::apply);
         actions.forEach(action -> applyToGrant(action, expiresMillis));
         return Verdict.DONE;
     }
@@ -230,11 +235,13 @@ final class ClientActions {
         pendingQuotas.drainChanges(changes);
         ledgerBudgets.drainChanges(changes);
         grants.drainChanges(changes);
+        identities.drainChanges(changes);
     }
 
     void load(List<StateView.Entry> entries) {
         pendingQuotas.load(entries);
         ledgerBudgets.load(entries);
         grants.load(entries);
+        identities.load(entries);
     }
 }

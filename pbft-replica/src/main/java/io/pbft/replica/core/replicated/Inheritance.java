@@ -8,6 +8,7 @@ import io.pbft.protocol.ClusterConfig;
 import io.pbft.protocol.governance.Charter;
 import io.pbft.protocol.governance.EraConfig;
 import io.pbft.protocol.governance.Genesis;
+import io.pbft.protocol.governance.Identities;
 import io.pbft.protocol.governance.Organization;
 import io.pbft.protocol.membership.Registration;
 import io.pbft.replica.core.Config;
@@ -112,10 +113,8 @@ public final class Inheritance {
     }
 
     private void inheritExpulsions() {
-        Map<String, Integer> counts = new TreeMap<>(registry.reconfiguration().expulsionCounts());
-        leaving().forEach(name -> counts.merge(name, 1, Integer::sum));
         StoredNumbers stored = new StoredNumbers(SystemEntry.INHERITED_EXPULSIONS);
-        counts.forEach((name, count) -> stored.put(Bytes.utf8(name), count));
+        identities().expulsions().forEach((name, count) -> stored.put(Bytes.utf8(name), count));
         stored.drainChanges(entries);
     }
 
@@ -157,6 +156,15 @@ public final class Inheritance {
     /** Returns the last configuration that the old cluster had adopted. */
     public EraConfig lastConfig() {
         return lastConfig;
+    }
+
+    /** Returns the identities that the successor's services see. */
+    public Identities identities() {
+        Map<String, Integer> counts = new TreeMap<>(registry.identities().expulsions());
+        leaving().forEach(name -> counts.merge(name, 1, Integer::sum));
+        Map<String, Integer> restored = new TreeMap<>(registry.identities().restored());
+        restored.keySet().retainAll(continuing);
+        return new Identities(counts, restored);
     }
 
     /** Returns the names of the old organizations that do not continue. */

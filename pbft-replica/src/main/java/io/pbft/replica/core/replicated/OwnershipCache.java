@@ -1,6 +1,7 @@
 package io.pbft.replica.core.replicated;
 
 import io.pbft.protocol.governance.GrantedClients;
+import io.pbft.protocol.governance.Identities;
 import io.pbft.protocol.governance.Organization;
 import io.pbft.protocol.governance.Ownership;
 import io.pbft.protocol.membership.Registration;
@@ -19,10 +20,17 @@ final class OwnershipCache {
     private final Registrations registrations;
     private final ReconfigurationState reconfiguration;
     private final ConfigurationHistory history;
+    private final MemberIdentities identities;
     private @Nullable Ownership cached;
     private long cachedConfiguration;
+    private long cachedRestorations;
 
-    OwnershipCache(Registrations registrations, ReconfigurationState reconfiguration, ConfigurationHistory history) {
+    OwnershipCache(
+            Registrations registrations,
+            ReconfigurationState reconfiguration,
+            ConfigurationHistory history,
+            MemberIdentities identities) {
+        this.identities = identities;
         this.registrations = registrations;
         this.reconfiguration = reconfiguration;
         this.history = history;
@@ -30,6 +38,10 @@ final class OwnershipCache {
 
     @SuppressWarnings("ReferenceEquality") // Every read calls this, and equals would compare all granted clients.
     Ownership get(GrantedClients granted) {
+        if (cachedRestorations != identities.restorationCount()) {
+            cachedRestorations = identities.restorationCount();
+            invalidate();
+        }
         // Every change to a registration and every plan that changes the charter has a configuration number of its own.
         if (cached == null || cachedConfiguration != history.currentNumber() || cached.granted() != granted) {
             cached = reconfiguration.latestCharter().exists() ? derive(granted) : Ownership.NONE;
@@ -44,13 +56,10 @@ final class OwnershipCache {
     }
 
     private Ownership derive(GrantedClients granted) {
-        // A newcomer under the name of an expelled organization must not inherit its assets. No charter can contain a
-        // name with a dot.
-        Map<String, Integer> expulsions = reconfiguration.expulsionCounts();
+        Identities current = identities.snapshot();
         Map<String, String> names = new TreeMap<>();
         for (Organization organization : reconfiguration.latestCharter().organizations()) {
-            int earlier = expulsions.getOrDefault(organization.name(), 0);
-            names.put(organization.name(), organization.name() + (earlier == 0 ? "" : "." + (earlier + 1)));
+            names.put(organization.name(), current.of(organization.name()));
         }
         Map<Integer, String> owners = new TreeMap<>();
         for (Registration client : registrations.all()) {

@@ -3,10 +3,8 @@ package io.pbft.replica.core.replicated;
 import io.pbft.checkpoint.StateView;
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Digest;
-import io.pbft.crypto.PublicKey;
 import io.pbft.protocol.governance.Action;
 import io.pbft.protocol.governance.EraConfig;
-import io.pbft.protocol.governance.Organization;
 import io.pbft.protocol.governance.Proposal;
 import io.pbft.protocol.membership.AdminOperation;
 import io.pbft.protocol.membership.AdminResult.Verdict;
@@ -18,7 +16,6 @@ import io.pbft.protocol.membership.TimerCancellation;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
-import java.util.TreeMap;
 import org.jspecify.annotations.Nullable;
 
 /** Executes proposals in a cluster with a charter. See docs/explanation/governance.md for the rules. Not thread-safe. */
@@ -160,6 +157,7 @@ final class ProposalExecutor {
                 history.append(new AdminOperation.AdoptPlan(plan).encode());
                 clients.revokeClientsOfExpelled(plan.plan().charter(), timeMillis);
                 clients.ledgerBudgets.onCharterAdopted(plan.plan().charter());
+                clients.identities.onCharterAdopted(plan.plan().charter());
             } else {
                 markDropped(waiting);
             }
@@ -177,21 +175,8 @@ final class ProposalExecutor {
 
     /** Returns whether the plan assigns a key that has another role, or that was retired and may have leaked. */
     private boolean reusesKey(Plan plan) {
-        Map<String, PublicKey> assigned = keysByRole(EraConfig.of(plan));
-        keysByRole(reconfiguration.eraConfig()).forEach(assigned::remove);
-        return assigned.values().stream()
+        return reconfiguration.eraConfig().newKeysIn(EraConfig.of(plan)).stream()
                 .anyMatch(key -> reconfiguration.wasKeyAdopted(key) || registrations.wasKeyRegistered(key));
-    }
-
-    private static Map<String, PublicKey> keysByRole(EraConfig era) {
-        Map<String, PublicKey> keys = new TreeMap<>();
-        era.replicas().forEach(replica -> keys.put("replica " + replica.id(), replica.publicKey()));
-        era.recovery().agents().forEach(agent -> keys.put("agent " + agent.replica(), agent.key()));
-        for (Organization organization : era.charter().organizations()) {
-            keys.put("approver " + organization.name(), organization.approvalKey());
-            keys.put("operator " + organization.name(), organization.operatorKey());
-        }
-        return keys;
     }
 
     void drainChanges(Map<Bytes, Optional<Bytes>> changes) {

@@ -5,8 +5,10 @@ import io.pbft.crypto.Bytes;
 import io.pbft.crypto.PublicKey;
 import io.pbft.protocol.Administrators;
 import io.pbft.protocol.Rights;
+import io.pbft.protocol.governance.Identities;
 import io.pbft.protocol.governance.Ownership;
 import io.pbft.protocol.membership.AdminOperation;
+import io.pbft.protocol.membership.Feature;
 import io.pbft.protocol.membership.LearnerIds;
 import io.pbft.protocol.membership.RecoveryAgentIds;
 import io.pbft.protocol.membership.RecoveryPolicy;
@@ -51,7 +53,7 @@ import org.jspecify.annotations.Nullable;
  * 'H' | number (8)   -&gt; the signed change or plan that created this configuration, unless it is an old renewal
  * 'A'                -&gt; sequence number after which the registry is active (8), if {@code ActivateRegistry} was executed
  * 'K'                -&gt; see {@link RenewalHistory}
- * 'O'                -&gt; see {@link Grants}
+ * 'O'                -&gt; see {@link Grants} and {@link MemberIdentities}
  * 'Q' | id (4)       -&gt; reserved for the client's quota, which the driver stores
  * 'P', 'W', 'Z'      -&gt; see {@link ReconfigurationState}
  * 'U', 'V'           -&gt; see {@link LedgerBudgets}
@@ -81,9 +83,9 @@ public final class Registry {
         this.genesis = config.founders();
         this.activation = new RegistryActivation(genesis, config.parameters().window());
         this.reconfiguration = new ReconfigurationState(config);
-        this.ownership = new OwnershipCache(registrations, reconfiguration, history);
         this.renewals = new RenewalHistory(genesis.prunesRenewals());
         this.clients = new ClientActions(registrations, history, reconfiguration);
+        this.ownership = new OwnershipCache(registrations, reconfiguration, history, clients.identities);
         this.proposals = new ProposalExecutor(genesis.clusterId(), registrations, history, reconfiguration, clients);
         this.executor = new AdminExecutor(
                 genesis.requiredApprovals(),
@@ -252,6 +254,17 @@ public final class Registry {
         }
         int client = batch.requests().get(index).statement().client();
         return !batch.keys().isEmpty() && batch.keys().get(index).equals(activeKey(client));
+    }
+
+    /** Sets the feature level for the following administrative operations. The driver stores it. */
+    public void setFeatureLevel(int level) {
+        clients.identities.setActive(
+                level >= Feature.MEMBER_IDENTITIES.release().generation());
+    }
+
+    /** Returns the identities under which services see the organizations. */
+    Identities identities() {
+        return clients.identities.snapshot();
     }
 
     /**

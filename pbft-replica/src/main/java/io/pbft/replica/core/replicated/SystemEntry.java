@@ -45,7 +45,9 @@ public enum SystemEntry {
     SHARED_QUOTA(Keys.startingWith("OC"), Release.V0_5, Successor.COPIED),
     LEDGER_BUDGET(Keys.startingWith("U"), Release.V0_5, Successor.COPIED_IF_ORGANIZATION_CONTINUES),
     LEDGER_BUDGET_USAGE(Keys.startingWith("V"), Release.V0_5, Successor.DROPPED),
-    INHERITED_EXPULSIONS(Keys.startingWith("I"), Release.V0_5, Successor.DERIVED);
+    INHERITED_EXPULSIONS(Keys.startingWith("I"), Release.V0_5, Successor.DERIVED),
+
+    RESTORED_IDENTITY(Keys.startingWith("OI"), Release.V0_6, Successor.COPIED_IF_ORGANIZATION_CONTINUES);
 
     /** The treatment of an entry when a new cluster continues from a backup. */
     public enum Successor {

@@ -29,6 +29,7 @@ import io.pbft.protocol.membership.AdminResult;
 import io.pbft.protocol.membership.AdminResult.Verdict;
 import io.pbft.protocol.membership.Change;
 import io.pbft.protocol.membership.Change.Approval;
+import io.pbft.protocol.membership.FeatureLevel;
 import io.pbft.protocol.membership.KeyRenewal;
 import io.pbft.protocol.membership.LearnerIds;
 import io.pbft.protocol.membership.Plan;
@@ -41,6 +42,7 @@ import io.pbft.protocol.message.CheckpointCertificate;
 import io.pbft.replica.core.Config;
 import io.pbft.replica.core.ExecutionParameters;
 import io.pbft.replica.core.GenesisRegistry;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -62,6 +64,7 @@ class ProposalExecutorTest {
     private Registry registry = load();
     private long seq;
     private long now = 1;
+    private int featureLevel = FeatureLevel.NEWEST;
 
     private static Signer signer(String name) {
         return new Ed25519().signer(Digest.of(Bytes.utf8(name)).toBytes());
@@ -110,6 +113,7 @@ class ProposalExecutorTest {
 
     /** Returns the verdict, which is DONE if the operation was passed to the application. */
     private Verdict execute(int client, AdminOperation operation) {
+        registry.setFeatureLevel(featureLevel);
         Verdict verdict =
                 registry.admitToStateMachine(++seq, operation.encode(), now).isPresent()
                         ? Verdict.DONE
@@ -298,6 +302,110 @@ class ProposalExecutorTest {
         }
     }
 
+    private void admit(String name, String keys) {
+        enact(new Action.Admit(name, key(keys), key(keys + " operator")));
+    }
+
+    private Verdict restore(String identity) {
+        return submit(new Action.RestoreIdentity(identity));
+    }
+
+    @Test
+    void onlyTheThresholdRestoresAnEarlierIdentityAndOnlyUntilTheNextExpulsion() {
+        admit("e", "first");
+        assertThat(submit(addClient("old", "e", 0))).isEqualTo(Verdict.DONE);
+        enact(new Action.Expel("e"));
+        assertThat(restore("e")).isEqualTo(Verdict.NOT_POSSIBLE);
+        admit("e", "second");
+        assertThat(submit(addClient("new", "e", 0))).isEqualTo(Verdict.DONE);
+
+        assertThat(Stream.of("e.2", "e.3", "a", "a.2", "f").map(this::restore)).containsOnly(Verdict.NOT_POSSIBLE);
+        Action restore = new Action.RestoreIdentity("e");
+        assertThat(submit(propose(cluster, restore), "ab")).isEqualTo(Verdict.NOT_APPROVED);
+        assertThat(submit(restore, addClient("old", "e", 5))).isEqualTo(Verdict.KEY_IN_USE);
+        featureLevel = FeatureLevel.BASE;
+        assertThat(restore("e")).isEqualTo(Verdict.NOT_POSSIBLE);
+        assertThat(execute(OPERATOR, new AdminOperation.ListReservations(Bytes.EMPTY)))
+                .isEqualTo(Verdict.NOT_POSSIBLE);
+        assertThat(registry.ownership().owners()).isEqualTo(Map.of(1, "e.2"));
+
+        featureLevel = FeatureLevel.NEWEST;
+        assertThat(restore("e")).isEqualTo(Verdict.DONE);
+        assertThat(registry.ownership()).isEqualTo(new Ownership(List.of("a", "b", "c", "d", "e"), Map.of(1, "e")));
+        assertThat(registry.revokedClients()).containsExactly(0);
+
+        Proposal withheld = propose(cluster, new Action.RestoreIdentity("e.2"));
+        enact(new Action.Expel("e"));
+        admit("e", "third");
+        assertThat(submit(withheld, "abc")).isEqualTo(Verdict.STALE);
+        assertThat(registry.ownership().organizations()).endsWith("e.3");
+        assertThat(restore("e.2")).isEqualTo(Verdict.DONE);
+        assertThat(registry.ownership().organizations()).endsWith("d", "e.2");
+    }
+
+    /** Founds a successor in which e has the approval key of this name, and returns the identity that the review shows. */
+    private String foundSuccessor(String approverOfE) {
+        String fresh = " of " + ++seq;
+        List<Descriptor> founders = Stream.of("a", "b", "c", "d", "e")
+                .map(name -> new Descriptor(
+                        name,
+                        key(name.equals("e") ? approverOfE : name),
+                        key(name + " operator" + fresh),
+                        List.of(new Descriptor.Replica(name + ".example", 7000, key(name + " replica" + fresh)))))
+                .toList();
+        ClusterConfig next = Genesis.build(founders, 3, ProtocolParameters.DEFAULT);
+        Inheritance inheritance = new Inheritance(
+                first,
+                state.entrySet().stream()
+                        .map(entry -> new StateView.Entry(entry.getKey(), entry.getValue()))
+                        .toList(),
+                EraConfig.of(next));
+        state.clear();
+        inheritance.entries().forEach((key, value) -> value.ifPresent(present -> state.put(key, present)));
+        first = next;
+        cluster = next;
+        registry = load();
+        assertThat(registry.ownership().organizations())
+                .endsWith(inheritance.identities().of("e"));
+        return inheritance.identities().of("e");
+    }
+
+    @Test
+    void restoredIdentityPassesToASuccessorOnlyWithItsMember() {
+        admit("e", "first");
+        assertThat(foundSuccessor("second")).isEqualTo("e.2");
+        assertThat(restore("e")).isEqualTo(Verdict.DONE);
+        assertThat(foundSuccessor("second")).isEqualTo("e");
+        assertThat(foundSuccessor("third")).isEqualTo("e.3");
+    }
+
+    @Test
+    void reservationsListEveryUsedKeyThatNoClientHas() {
+        assertThat(submit(addClient("x", "a", 0))).isEqualTo(Verdict.DONE);
+        ClientRecord before = new ClientRecord(key("x"), "x", "a", Rights.ALL);
+        assertThat(submit(new Action.UpdateClient(0, before, new ClientRecord(key("y"), "x", "a", Rights.ALL))))
+                .isEqualTo(Verdict.DONE);
+        enact(new Action.SetKeys("d", key("new"), key("new operator")));
+        registry.setFeatureLevel(featureLevel);
+
+        List<PublicKey> listed = new ArrayList<>();
+        AdminResult.Reservations page;
+        do {
+            Bytes after = listed.isEmpty()
+                    ? Bytes.EMPTY
+                    : listed.get(listed.size() - 1).encoded();
+            page = (AdminResult.Reservations) AdminResult.decode(registry.executeAdminOperation(
+                            ++seq, OPERATOR, new AdminOperation.ListReservations(after).encode(), now, 256)
+                    .result());
+            assertThat(page.keys()).hasSizeBetween(1, 4);
+            listed.addAll(page.keys());
+        } while (page.hasMore());
+
+        List<PublicKey> expected = new ArrayList<>(EraConfig.of(first).keys());
+        expected.addAll(List.of(key("x"), key("new"), key("new operator")));
+        assertThat(listed).containsExactlyInAnyOrderElementsOf(expected);
+    }
+
     @Test
     void organizationIsListedOnlyOnceItsAdmissionIsAdopted() {
         assertThat(submit(admission(), "abc")).isEqualTo(Verdict.DONE);
@@ -387,8 +495,11 @@ class ProposalExecutorTest {
     /** An equal snapshot must replace the cached one, or every later batch and read would compare all of their clients. */
     @Test
     void ownershipIsDerivedOnceAfterAGrantIsRenewed() {
-        OwnershipCache cache =
-                new OwnershipCache(registry.registrations(), registry.reconfiguration(), new ConfigurationHistory());
+        OwnershipCache cache = new OwnershipCache(
+                registry.registrations(),
+                registry.reconfiguration(),
+                new ConfigurationHistory(),
+                new MemberIdentities(registry.reconfiguration()));
         cache.get(new Grants().snapshot());
         Grants renewed = new Grants();
         Ownership derived = cache.get(renewed.snapshot());
