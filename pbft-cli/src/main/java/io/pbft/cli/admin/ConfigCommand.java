@@ -82,12 +82,7 @@ public final class ConfigCommand implements Callable<Integer> {
         }
         PrintWriter out = spec.commandLine().getOut();
         try (AdminSession session = options.connect()) {
-            RegistrySnapshot snapshot =
-                    configNumber == 0 ? withoutOperators(session) : session.readRegistry(configNumber);
-            if (configNumber > 0 && snapshot.registrations().isEmpty()) {
-                throw CliException.failed("configuration " + configNumber + " does not exist. The latest is "
-                        + session.readRegistry().configurationNumber());
-            }
+            RegistrySnapshot snapshot = readSnapshot(session);
             AdminResult.EraStatus eraStatus = session.eraStatus();
             Origin origin = configNumber == 0 ? Origin.NOT_QUERIED : readOrigin(session);
             boolean showsCharter = configNumber == 0
@@ -120,17 +115,14 @@ public final class ConfigCommand implements Callable<Integer> {
             List<GrantStatus> grants = showsCharter ? new GrantQueries(session).list() : List.of();
             Optional<Reservations> reserved =
                     showsCharter ? new ReservationQueries(session).read(services) : Optional.empty();
-            ObjectNode saved = Json.object();
             if (showsCharter) {
                 grants.stream().map(GrantReport::toJson).forEach(document.putArray("grants")::add);
                 budgets.stream().map(SettingsReport::toJson).forEach(document.putArray("ledgerBudgets")::add);
                 document.set("charter", CharterReport.toJson(active));
-                reserved.ifPresent(current -> {
-                    document.set("identities", CharterReport.toJson(active.charter(), current.identities()));
-                    ReservationReview.save(current, active.charter(), saved);
-                });
-                saveForReviews(saved.setAll(document), pending);
+                reserved.ifPresent(current ->
+                        document.set("identities", CharterReport.toJson(active.charter(), current.identities())));
             }
+            JsonNode saved = showsCharter ? saveForReviews(document, active, reserved, pending) : document;
             if (options.json()) {
                 Json.print(out, document);
             } else {
@@ -161,11 +153,22 @@ public final class ConfigCommand implements Callable<Integer> {
                                 + (active.charter().exists() ? "" : " of administrators"));
     }
 
-    private void saveForReviews(ObjectNode document, Optional<PendingPlan> pending) {
-        String now = Instant.now().truncatedTo(ChronoUnit.SECONDS).toString();
-        new OrganizationDirectory(options.clusterDirectory())
-                .saveLastConfig(document.deepCopy().put("savedAt", now));
+    private JsonNode saveForReviews(
+            ObjectNode document, ClusterConfig active, Optional<Reservations> reserved, Optional<PendingPlan> pending) {
+        ObjectNode saved = document.deepCopy().put("savedAt", Instant.now().truncatedTo(ChronoUnit.SECONDS).toString());
+        reserved.ifPresent(current -> ReservationReview.save(current, active.charter(), saved));
+        new OrganizationDirectory(options.clusterDirectory()).saveLastConfig(saved);
         pending.flatMap(PendingPlan::proposal).ifPresent(new AwaitedProposal(options.clusterDirectory())::observe);
+        return saved;
+    }
+
+    private RegistrySnapshot readSnapshot(AdminSession session) {
+        RegistrySnapshot snapshot = configNumber == 0 ? withoutOperators(session) : session.readRegistry(configNumber);
+        if (configNumber > 0 && snapshot.registrations().isEmpty()) {
+            throw CliException.failed("configuration " + configNumber + " does not exist. The latest is "
+                    + session.readRegistry().configurationNumber());
+        }
+        return snapshot;
     }
 
     /** Under a charter, the registry's administrators are the operators, which the charter shows with their organizations. */

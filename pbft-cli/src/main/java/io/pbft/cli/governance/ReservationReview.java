@@ -66,7 +66,7 @@ public record ReservationReview(ClusterConfig cluster, JsonNode lastConfig) {
         if (identity.isPresent() && !identity.get().equals(name)) {
             text.warn(
                     "Services will see " + name + " as " + identity.get() + ", because an earlier member had this name."
-                            + " It gets that member's assets only through a later proposal of 'pbft org restore-identity'.");
+                            + " Only a later 'pbft org restore-identity' hands over that member's assets.");
         }
     }
 

@@ -2,8 +2,8 @@ package io.pbft.cli.governance;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.pbft.cli.cluster.ClusterDirectory;
 import io.pbft.cli.PbftProcess;
+import io.pbft.cli.cluster.ClusterDirectory;
 import io.pbft.cli.support.Json;
 import io.pbft.crypto.PublicKey;
 import io.pbft.protocol.ClusterConfig;

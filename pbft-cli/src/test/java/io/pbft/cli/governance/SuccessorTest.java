@@ -115,6 +115,10 @@ class SuccessorTest {
         orgs.run("shop1", "put birch/greeting continued --receipt", receipt);
         orgs.fail("shop1", "put acme/greeting forbidden");
         assertThat(orgs.run("acme1", "config")).contains("owned by birch", "1048576");
+        assertThat(orgs.fail("acme1", "org admit", old.resolve("delta/descriptor"), "--propose", orgs.newMail()))
+                .contains("is or was already in use");
+        Path returning = orgs.mail(orgs.run("delta1", "org create --name delta"));
+        assertThat(orgs.run("acme1", "org admit", returning, "--propose", orgs.newMail())).contains("see delta as delta.2");
         assertThat(ClusterConfig.read(genesis, new Ed25519()).parameters().sessionWindow())
                 .isEqualTo(2_048);
         assertThat(orgs.fail(
