@@ -155,7 +155,8 @@ public final class ConfigCommand implements Callable<Integer> {
 
     private JsonNode saveForReviews(
             ObjectNode document, ClusterConfig active, Optional<Reservations> reserved, Optional<PendingPlan> pending) {
-        ObjectNode saved = document.deepCopy().put("savedAt", Instant.now().truncatedTo(ChronoUnit.SECONDS).toString());
+        ObjectNode saved = document.deepCopy()
+                .put("savedAt", Instant.now().truncatedTo(ChronoUnit.SECONDS).toString());
         reserved.ifPresent(current -> ReservationReview.save(current, active.charter(), saved));
         new OrganizationDirectory(options.clusterDirectory()).saveLastConfig(saved);
         pending.flatMap(PendingPlan::proposal).ifPresent(new AwaitedProposal(options.clusterDirectory())::observe);

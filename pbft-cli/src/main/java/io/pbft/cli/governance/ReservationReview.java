@@ -49,7 +49,7 @@ public record ReservationReview(ClusterConfig cluster, JsonNode lastConfig) {
                         .equals(cluster.charter().id().toHex()));
     }
 
-    /** Returns why replicas would reject the proposal for one of its keys, as far as this directory knows. */
+    /** Returns why replicas would reject the proposal for one of its keys, according to the saved files. */
     Optional<String> reusedKeyProblem(Proposal proposal) {
         List<PublicKey> used = new ArrayList<>(saved().map(Reservations::keys).orElse(List.of()));
         List<String> registered = lastConfig.path("registered").findValuesAsText("publicKey");

@@ -118,7 +118,8 @@ class SuccessorTest {
         assertThat(orgs.fail("acme1", "org admit", old.resolve("delta/descriptor"), "--propose", orgs.newMail()))
                 .contains("is or was already in use");
         Path returning = orgs.mail(orgs.run("delta1", "org create --name delta"));
-        assertThat(orgs.run("acme1", "org admit", returning, "--propose", orgs.newMail())).contains("see delta as delta.2");
+        assertThat(orgs.run("acme1", "org admit", returning, "--propose", orgs.newMail()))
+                .contains("see delta as delta.2");
         assertThat(ClusterConfig.read(genesis, new Ed25519()).parameters().sessionWindow())
                 .isEqualTo(2_048);
         assertThat(orgs.fail(

@@ -47,7 +47,7 @@ public record EraConfig(
                 .toList();
     }
 
-    /** Returns the keys of a later era that do not have the same role in this one. */
+    /** Returns the keys of a later era that do not have the same role in this era. */
     public List<PublicKey> newKeysIn(EraConfig next) {
         Map<String, PublicKey> assigned = next.keysByRole();
         keysByRole().forEach(assigned::remove);
