@@ -12,6 +12,7 @@ module io.pbft.checkpoint {
     requires org.objectweb.asm.commons;
     requires org.objectweb.asm.util;
     requires org.slf4j;
+    requires static org.jetbrains.annotations;
     requires static transitive org.jspecify;
 
     exports io.pbft.checkpoint;

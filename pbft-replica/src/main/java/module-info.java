@@ -56,6 +56,10 @@ module io.pbft.replica {
             io.pbft.cli;
     exports io.pbft.replica.server.status to
             io.pbft.cli;
+    exports io.pbft.replica.timer to
+            io.pbft.cli,
+            io.pbft.simulator,
+            io.pbft.testing;
     exports io.pbft.replica.transfer to
             io.pbft.cli,
             io.pbft.simulator;

@@ -34,4 +34,9 @@ public interface State extends StateView {
     default SizeLimit sizeLimit() {
         return SizeLimit.NONE;
     }
+
+    /** Returns the service's timers, which need feature level 4. A layer that wraps the state should pass this call on. */
+    default ServiceTimers timers() {
+        return ServiceTimers.UNAVAILABLE;
+    }
 }

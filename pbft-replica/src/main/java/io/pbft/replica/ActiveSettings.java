@@ -18,11 +18,14 @@ import io.pbft.protocol.membership.ServiceChange;
 import io.pbft.protocol.membership.SettingsChange;
 import io.pbft.protocol.service.JarVersion;
 import io.pbft.protocol.service.WorkLimits;
+import io.pbft.replica.core.execution.Execution;
+import io.pbft.replica.core.replicated.ClientTable;
 import io.pbft.replica.core.replicated.StoredSettings;
 import io.pbft.replica.core.replicated.SystemEntry;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.OptionalLong;
 import java.util.Set;
 import java.util.TreeMap;
 import org.jspecify.annotations.Nullable;
@@ -54,6 +57,9 @@ final class ActiveSettings {
     /** Whether checkpoints contain the settings, which they do from their first change, quota or activation. */
     private boolean isStored;
 
+    /** The value of {@link SystemEntry#NEXT_TIMER}. */
+    private OptionalLong nextTimerMillis;
+
     ActiveSettings(StateStore store, Digest clusterId) {
         this(store, clusterId, List.of());
     }
@@ -78,6 +84,9 @@ final class ActiveSettings {
         if (isStored) {
             quotas.load(store.systemEntries());
         }
+        this.nextTimerMillis = store.systemEntry(SystemEntry.NEXT_TIMER.key()).stream()
+                .mapToLong(value -> value.getLong(0))
+                .findFirst();
     }
 
     /** A restored cluster or a successor inherits the entry, but also has the features of the release that created it. */
@@ -94,6 +103,21 @@ final class ActiveSettings {
                 .orElse(initialSettings);
         isStored = system.stream().anyMatch(entry -> entry.key().equals(StoredSettings.KEY));
         quotas.load(system);
+        nextTimerMillis = Execution.nextTimerMillis(system);
+    }
+
+    /** Returns the earliest deadline of a timer that can fire, or empty until the timers have been activated. */
+    OptionalLong nextTimerMillis() {
+        return nextTimerMillis;
+    }
+
+    void setNextTimerMillis(long millis) {
+        nextTimerMillis = OptionalLong.of(millis);
+    }
+
+    /** Returns whether the timers of a service wait, because its code cannot run. */
+    boolean isPaused(String service) {
+        return JarVersion.find(jars(), service).filter(JarVersion::isRetired).isPresent();
     }
 
     /** Returns the pinned jar of each service that has or had one. */
@@ -143,6 +167,8 @@ final class ActiveSettings {
         Map<Bytes, Optional<Bytes>> all = new TreeMap<>(systemChanges);
         all.put(StoredSettings.KEY, Optional.of(storedSettings.encode()));
         quotas.drainChanges(all);
+        nextTimerMillis.ifPresent(
+                millis -> all.put(SystemEntry.NEXT_TIMER.key(), Optional.of(ClientTable.encodeLongs(millis))));
         return all;
     }
 

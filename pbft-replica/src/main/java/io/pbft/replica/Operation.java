@@ -6,6 +6,7 @@ import io.pbft.protocol.BuiltInService;
 import io.pbft.protocol.Limits;
 import io.pbft.protocol.Rights;
 import io.pbft.protocol.governance.Ownership;
+import io.pbft.protocol.ledger.FiredTimer;
 import java.nio.ByteBuffer;
 import java.util.Arrays;
 import java.util.List;
@@ -136,6 +137,15 @@ public record Operation(
     }
 
     /**
+     * Returns whether this is the call of one of the service's own {@linkplain io.pbft.checkpoint.State#timers timers}, which no
+     * client can imitate. A pinned jar needs the same feature level as for {@link #newRandom}.
+     */
+    public boolean isTimer() {
+        requireRandomActive();
+        return client == FiredTimer.CLIENT;
+    }
+
+    /**
      * Returns the organization that owns the client. It is empty if the cluster has no charter, or if the client predates
      * the charter and has no owner. Record this name as the owner of an asset, because it outlasts the client.
      */
@@ -184,8 +194,8 @@ public record Operation(
     /** Throws the same error as release 0.5.0, so that a jar's exception handlers behave identically on both releases. */
     private void requireRandomActive() {
         if (position.equals(RANDOM_INACTIVE)) {
-            throw new NoSuchMethodError("This jar uses random values, which need feature level 4. Upgrade all replicas,"
-                    + " and run: pbft upgrade activate --service pbft-features=4");
+            throw new NoSuchMethodError("This jar uses random values or timers, which need feature level 4."
+                    + " Upgrade all replicas, and run: pbft upgrade activate --service pbft-features=4");
         }
     }
 

@@ -14,6 +14,7 @@ public record OperationFailure(Kind kind, long seq, int client, Exception cause)
     public enum Kind {
         OPERATION,
         QUERY,
-        ACTIVATION
+        ACTIVATION,
+        TIMER
     }
 }

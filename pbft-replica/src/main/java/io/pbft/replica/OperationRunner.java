@@ -1,5 +1,7 @@
 package io.pbft.replica;
 
+import io.pbft.checkpoint.SizeLimit;
+import io.pbft.checkpoint.State;
 import io.pbft.checkpoint.StorageFailure;
 import io.pbft.checkpoint.store.StateStore;
 import io.pbft.crypto.Bytes;
@@ -10,6 +12,7 @@ import io.pbft.protocol.Limits;
 import io.pbft.protocol.Outcome;
 import io.pbft.protocol.governance.Action;
 import io.pbft.protocol.governance.GrantedClients;
+import io.pbft.protocol.ledger.FiredTimer;
 import io.pbft.protocol.membership.AdminOperation;
 import io.pbft.protocol.membership.AdminResult;
 import io.pbft.protocol.membership.Feature;
@@ -24,7 +27,11 @@ import io.pbft.replica.core.Input;
 import io.pbft.replica.core.ResultBudget;
 import io.pbft.replica.service.MissingJarError;
 import io.pbft.replica.service.PinnedServices;
+import io.pbft.replica.timer.DueTimers;
+import io.pbft.replica.timer.ScheduledTimer;
+import io.pbft.replica.timer.StateWithTimers;
 import io.pbft.replica.timer.TimerAdministration;
+import io.pbft.replica.timer.TimerSchedule;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
@@ -66,6 +73,12 @@ final class OperationRunner {
     private GrantedClients granted = GrantedClients.NONE;
 
     private @Nullable BiConsumer<Integer, List<StateWrite>> onWrites;
+
+    private long timeMillis;
+    private List<Input.TimerResult> firedTimers = List.of();
+
+    /** Whether the current batch may have changed the next deadline. */
+    private boolean timersChanged;
 
     OperationRunner(StateMachine stateMachine, StateStore store) {
         this(stateMachine, store, failure -> {});
@@ -133,12 +146,18 @@ final class OperationRunner {
         }
     }
 
-    /** Reports the writes of each successful call, with its position in the batch. */
+    /** Reports the writes of each successful call, with its position in the batch. The positions of timers count down from -1. */
     void trackWrites(BiConsumer<Integer, List<StateWrite>> listener) {
         onWrites = listener;
     }
 
-    /** Runs the operations of a batch in order. */
+    /** Fires the due timers of a batch, and runs its operations. */
+    Input.Executed execute(Effect.Execute batch) {
+        List<Input.Result> results = run(batch);
+        return new Input.Executed(batch.seq(), results, settings.featureLevel(), firedTimers, nextTimerMillis());
+    }
+
+    /** Like {@link #execute}, but returns only the results of the operations. */
     List<Input.Result> run(Effect.Execute batch) {
         ServiceCallTracker tracker = ServiceCallTracker.ofThisThread();
         try {
@@ -155,29 +174,96 @@ final class OperationRunner {
         List<Input.Result> results = new ArrayList<>(batch.calls().size());
         ResultBudget.Meter budgetMeter = batch.budget().newMeter();
         OperationView.EventBudget events = new OperationView.EventBudget();
+        timeMillis = batch.timeMillis();
+        firedTimers = batch.isNull() ? List.of() : fireDueTimers(batch, tracker, events);
         for (Effect.OperationCall call : batch.calls()) {
             tracker.begin(ServiceCallTracker.Kind.OPERATION, call.client(), seq, call.operation());
             position = results.size();
             if (call.client() >= Administrators.FIRST_ID) {
                 results.add(runAdminOperation(call, batch.budget(), budgetMeter, events));
+                // The operation may have raised the feature level, or have retired or revived a service.
+                activateTimers();
+                timersChanged = true;
                 continue;
             }
             useActiveJars();
-            Operation operation = new Operation(
-                            call.operation(),
-                            call.client(),
-                            batch.seq(),
-                            batch.timeMillis(),
-                            batch.seed(),
-                            call.permissions(),
-                            budgetMeter.availableBytes(call.client()),
-                            batch.revokedClients(),
-                            settings.disabledBehindLayers(),
-                            batch.ownership())
-                    .nested(position);
-            results.add(apply(operation, budgetMeter, events));
+            Operation operation = newOperation(batch, call, budgetMeter.availableBytes(call.client()));
+            results.add(apply(operation.nested(position), budgetMeter, events));
         }
+        updateNextTimer();
         return results;
+    }
+
+    private Operation newOperation(Effect.Execute batch, Effect.OperationCall call, int resultBytesMax) {
+        return new Operation(
+                call.operation(),
+                call.client(),
+                batch.seq(),
+                batch.timeMillis(),
+                batch.seed(),
+                call.permissions(),
+                resultBytesMax,
+                batch.revokedClients(),
+                settings.disabledBehindLayers(),
+                batch.ownership());
+    }
+
+    private List<Input.TimerResult> fireDueTimers(
+            Effect.Execute batch, ServiceCallTracker tracker, OperationView.EventBudget events) {
+        activateTimers();
+        if (nextTimerMillis() > timeMillis) {
+            return List.of();
+        }
+        timersChanged = true;
+        Operation context =
+                newOperation(batch, new Effect.OperationCall(FiredTimer.CLIENT, Bytes.EMPTY), Limits.RESULT_BYTES_MAX);
+        return DueTimers.fire(context, this::earliestTimer, stateMachine::apply, (index, timer, work) -> {
+            tracker.begin(ServiceCallTracker.Kind.TIMER, FiredTimer.CLIENT, seq, timer.route());
+            position = -1 - index;
+            useActiveJars();
+            OperationView view = openView(timer.payer(), events);
+            // The result is only hashed for the ledger, so it counts against no budget.
+            return closeView(view, runCatching(OperationFailure.Kind.TIMER, FiredTimer.CLIENT, () -> work.apply(view)));
+        });
+    }
+
+    /** Takes over the timers of the timer layers, once the cluster has the feature level. */
+    private void activateTimers() {
+        if (settings.nextTimerMillis().isEmpty() && settings.isActive(Feature.SERVICE_TIMERS)) {
+            GrowthMeter meter = settings.newGrowthMeter(SizeLimit.NO_CLIENT, granted);
+            OperationView view = new OperationView(store, true, new OperationView.EventBudget(), meter);
+            TimerAdministration.activate(view);
+            view.end(true);
+            if (meter != null) {
+                settings.applyGrowth(meter);
+            }
+            settings.setNextTimerMillis(Input.Executed.NO_TIMER);
+            timersChanged = true;
+            updateNextTimer();
+        }
+    }
+
+    private void updateNextTimer() {
+        if (timersChanged && settings.nextTimerMillis().isPresent()) {
+            settings.setNextTimerMillis(
+                    earliestTimer().map(ScheduledTimer::timeMillis).orElse(Input.Executed.NO_TIMER));
+        }
+        timersChanged = false;
+    }
+
+    private long nextTimerMillis() {
+        return settings.nextTimerMillis().orElse(Input.Executed.NO_TIMER);
+    }
+
+    private Optional<ScheduledTimer> earliestTimer() {
+        return new TimerSchedule(store.state()).earliest(settings::isPaused);
+    }
+
+    /** Returns the state that the state machine receives. */
+    private State withTimers(OperationView view, int client) {
+        return settings.nextTimerMillis().isEmpty()
+                ? view
+                : new StateWithTimers(view, timeMillis, client, () -> timersChanged = true);
     }
 
     private Input.Result runAdminOperation(
@@ -209,7 +295,7 @@ final class OperationRunner {
             useActiveJars();
         }
         OperationView view = openView(call.client(), events);
-        TimerAdministration timers = new TimerAdministration(stateMachine, view);
+        TimerAdministration timers = new TimerAdministration(stateMachine, withTimers(view, call.client()));
         Input.Result result = runCatching(OperationFailure.Kind.OPERATION, call.client(), () -> {
             if (adminOperation instanceof AdminOperation.CancelTimers cancel) {
                 TimerCancellation order = cancel.cancellation().cancellation();
@@ -275,12 +361,13 @@ final class OperationRunner {
             int client,
             ResultBudget.Meter budgetMeter,
             OperationView.EventBudget events,
-            ToIntFunction<OperationView> activation) {
+            ToIntFunction<State> activation) {
         OperationView view = openView(client, events);
+        State state = withTimers(view, client);
         Input.Result result = runCatching(
                 OperationFailure.Kind.ACTIVATION,
                 client,
-                () -> new AdminResult.ChangeResult(AdminResult.Verdict.DONE, activation.applyAsInt(view)).encode());
+                () -> new AdminResult.ChangeResult(AdminResult.Verdict.DONE, activation.applyAsInt(state)).encode());
         if (!budgetMeter.tryCharge(client, result.content().size())) {
             // Only an error message can be this long. Its beginning is more useful than RESULTS_FULL.
             result = new Input.Result(result.outcome(), truncateMessage(result.content()));
@@ -307,7 +394,7 @@ final class OperationRunner {
         OperationView view = openView(operation.client(), events);
         Input.Result result = runCatching(OperationFailure.Kind.OPERATION, operation.client(), () -> {
             requireAvailable(operation);
-            return view.sizeLimit().enforce(() -> stateMachine.apply(operation, view));
+            return view.sizeLimit().enforce(() -> stateMachine.apply(operation, withTimers(view, operation.client())));
         });
         if (!budgetMeter.tryCharge(operation.client(), result.content().size())) {
             result = RESULTS_FULL;
@@ -373,7 +460,7 @@ final class OperationRunner {
         OperationView view = new OperationView(store, false, new OperationView.EventBudget());
         Input.Result result = runCatching(OperationFailure.Kind.QUERY, query.client(), () -> {
             requireAvailable(operation);
-            return stateMachine.query(operation, view);
+            return stateMachine.query(operation, withTimers(view, query.client()));
         });
         view.end(result.outcome() == Outcome.EXECUTED);
         return result;

@@ -1,5 +1,6 @@
 package io.pbft.replica;
 
+import io.pbft.checkpoint.ServiceTimers;
 import io.pbft.checkpoint.SizeLimit;
 import io.pbft.checkpoint.State;
 import io.pbft.checkpoint.StateView;
@@ -206,6 +207,11 @@ public final class Releases implements StateMachine {
         @Override
         public SizeLimit sizeLimit() {
             return writable == null ? SizeLimit.NONE : writable.sizeLimit();
+        }
+
+        @Override
+        public ServiceTimers timers() {
+            return writable == null ? ServiceTimers.UNAVAILABLE : writable.timers();
         }
 
         private State requireWritable(Bytes key) {

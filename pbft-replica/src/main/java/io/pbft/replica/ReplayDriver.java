@@ -4,6 +4,7 @@ import io.pbft.checkpoint.store.StateStore;
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Digest;
 import io.pbft.protocol.ClusterConfig;
+import io.pbft.protocol.ledger.FiredTimer;
 import io.pbft.protocol.ledger.LedgerEntry;
 import io.pbft.protocol.membership.Registration;
 import io.pbft.protocol.message.Batch;
@@ -45,8 +46,9 @@ public final class ReplayDriver {
     private Consumer<OperationFailure> onFailure = failure -> {};
     private int checkpointsInFlight;
 
-    /** The facts about one outcome that the ledger does not record. */
-    public record Details(int client, Bytes result, Optional<Registration> caller, List<StateWrite> writes) {}
+    /** The facts about one outcome that the ledger does not record. Only a timer's details include its operation. */
+    public record Details(
+            int client, Bytes result, Optional<Registration> caller, List<StateWrite> writes, Optional<Bytes> timer) {}
 
     private boolean tracksDetails;
     private final Map<Integer, List<StateWrite>> writesByCall = new HashMap<>();
@@ -89,8 +91,11 @@ public final class ReplayDriver {
         execution.replayNextBatch(digest, batch, effects);
         for (Effect effect : effects.drain()) {
             if (effect instanceof Effect.Execute call) {
-                List<Input.Result> results = operationRunner.run(call);
-                execution.onExecuted(new Input.Executed(call.seq(), results, settings.featureLevel()), effects);
+                Input.Executed executed = operationRunner.execute(call);
+                if (tracksDetails) {
+                    executed.timers().forEach(this::collectDetails);
+                }
+                execution.onExecuted(executed, effects);
             }
         }
         return applyEffects();
@@ -107,6 +112,13 @@ public final class ReplayDriver {
         return List.copyOf(details);
     }
 
+    private void collectDetails(Input.TimerResult timer) {
+        // The writes of a failed timer only record its failure.
+        List<StateWrite> writes = writesByCall.getOrDefault(-1 - details.size(), List.of());
+        details.add(new Details(
+                FiredTimer.CLIENT, timer.result().content(), Optional.empty(), writes, Optional.of(timer.operation())));
+    }
+
     /** Replies follow the order of the calls, except that rejected operations and those of the registry have no call. */
     private void collectDetails(List<Effect.UnsignedReply> replies) {
         int call = execution.quotaCallCount();
@@ -119,7 +131,8 @@ public final class ReplayDriver {
                     reply.client(),
                     reply.result(),
                     Optional.ofNullable(callers.get(reply.client())),
-                    wasRun ? writesByCall.getOrDefault(call++, List.of()) : List.of()));
+                    wasRun ? writesByCall.getOrDefault(call++, List.of()) : List.of(),
+                    Optional.empty()));
         }
     }
 

@@ -426,7 +426,7 @@ public final class ReplicaDriver {
     private void executeBatch(Effect.Execute batch) {
         obsoleteVotes.onExecuted(batch.seq(), batch.orderedDigest());
         dependencies.listener().onStageEntered(batch.seq(), Stage.EXECUTE);
-        List<Input.Result> results = operationRunner.run(batch);
+        Input.Executed executed = operationRunner.execute(batch);
         if (batch.calls().stream().anyMatch(call -> call.client() >= Administrators.FIRST_ID)) {
             dependencies.listener().onVersionsMayHaveChanged();
         }
@@ -434,7 +434,7 @@ public final class ReplicaDriver {
         agreedTimeMillis = batch.timeMillis();
         batch.calls().forEach(call -> readThrottle.markActive(call.client()));
         dependencies.listener().onStageEntered(batch.seq(), Stage.REPLY);
-        handle(new Input.Executed(batch.seq(), results, settings.featureLevel()));
+        handle(executed);
     }
 
     private void journalPromise(Promise promise) {

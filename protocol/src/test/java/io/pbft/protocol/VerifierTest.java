@@ -334,7 +334,8 @@ class VerifierTest {
 
         @Test
         void onlyTheNullBatchHasNoTime() {
-            rejected(REPLICA, cluster.proposal(0, 1, new Batch(5, List.of())), Rejection.BAD_BATCH);
+            accepted(REPLICA, new BatchBody(new Batch(5, List.of())));
+            rejected(REPLICA, cluster.proposal(0, 1, new Batch(-5, List.of())), Rejection.BAD_BATCH);
             rejected(REPLICA, cluster.proposal(0, 1, new Batch(0, batch().requests())), Rejection.BAD_BATCH);
             rejected(REPLICA, cluster.proposal(0, 1, new Batch(-1, batch().requests())), Rejection.BAD_BATCH);
         }

@@ -1,18 +1,29 @@
 package io.pbft.testing;
 
+import io.pbft.checkpoint.ServiceTimers;
+import io.pbft.checkpoint.SizeLimit;
 import io.pbft.checkpoint.State;
 import io.pbft.checkpoint.store.MemoryStateStore;
 import io.pbft.crypto.Bytes;
+import io.pbft.protocol.Limits;
 import io.pbft.protocol.MachineErrors;
+import io.pbft.protocol.Outcome;
 import io.pbft.protocol.Rights;
 import io.pbft.protocol.governance.Ownership;
+import io.pbft.protocol.ledger.FiredTimer;
 import io.pbft.protocol.service.TypedOperation;
 import io.pbft.protocol.service.TypedOperations;
+import io.pbft.replica.FailureText;
 import io.pbft.replica.Operation;
 import io.pbft.replica.OperationView;
 import io.pbft.replica.StateMachine;
 import io.pbft.replica.VersionedService;
+import io.pbft.replica.core.Input;
 import io.pbft.replica.service.TypedService;
+import io.pbft.replica.timer.DueTimers;
+import io.pbft.replica.timer.ScheduledTimer;
+import io.pbft.replica.timer.StateWithTimers;
+import io.pbft.replica.timer.TimerSchedule;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
@@ -50,6 +61,11 @@ public final class InMemoryState implements State {
     private final Map<Integer, Rights> permissions = new TreeMap<>();
     private final Set<Integer> revoked = new TreeSet<>();
     private int appliedCount;
+
+    private int timerBatchCount;
+
+    /** The time of the last {@link #advanceTo}. */
+    private long clockMillis;
 
     /** Creates an empty state. */
     public InMemoryState() {}
@@ -89,7 +105,7 @@ public final class InMemoryState implements State {
                 operation.payloadView(),
                 operation.client(),
                 operation.seq(),
-                operation.timeMillis(),
+                Math.max(clockMillis, operation.timeMillis()),
                 operation.seed(),
                 permissions.getOrDefault(operation.client(), operation.rights()),
                 operation.resultBytesMax(),
@@ -99,10 +115,51 @@ public final class InMemoryState implements State {
                 operation.position());
     }
 
-    /** Executes an operation and returns its result. Each call has different {@linkplain Operation#newRandom random values}. */
+    /**
+     * Advances the time as in an idle cluster, so that each timer up to {@code timeMillis} fires at its deadline. Later operations
+     * have at least this time.
+     *
+     * @throws RuntimeException the exception of the first timer that failed, after all timers have fired
+     */
+    public void advanceTo(StateMachine machine, long timeMillis) {
+        List<RuntimeException> failures = new ArrayList<>();
+        for (var next = earliestTimer(); next.isPresent() && next.get().timeMillis() <= timeMillis; next = earliestTimer()) {
+            clockMillis = Math.max(clockMillis, next.get().timeMillis());
+            fireDueTimers(machine, inContext(Operation.of(Bytes.EMPTY).withClient(FiredTimer.CLIENT)), failures);
+        }
+        clockMillis = Math.max(clockMillis, timeMillis);
+        if (!failures.isEmpty()) {
+            throw failures.get(0);
+        }
+    }
+
+    private Optional<ScheduledTimer> earliestTimer() {
+        return new TimerSchedule(store.state()).earliest(service -> false);
+    }
+
+    private void fireDueTimers(StateMachine machine, Operation next, List<RuntimeException> failures) {
+        Operation context = next.withRights(Rights.ALL).withResultBytesMax(Limits.RESULT_BYTES_MAX).nested(-1 - ++timerBatchCount);
+        DueTimers.fire(context, this::earliestTimer, machine::apply, (index, timer, work) -> {
+            try {
+                return new Input.Result(Outcome.EXECUTED, runOnWholeState(true, work));
+            } catch (RuntimeException e) {
+                failures.add(e);
+                return new Input.Result(Outcome.FAILED, Bytes.utf8(FailureText.describe(e)));
+            }
+        });
+    }
+
+    /**
+     * Fires the timers that are due at the operation's time, executes the operation and returns its result. Each call has
+     * different {@linkplain Operation#newRandom random values}.
+     */
     public Bytes apply(StateMachine machine, Operation operation) {
         Operation ordered = inContext(operation).nested(appliedCount++);
-        return runAtomically(true, state -> OperationView.requireResultWithinLimit(machine.apply(ordered, state)));
+        fireDueTimers(machine, ordered, new ArrayList<>());
+        return runOnWholeState(true, state -> {
+            State own = new StateWithTimers(state, ordered.timeMillis(), ordered.client(), () -> {});
+            return OperationView.requireResultWithinLimit(machine.apply(ordered, own));
+        });
     }
 
     /** Executes a read-only query and returns its result. */
@@ -185,7 +242,18 @@ public final class InMemoryState implements State {
         });
     }
 
+    /** Returns the timers of a state machine that is not wrapped in {@code Services}. */
+    @Override
+    public ServiceTimers timers() {
+        return new TimerSchedule(store.state(), Bytes.EMPTY, clockMillis, SizeLimit.NO_CLIENT, () -> {}, false);
+    }
+
     private <T> T runAtomically(boolean writable, Function<State, T> call) {
+        return runOnWholeState(
+                writable, state -> call.apply(new StateWithTimers(state, clockMillis, SizeLimit.NO_CLIENT, () -> {})));
+    }
+
+    private <T> T runOnWholeState(boolean writable, Function<State, T> call) {
         OperationView view = new OperationView(store, writable, new OperationView.EventBudget());
         boolean succeeded = false;
         try {

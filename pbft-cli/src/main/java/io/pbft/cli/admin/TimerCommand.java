@@ -53,7 +53,7 @@ public final class TimerCommand extends CommandGroup {
             description = {
                 "List the timers that are waiting or have failed.",
                 "Each line has the client, the name, the phase, the due time and the named service, if any, separated"
-                        + " by tabs."
+                        + " by tabs. A service's own timers have the word 'service' in place of the client."
             },
             footer = {"Examples:", "  pbft timer list --dir D --owner 3"})
     static final class ListTimers implements Callable<Integer> {
@@ -83,6 +83,7 @@ public final class TimerCommand extends CommandGroup {
                 ArrayNode rows = document.putArray("timers");
                 timers.forEach(timer -> rows.addObject()
                         .put("client", timer.client())
+                        .put("setByService", timer.client() == TimerInfo.SERVICE_CLIENT)
                         .put("name", timer.name())
                         .put("phase", phase(timer))
                         .put("timeMillis", timer.timeMillis())
@@ -91,7 +92,8 @@ public final class TimerCommand extends CommandGroup {
                 return;
             }
             for (TimerInfo timer : timers) {
-                out.println(timer.client() + "\t" + TerminalText.escapeLine(timer.name()) + "\t" + phase(timer) + "\t"
+                String setter = timer.client() == TimerInfo.SERVICE_CLIENT ? "service" : Integer.toString(timer.client());
+                out.println(setter + "\t" + TerminalText.escapeLine(timer.name()) + "\t" + phase(timer) + "\t"
                         + Instant.ofEpochMilli(timer.timeMillis()) + "\t" + TerminalText.escapeLine(timer.service()));
             }
             out.flush();

@@ -98,7 +98,7 @@ public record JournalPlan(
         List<PreparedBatch> ordered = List.copyOf(bySeq.values());
         int count = 0;
         for (int i = 0; checkpoint + i < limit && bySeq.containsKey(checkpoint + i + 1); i++) {
-            count = ordered.get(i).batch().requests().isEmpty() ? count : i + 1;
+            count = ordered.get(i).batch().isNull() ? count : i + 1;
         }
         return new JournalPlan(
                 header, era, journals, ordered.subList(0, count), ordered.subList(count, ordered.size()));
@@ -159,7 +159,7 @@ public record JournalPlan(
 
     static List<RecoveredBatches.Summary> summaries(List<PreparedBatch> batches) {
         return batches.stream()
-                .filter(each -> !each.batch().requests().isEmpty())
+                .filter(each -> !each.batch().isNull())
                 .map(each -> new RecoveredBatches.Summary(
                         each.certificate().seq(),
                         each.certificate().digest(),

@@ -99,6 +99,9 @@ final class EventStream implements Follower<Emitted> {
                     .put("place", event.place().toString())
                     .put("timeMillis", event.timeMillis())
                     .put("client", event.client());
+            if (event.isFromTimer()) {
+                document.put("timer", true);
+            }
             Json.putTextOrHex(document, "key", event.key());
             Payloads.put(document, "body", event.body(), style);
             text.append("id: " + event.place() + "\ndata: " + Payloads.toLine(document) + "\n\n");

@@ -2,6 +2,7 @@ package io.pbft.cli.history;
 
 import io.pbft.cli.text.Literal;
 import io.pbft.protocol.Administrators;
+import io.pbft.protocol.ledger.FiredTimer;
 import io.pbft.protocol.membership.LearnerIds;
 import io.pbft.protocol.membership.RecoveryAgentIds;
 import io.pbft.replica.ledger.replay.ExecutedOperation;
@@ -17,6 +18,9 @@ public record Caller(int id, String name, String organization) {
     }
 
     public String describe() {
+        if (id == FiredTimer.CLIENT) {
+            return "timer";
+        }
         String role = LearnerIds.isLearner(id)
                 ? "joining replica " + LearnerIds.replicaId(id)
                 : RecoveryAgentIds.isAgent(id)

@@ -9,6 +9,7 @@ import io.pbft.etcd.store.EtcdMachine;
 import io.pbft.protocol.MalformedMessage;
 import io.pbft.protocol.kv.KvOperation;
 import io.pbft.protocol.kv.KvResult;
+import io.pbft.protocol.ledger.FiredTimer;
 import io.pbft.protocol.service.Bundle;
 import io.pbft.protocol.service.Service;
 import io.pbft.protocol.service.Timer;
@@ -35,12 +36,26 @@ public record DecodedOperation(
         List<KeyRange> keys,
         List<String> opaqueServices,
         boolean housekeeping) {
+    /** Stands for the unknown service of a timer in {@link #opaqueServices}. It is not a valid name. */
+    public static final String TIMERS = "(timers)";
+
     /** Bounds the recursion. Any deeper layer is shown as plain data. */
     private static final int LAYERS_MAX = 8;
 
     /** Decodes the operation of a client that is not an administrator. */
     static DecodedOperation of(Bytes operation) {
         return decode("", operation, LAYERS_MAX);
+    }
+
+    /** Decodes a {@link FiredTimer}, whose bytes are empty unless a replay has reproduced them. */
+    static DecodedOperation ofTimer(Bytes operation) {
+        if (operation.isEmpty()) {
+            return opaque(TIMERS, operation).withText(() -> "(a timer fired)");
+        }
+        FiredTimer timer = FiredTimer.decode(operation);
+        String service = timer.service().isEmpty() ? "" : " of service " + Literal.of(timer.service());
+        return opaque(timer.service(), operation)
+                .withText(() -> "fired " + Literal.of(timer.name()) + service + " " + Literal.of(timer.payload()));
     }
 
     String result(Bytes result) {

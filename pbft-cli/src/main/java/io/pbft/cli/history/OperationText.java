@@ -5,6 +5,7 @@ import io.pbft.crypto.Bytes;
 import io.pbft.protocol.Administrators;
 import io.pbft.protocol.MalformedMessage;
 import io.pbft.protocol.Outcome;
+import io.pbft.protocol.ledger.FiredTimer;
 import java.util.List;
 
 /**
@@ -29,7 +30,7 @@ public final class OperationText {
             return DecodedOperation.of(operation);
         }
         try {
-            return admin.decode(operation);
+            return client == FiredTimer.CLIENT ? DecodedOperation.ofTimer(operation) : admin.decode(operation);
         } catch (MalformedMessage e) {
             // An administrator's operation never reaches a service, even if it looks like one of theirs.
             return new DecodedOperation(() -> Literal.of(operation), Literal::of, List.of(), List.of(), false);

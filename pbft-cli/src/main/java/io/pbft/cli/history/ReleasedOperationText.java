@@ -7,6 +7,7 @@ import io.pbft.crypto.Bytes;
 import io.pbft.protocol.Administrators;
 import io.pbft.protocol.MalformedMessage;
 import io.pbft.protocol.Outcome;
+import io.pbft.protocol.ledger.FiredTimer;
 import io.pbft.protocol.membership.AdminOperation;
 import io.pbft.protocol.membership.Plan;
 import io.pbft.protocol.membership.Registration;
@@ -28,6 +29,9 @@ public final class ReleasedOperationText {
     public static String of(LedgerBody.Operation operation) {
         if (operation.bytes().isEmpty() && operation.leaf().outcome() == Outcome.OUT_OF_WINDOW) {
             return "(session probe, which is always rejected)";
+        }
+        if (operation.leaf().client() == FiredTimer.CLIENT) {
+            return "(timer)";
         }
         return administrative(operation)
                 .map(admin -> changeText(admin).orElseGet(admin::toString))
@@ -93,7 +97,7 @@ public final class ReleasedOperationText {
 
     static Optional<AdminOperation> administrative(LedgerBody.Operation operation) {
         try {
-            return operation.leaf().client() < Administrators.FIRST_ID
+            return operation.leaf().client() < Administrators.FIRST_ID || operation.leaf().client() == FiredTimer.CLIENT
                     ? Optional.empty()
                     : Optional.of(AdminOperation.decode(operation.bytes()));
         } catch (MalformedMessage e) {

@@ -13,6 +13,7 @@ import io.pbft.cli.text.Literal;
 import io.pbft.protocol.Administrators;
 import io.pbft.protocol.Outcome;
 import io.pbft.protocol.ReplyLeaf;
+import io.pbft.protocol.ledger.FiredTimer;
 import io.pbft.replica.ledger.LedgerBody;
 import io.pbft.replica.ledger.replay.ExecutedOperation;
 import java.io.PrintWriter;
@@ -119,6 +120,9 @@ final class OperationListing {
                 .put("seq", leaf.seq())
                 .put("timeMillis", leaf.timeMillis())
                 .put("client", leaf.client());
+        if (leaf.client() == FiredTimer.CLIENT) {
+            document.put("timer", true).put("deadlineMillis", leaf.epoch());
+        }
         operation.key().ifPresent(signer -> document.put("clientKey", signer.toString()));
         if (!line.caller().name().isEmpty()) {
             document.put("name", line.caller().name());
@@ -148,6 +152,13 @@ final class OperationListing {
         Json.print(out, document);
     }
 
+    private static String describeService(String service) {
+        if (service.equals(DecodedOperation.TIMERS)) {
+            return "timers";
+        }
+        return service.isEmpty() ? "unnamed service" : "service " + Literal.of(service);
+    }
+
     /** Returns a sentence for each kind of omission so far. */
     List<String> notes(boolean replayed) {
         List<String> notes = new ArrayList<>();
@@ -158,7 +169,7 @@ final class OperationListing {
         int withoutReplay = notes.size();
         opaque.forEach((service, count) -> notes.add((filter.restrictsKeys() ? "The list may be incomplete. " : "")
                 + "The results and the changed keys of " + Failures.pluralize(count, "operation") + " of the "
-                + (service.isEmpty() ? "unnamed service" : "service " + Literal.of(service)) + " are unknown."));
+                + describeService(service) + " are unknown."));
         if (lacksReasons) {
             notes.add("The reasons why operations failed are unknown.");
         }

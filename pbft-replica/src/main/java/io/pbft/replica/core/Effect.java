@@ -67,6 +67,11 @@ public sealed interface Effect {
         public Execute(long seq, long timeMillis, Digest seed, List<OperationCall> calls, ResultBudget budget) {
             this(seq, timeMillis, seed, calls, budget, Collections.emptySortedSet(), Ownership.NONE, seed);
         }
+
+        /** Returns whether the batch is executed as a null request, which fires no timers. */
+        public boolean isNull() {
+            return seed.equals(NewViewPlan.NULL_DIGEST);
+        }
     }
 
     /** An operation to run, with the permissions of its client. */

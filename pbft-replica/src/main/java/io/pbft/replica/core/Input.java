@@ -64,16 +64,25 @@ public sealed interface Input {
      *
      * @param results one result per operation, in order
      * @param featureLevel the cluster's {@link FeatureLevel} after these operations
+     * @param timers the timers that fired before the operations, in order
+     * @param nextTimerMillis the earliest deadline of a timer that can fire, or {@link #NO_TIMER}
      */
-    record Executed(long seq, List<Result> results, int featureLevel) implements Input {
+    record Executed(long seq, List<Result> results, int featureLevel, List<TimerResult> timers, long nextTimerMillis) implements Input {
+        public static final long NO_TIMER = Long.MAX_VALUE;
+
         public Executed {
             results = List.copyOf(results);
+            timers = List.copyOf(timers);
         }
 
+        /** Creates the input of a state without timers. */
         public Executed(long seq, List<Result> results) {
-            this(seq, results, FeatureLevel.BASE);
+            this(seq, results, FeatureLevel.BASE, List.of(), NO_TIMER);
         }
     }
+
+    /** The result of a timer. Its operation is an encoded {@link io.pbft.protocol.ledger.FiredTimer}. */
+    record TimerResult(long deadlineMillis, Bytes operation, Result result) {}
 
     /**
      * The result of one operation.

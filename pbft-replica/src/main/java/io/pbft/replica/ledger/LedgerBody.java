@@ -1,5 +1,6 @@
 package io.pbft.replica.ledger;
 
+import io.pbft.checkpoint.ServiceTimers;
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Digest;
 import io.pbft.crypto.MerkleTree;
@@ -9,6 +10,7 @@ import io.pbft.protocol.MalformedMessage;
 import io.pbft.protocol.Outcome;
 import io.pbft.protocol.ReplyLeaf;
 import io.pbft.protocol.codec.Codec;
+import io.pbft.protocol.ledger.FiredTimer;
 import io.pbft.protocol.ledger.LedgerEntry;
 import io.pbft.protocol.message.Batch;
 import io.pbft.protocol.message.client.Request;
@@ -29,10 +31,10 @@ import java.util.Optional;
 public record LedgerBody(Batch batch, List<ReplyLeaf> leaves) {
     private static final int LEAF_BYTES = Integer.BYTES + 2 * Long.BYTES + 2 * Digest.SIZE + 1;
 
-    static final int BYTES_MAX = Limits.BATCH_BYTES_MAX + Limits.BATCH_OPERATIONS_MAX * LEAF_BYTES;
+    static final int BYTES_MAX = Limits.BATCH_BYTES_MAX + (Limits.BATCH_OPERATIONS_MAX + ServiceTimers.FIRED_PER_BATCH_MAX) * LEAF_BYTES;
 
     /**
-     * An operation that has an outcome. Its bytes are a view of the batch.
+     * An operation that has an outcome. Its bytes are a view of the batch, and are empty for a {@link FiredTimer}.
      *
      * @param key the client's key, unless the batch lists no keys, or lists the same operation with two keys
      */
@@ -144,7 +146,9 @@ public record LedgerBody(Batch batch, List<ReplyLeaf> leaves) {
         }
         List<Operation> operations = new ArrayList<>(leaves.size());
         for (ReplyLeaf leaf : leaves) {
-            Ordered match = ordered.get(new OperationId(leaf.client(), leaf.epoch(), leaf.number(), leaf.operation()));
+            Ordered match = leaf.client() == FiredTimer.CLIENT
+                    ? new Ordered(Bytes.EMPTY, Optional.empty())
+                    : ordered.get(new OperationId(leaf.client(), leaf.epoch(), leaf.number(), leaf.operation()));
             if (match == null) {
                 throw record.invalidBody(
                         "client " + leaf.client() + " has an outcome for an operation that is not in the batch");

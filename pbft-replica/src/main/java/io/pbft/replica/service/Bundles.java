@@ -4,6 +4,7 @@ import io.pbft.checkpoint.State;
 import io.pbft.checkpoint.StateView;
 import io.pbft.crypto.Bytes;
 import io.pbft.protocol.Limits;
+import io.pbft.protocol.ledger.FiredTimer;
 import io.pbft.protocol.service.Bundle;
 import io.pbft.replica.Operation;
 import io.pbft.replica.ServiceCallTracker;
@@ -55,7 +56,7 @@ public final class Bundles implements StateMachine {
     }
 
     static Bytes runEach(Operation operation, Function<Operation, Bytes> run) {
-        if (!Bundle.is(operation.payloadView())) {
+        if (!Bundle.is(operation.payloadView()) || operation.client() == FiredTimer.CLIENT) {
             return run.apply(operation);
         }
         List<Bytes> parts = Bundle.operations(operation.payloadView());

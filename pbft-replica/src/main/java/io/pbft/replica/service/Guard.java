@@ -1,5 +1,6 @@
 package io.pbft.replica.service;
 
+import io.pbft.checkpoint.ServiceTimers;
 import io.pbft.checkpoint.SizeLimit;
 import io.pbft.checkpoint.State;
 import io.pbft.checkpoint.StateView;
@@ -97,6 +98,11 @@ public final class Guard implements StateMachine {
         @Override
         public SizeLimit sizeLimit() {
             return writable == null ? SizeLimit.NONE : writable.sizeLimit();
+        }
+
+        @Override
+        public ServiceTimers timers() {
+            return writable == null ? ServiceTimers.UNAVAILABLE : writable.timers();
         }
 
         private State requireWritable(Bytes key) {

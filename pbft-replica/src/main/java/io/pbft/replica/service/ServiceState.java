@@ -1,11 +1,13 @@
 package io.pbft.replica.service;
 
+import io.pbft.checkpoint.ServiceTimers;
 import io.pbft.checkpoint.SizeLimit;
 import io.pbft.checkpoint.State;
 import io.pbft.checkpoint.StateView;
 import io.pbft.crypto.Bytes;
 import io.pbft.protocol.service.Service;
 import io.pbft.replica.VersionedService;
+import io.pbft.replica.timer.TimerSchedule;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
@@ -113,6 +115,14 @@ final class ServiceState implements State {
     @Override
     public SizeLimit sizeLimit() {
         return writable == null ? SizeLimit.NONE : writable.sizeLimit();
+    }
+
+    @Override
+    public ServiceTimers timers() {
+        boolean isUnnamed = prefix.isEmpty() && hiddenPrefix.equals(RESERVED_PREFIX);
+        return writable == null
+                ? ServiceTimers.UNAVAILABLE
+                : writable.timers().within(isUnnamed ? TimerSchedule.UNNAMED : prefix);
     }
 
     private State requireWritable(Bytes key) {

@@ -4,11 +4,13 @@ import io.pbft.checkpoint.State;
 import io.pbft.checkpoint.StateView;
 import io.pbft.crypto.Bytes;
 import io.pbft.protocol.BuiltInService;
+import io.pbft.protocol.ledger.FiredTimer;
 import io.pbft.protocol.service.Bundle;
 import io.pbft.protocol.service.Service;
 import io.pbft.replica.Operation;
 import io.pbft.replica.StateMachine;
 import io.pbft.replica.VersionedService;
+import io.pbft.replica.timer.TimerSchedule;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
@@ -109,6 +111,11 @@ public final class Services implements StateMachine {
 
     @Override
     public Bytes apply(Operation operation, State state) {
+        if (operation.client() == FiredTimer.CLIENT && operation.payloadView().startsWith(TimerSchedule.UNNAMED)) {
+            return unnamed.apply(
+                    stripPrefix(TimerSchedule.UNNAMED, operation),
+                    ServiceState.ofService(state, Bytes.EMPTY, unnamedIsVersioned));
+        }
         if (isBundleForJars(operation.payloadView())) {
             return Bundles.runEach(operation, part -> apply(part, state));
         }

@@ -5,6 +5,7 @@ import io.pbft.checkpoint.State;
 import io.pbft.checkpoint.StateView;
 import io.pbft.crypto.Bytes;
 import io.pbft.protocol.Limits;
+import io.pbft.protocol.ledger.FiredTimer;
 import io.pbft.protocol.service.Timer;
 import io.pbft.protocol.service.Timer.Standing;
 import io.pbft.replica.FailureText;
@@ -19,11 +20,13 @@ import java.util.Optional;
 /**
  * A layer that lets clients schedule operations with a {@link Timer}. Other operations pass through unchanged.
  *
- * <p>Timers use the agreed time, which advances only when operations are ordered. Before each operation, up to {@value
- * #FIRED_PER_OPERATION_MAX} due timers fire in order of their due time. On an idle cluster, timers therefore wait for the next
- * operation. A scheduled operation runs as the client that set the timer, with the permissions that the client had at
- * that time. If it fails, only that operation is rolled back, and the timer records the error. In a cluster with a
- * charter, the timers of a revoked client are discarded when they are due.
+ * <p>A scheduled operation runs as the client that set the timer, with the permissions that the client had at that time. If it
+ * fails, it is rolled back, and the timer records the error. In a cluster with a charter, the timers of a revoked client are
+ * discarded when they are due. A service needs no layer for its own deadlines; see {@link State#timers}.
+ *
+ * <p>From feature level 4 on, these timers fire like a service's own: in a separate transaction at the start of a batch, also in
+ * an idle cluster. Before that, or if a layer around this one does not forward {@link State#timers}, up to {@value
+ * #FIRED_PER_OPERATION_MAX} due timers fire as part of the next operation, and are rolled back if that operation fails.
  *
  * <p>Place this layer around {@link Services} or inside a named service. Its keys start with the bytes 0xFF 0xFF, which
  * the wrapped service cannot use.
@@ -49,10 +52,42 @@ public final class Timers implements StateMachine {
 
     @Override
     public Bytes apply(Operation operation, State state) {
+        if (operation.client() == FiredTimer.CLIENT) {
+            return operation.payloadView().startsWith(TimerTable.ALARM_ROUTE)
+                    ? onAlarm(operation, state)
+                    : inner.apply(operation, ServiceState.hidingPrefix(state, TimerTable.KEY_PREFIX));
+        }
+        if (new TimerTable(state).hasWaitingAlarm()) {
+            return dispatchOperation(operation, state);
+        }
         // Each timer is checked separately against the size limit and its owner's quota. Otherwise a timer that grows
         // the state would make every later operation fail, including the deletes that free space.
         state.sizeLimit().chargeTo(SizeLimit.NO_CLIENT, () -> fireDueTimers(operation, state));
         return dispatchOperation(operation, state);
+    }
+
+    /** Fires the earliest timer. If it fails, the replica rolls this call back, and repeats it with the error text. */
+    private Bytes onAlarm(Operation alarm, State state) {
+        TimerTable table = new TimerTable(state);
+        Bytes failed = TimerTable.ALARM_ROUTE.concat(TimerTable.ALARM_FAILED);
+        Bytes payload = alarm.payloadView();
+        Bytes result = Bytes.EMPTY;
+        for (TimerTable.DueTimer due : table.dueTimers(alarm.timeMillis(), 1)) {
+            int owner = due.client();
+            result = state.sizeLimit().chargeTo(owner, () -> {
+                TimerTable.Entry timer = table.removeDue(due).orElseThrow();
+                if (payload.startsWith(failed)) {
+                    table.recordFailure(due, payload.slice(failed.size(), payload.size()).toUtf8());
+                } else if (!alarm.revokedClients().contains(owner)) {
+                    Operation scheduled = alarm.withPayload(timer.content()).withClient(owner).withRights(timer.rights());
+                    return state.sizeLimit().enforce(() -> ServiceCallTracker.ofThisThread()
+                            .runNested(alarm, scheduled, true, () -> dispatchOperation(scheduled, state)));
+                }
+                return Bytes.EMPTY;
+            });
+        }
+        TimerTable.updateAlarm(state, Bytes.EMPTY);
+        return result;
     }
 
     /** Returns the bytes that timers have emitted in this batch. */
@@ -128,6 +163,9 @@ public final class Timers implements StateMachine {
                 throw new IllegalStateException("client " + operation.client() + " may only read");
             }
             status = new TimerTable(state).set(set, operation);
+        }
+        if (!(requested instanceof Timer.Ask)) {
+            TimerTable.updateAlarm(state, Bytes.EMPTY);
         }
         return Timer.SERVICE.results().encode(status);
     }

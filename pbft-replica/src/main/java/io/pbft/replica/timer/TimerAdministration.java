@@ -4,6 +4,7 @@ import io.pbft.checkpoint.State;
 import io.pbft.checkpoint.StateView;
 import io.pbft.crypto.Bytes;
 import io.pbft.protocol.MachineErrors;
+import io.pbft.protocol.MalformedMessage;
 import io.pbft.protocol.membership.AdminResult;
 import io.pbft.protocol.membership.TimerCancellation;
 import io.pbft.protocol.membership.TimerInfo;
@@ -58,16 +59,37 @@ public final class TimerAdministration {
     public AdminResult.TimerPage list(Bytes from, long pageBytes) {
         List<TimerInfo> page = new ArrayList<>();
         WireWriter encoded = new WireWriter();
+        Predicate<StoredTimer> addToPage = timer -> {
+            timer.info().put(encoded);
+            return (page.isEmpty() || encoded.size() + timer.key().size() <= pageBytes) && page.add(timer.info());
+        };
+        Optional<Bytes> next = Optional.empty();
         for (Table table : findTimerTables()) {
-            Optional<Bytes> next = visitTimers(table, TimerTable.BY_NAME_PREFIX, from, timer -> {
-                timer.info().put(encoded);
-                return (page.isEmpty() || encoded.size() + timer.key().size() <= pageBytes) && page.add(timer.info());
+            next = next.or(() -> visitTimers(table, TimerTable.BY_NAME_PREFIX, from, addToPage));
+        }
+        if (next.isEmpty() && state.timers() instanceof TimerSchedule schedule) {
+            next = visit(schedule.state(), TimerSchedule.BY_NAME_PREFIX, from, entry -> {
+                ScheduledTimer timer = ScheduledTimer.decode(entry.value());
+                TimerInfo info = new TimerInfo(
+                        timer.service(), TimerInfo.SERVICE_CLIENT, timer.name(), timer.failed(), timer.timeMillis());
+                return (TimerTable.isAlarm(timer) && !timer.failed()) || addToPage.test(new StoredTimer(entry.key(), info));
             });
-            if (next.isPresent()) {
-                return new AdminResult.TimerPage(page, next.get());
+        }
+        return new AdminResult.TimerPage(page, next.orElse(Bytes.EMPTY));
+    }
+
+    /** Prepares a state for the {@link TimerSchedule}, and gives each table an alarm. It runs no code of a service. */
+    public static void activate(State state) {
+        // A state machine without Services may have let its clients write any key, and thus forge a timer.
+        state.scan(TimerSchedule.KEY_PREFIX, Bytes.EMPTY, Integer.MAX_VALUE).forEach(entry -> state.delete(entry.key()));
+        State withTimers = new StateWithTimers(new TimerSchedule(state));
+        for (Table table : possibleTables(state)) {
+            try {
+                TimerTable.updateAlarm(withTimers, table.prefix());
+            } catch (MalformedMessage e) {
+                // The key belongs to a service without a timer layer, so there is nothing to take over.
             }
         }
-        return new AdminResult.TimerPage(page, Bytes.EMPTY);
     }
 
     /**
@@ -92,6 +114,9 @@ public final class TimerAdministration {
                 state.delete(table.prefix()
                         .concat(new TimerTable.DueTimer(info.timeMillis(), info.client(), info.name()).key()));
             }
+            if (!found.isEmpty()) {
+                TimerTable.updateAlarm(state, table.prefix());
+            }
             cancelled += found.size();
         }
         return cancelled;
@@ -103,14 +128,17 @@ public final class TimerAdministration {
      * @return the key of the first timer that was not accepted, if there is one
      */
     private Optional<Bytes> visitTimers(Table table, Bytes keys, Bytes from, Predicate<StoredTimer> visitor) {
-        Bytes prefix = table.prefix().concat(keys);
+        return visit(state, table.prefix().concat(keys), from, entry -> visitor.test(parse(table, entry)));
+    }
+
+    private Optional<Bytes> visit(StateView source, Bytes prefix, Bytes from, Predicate<StateView.Entry> visitor) {
         Bytes next = from;
         while (true) {
-            List<StateView.Entry> chunk = state.scan(prefix, next, SCAN_CHUNK_ENTRIES);
+            List<StateView.Entry> chunk = source.scan(prefix, next, SCAN_CHUNK_ENTRIES);
             for (StateView.Entry entry : chunk) {
                 if (timersRead == TIMERS_READ_MAX
                         || bytesRead >= READ_BYTES_MAX
-                        || !visitor.test(parse(table, entry))) {
+                        || !visitor.test(entry)) {
                     return Optional.of(entry.key());
                 }
                 timersRead++;
@@ -134,6 +162,10 @@ public final class TimerAdministration {
 
     /** Returns the tables that contain timers, in key order. */
     private List<Table> findTimerTables() {
+        return possibleTables(state).stream().filter(this::hasTimers).toList();
+    }
+
+    private static List<Table> possibleTables(StateView state) {
         List<Table> candidates = new ArrayList<>();
         Bytes from = NAMED_SERVICE_PREFIX.concat(Bytes.wrap(new byte[] {1}));
         for (int i = 0; i < SERVICES_MAX; i++) {
@@ -150,7 +182,7 @@ public final class TimerAdministration {
             from = Bytes.wrap(beyond);
         }
         candidates.add(new Table("", Bytes.EMPTY));
-        return candidates.stream().filter(this::hasTimers).toList();
+        return candidates;
     }
 
     /** Without a timer layer the same keys belong to the application, so the layer must identify itself. */

@@ -1,5 +1,6 @@
 package io.pbft.replica.timer;
 
+import io.pbft.checkpoint.ServiceTimers;
 import io.pbft.checkpoint.SizeLimit;
 import io.pbft.checkpoint.State;
 import io.pbft.checkpoint.StateView;
@@ -20,7 +21,8 @@ import java.util.List;
 import java.util.Optional;
 
 /**
- * Stores timers in the replicated state. Not thread-safe.
+ * Stores the timers that clients set through a timer layer. From feature level 4 on, each table has an <i>alarm</i>, which is a
+ * timer of the {@link TimerSchedule} with the table's earliest deadline. Each call of the alarm fires one timer. Not thread-safe.
  *
  * <pre>
  * OWN 'n' client name          -> the due time, and the operation or its error
@@ -36,6 +38,14 @@ public final class TimerTable {
     private static final Bytes BY_DUE_TIME_PREFIX = KEY_PREFIX.concat(Bytes.utf8("d"));
 
     private static final Bytes EMITTED_BYTES_KEY = KEY_PREFIX.concat(Bytes.utf8("e"));
+
+    /** The prefix of an alarm's payload when it reaches the layer. */
+    public static final Bytes ALARM_ROUTE = KEY_PREFIX.concat(Bytes.utf8("pbft.alarm"));
+
+    /** Precedes the error text in the call that follows a failed alarm. The alarm's own payload is UTF-8. */
+    public static final Bytes ALARM_FAILED = Bytes.wrap(new byte[] {Service.NAMED});
+
+    private static final String ALARM_NAME = "client timers";
 
     private final State state;
 
@@ -101,10 +111,41 @@ public final class TimerTable {
     }
 
     private static Standing status(Entry entry) {
-        return entry.failed()
-                ? new Standing(
-                        Timer.Phase.FAILED, entry.timeMillis(), entry.content().toUtf8())
-                : new Standing(Timer.Phase.WAITING, entry.timeMillis(), "");
+        return status(entry.failed(), entry.timeMillis(), entry.content());
+    }
+
+    static Standing status(boolean failed, long timeMillis, Bytes content) {
+        return failed
+                ? new Standing(Timer.Phase.FAILED, timeMillis, content.toUtf8())
+                : new Standing(Timer.Phase.WAITING, timeMillis, "");
+    }
+
+    static boolean isAlarm(ScheduledTimer timer) {
+        Bytes route = timer.route();
+        return route.slice(Math.max(0, route.size() - ALARM_ROUTE.size()), route.size())
+                .equals(ALARM_ROUTE);
+    }
+
+    public boolean hasWaitingAlarm() {
+        return state.timers().within(ALARM_ROUTE).status(ALARM_NAME).phase() == Timer.Phase.WAITING;
+    }
+
+    /** Sets or cancels the alarm of the table whose keys start with {@code prefix}, if the state supports timers. */
+    public static void updateAlarm(State state, Bytes prefix) {
+        ServiceTimers timers = state.timers().within(prefix).within(ALARM_ROUTE);
+        if (timers.equals(ServiceTimers.UNAVAILABLE)) {
+            return;
+        }
+        List<StateView.Entry> first = state.scan(prefix.concat(BY_DUE_TIME_PREFIX), Bytes.EMPTY, 1);
+        state.sizeLimit().chargeTo(SizeLimit.NO_CLIENT, () -> {
+            if (first.isEmpty()) {
+                return timers.cancel(ALARM_NAME);
+            }
+            Bytes key = first.get(0).key();
+            DueTimer due = DueTimer.of(key.slice(prefix.size(), key.size()));
+            timers.set(ALARM_NAME, due.timeMillis(), Bytes.utf8(due.name() + " of client " + due.client()));
+            return true;
+        });
     }
 
     static Bytes key(int client, String name) {

@@ -46,6 +46,9 @@ public enum Feature {
     /** A bundle reaches pinned jars without a layer around the services. Before, the unnamed service receives it. */
     JAR_BUNDLES(Release.V0_6),
 
+    /** Services set their own timers, and all timers fire at the start of a batch, also in an idle cluster. */
+    SERVICE_TIMERS(Release.V0_6),
+
     /** Pinned jars can draw random values from an operation. Before the activation, that fails as in release 0.5.0. */
     OPERATION_RANDOM(Release.V0_6),
 

@@ -93,6 +93,16 @@ public final class Batch {
         return requests;
     }
 
+    /** Returns whether this is the null request, which changes nothing. */
+    public boolean isNull() {
+        return timeMillis == 0 && requests.isEmpty();
+    }
+
+    /** Returns whether this is a timer batch, which has no requests and only advances the time, so that due timers fire. */
+    public boolean isTimerBatch() {
+        return timeMillis != 0 && requests.isEmpty();
+    }
+
     /** Returns the signing key of each request, or an empty list if {@code cluster.json} defines the clients. */
     public List<PublicKey> keys() {
         return keys;

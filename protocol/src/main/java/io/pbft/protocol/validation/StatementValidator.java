@@ -156,8 +156,7 @@ public final class StatementValidator {
     /** Runs the batch checks that need no hashing. The caller checks the digest, duplicates and signatures. */
     public void checkBatch(Batch batch) {
         List<Signed<Request>> requests = batch.requests();
-        boolean isNull = requests.isEmpty();
-        if (isNull != (batch.timeMillis() == 0) || batch.timeMillis() < 0) {
+        if (!batch.isNull() && batch.timeMillis() <= 0) {
             throw new ValidationFailure(
                     Rejection.BAD_BATCH, requests.size() + " requests with the time " + batch.timeMillis());
         }
@@ -166,7 +165,7 @@ public final class StatementValidator {
                     Rejection.BAD_BATCH, requests.size() + " requests with " + batch.operationCount() + " operations");
         }
         boolean named = !batch.keys().isEmpty();
-        if (!isNull && (named ? batchKeyPolicy == BatchKeyPolicy.NEVER : batchKeyPolicy == BatchKeyPolicy.ALWAYS)) {
+        if (!requests.isEmpty() && (named ? batchKeyPolicy == BatchKeyPolicy.NEVER : batchKeyPolicy == BatchKeyPolicy.ALWAYS)) {
             throw new ValidationFailure(
                     Rejection.BAD_BATCH,
                     requests.size() + " requests with " + batch.keys().size() + " keys");

@@ -126,9 +126,9 @@ public final class Replica implements Core {
         checkpoints = new Checkpoints(state, execution);
         SlowPrimaryDetector slowPrimaryDetector = new SlowPrimaryDetector(state, peers, checkpoints);
         complaints = new Complaints(state, peers, slowPrimaryDetector);
-        PrimaryMonitor watch = new PrimaryMonitor(state, peers, slowPrimaryDetector, complaints);
-        IdleCheckpointTrigger idleCheckpoints = new IdleCheckpointTrigger(state);
         clockEstimator = new ClockEstimator(state);
+        PrimaryMonitor watch = new PrimaryMonitor(state, peers, slowPrimaryDetector, complaints, clockEstimator);
+        IdleCheckpointTrigger idleCheckpoints = new IdleCheckpointTrigger(state);
         loneViewChanges = new LoneViewChanges(state, peers, slowPrimaryDetector);
         redundantRequests = new RedundantRequestMeter(state);
         forwarder = new RequestForwarder(state, slowPrimaryDetector);

@@ -83,10 +83,12 @@ final class BatchFilter {
 
     /** Returns the batch without the omitted requests, or empty if it is recorded as it was ordered. */
     Optional<Batch> reducedBatch() {
+        // A batch without requests is recorded only if it fires a timer, so that a primary cannot fill the ledger.
+        boolean firesTimer = state.isTimerDue(timeMillis);
         if (!isActive || requests.size() == ordered.requests().size()) {
-            return Optional.empty();
+            return ordered.isTimerBatch() && !firesTimer ? Optional.of(Batch.NULL) : Optional.empty();
         }
-        return Optional.of(requests.isEmpty() ? Batch.NULL : new Batch(ordered.timeMillis(), requests, keys));
+        return Optional.of(requests.isEmpty() && !firesTimer ? Batch.NULL : new Batch(ordered.timeMillis(), requests, keys));
     }
 
     /** Returns the replies to the omitted requests. A deferred request has none, because it may still be executed. */

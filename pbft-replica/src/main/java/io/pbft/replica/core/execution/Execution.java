@@ -5,7 +5,9 @@ import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Digest;
 import io.pbft.crypto.PublicKey;
 import io.pbft.protocol.Administrators;
+import io.pbft.protocol.Emitted;
 import io.pbft.protocol.Outcome;
+import io.pbft.protocol.ledger.FiredTimer;
 import io.pbft.protocol.membership.AdminResult;
 import io.pbft.protocol.message.Batch;
 import io.pbft.protocol.message.CommitCertificate;
@@ -31,7 +33,9 @@ import java.util.Collections;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.OptionalLong;
 import java.util.TreeSet;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -139,7 +143,7 @@ public final class Execution {
             return;
         }
         // Null requests write nothing and hurry to a checkpoint, so they are not delayed.
-        if (!batch.requests().isEmpty() && !throttle.tryAdmitBatch()) {
+        if (!batch.isNull() && !throttle.tryAdmitBatch()) {
             return;
         }
         startBatch(slot.seq, committed.digest(), batch, out);
@@ -178,7 +182,7 @@ public final class Execution {
         }
         Optional<Batch> reduced = filter.reducedBatch();
         Batch recorded = reduced.orElse(batch);
-        Digest recordedDigest = reduced.map(Batch::digest).orElse(digest);
+        Digest recordedDigest = recorded.isNull() ? Batch.NULL.digest() : reduced.map(Batch::digest).orElse(digest);
         state.advanceAgreedTime(recorded.timeMillis());
         runningBatch = new RunningBatch(seq, batch, recorded, recordedDigest, filter, requests, planned);
         out.add(new Effect.Execute(
@@ -236,7 +240,7 @@ public final class Execution {
      * Byzantine primary must not gain time by interleaving a client request.
      */
     private boolean isNullRequestProgress(long seq, Batch batch) {
-        if (!batch.requests().isEmpty() || !(state.log.logSize().mayBeFullOnPrimary() || state.needsNullRequests())) {
+        if (!batch.isNull() || !(state.log.logSize().mayBeFullOnPrimary() || state.needsNullRequests())) {
             return false;
         }
         long interval = state.config.checkpointFrom(seq);
@@ -256,6 +260,7 @@ public final class Execution {
         InvariantViolation.check(
                 done.seq() == executed.seq(), "an execution result is not for the batch that was executing");
         runningBatch = null;
+        List<Effect.UnsignedReply> timerOutcomes = recordTimers(executed);
         List<Effect.UnsignedReply> unsignedReplies =
                 new ArrayList<>(done.operations().size());
         // The first results belong to quota changes, which no client is waiting for.
@@ -305,11 +310,13 @@ public final class Execution {
             }
             progress |= state.queue.onExecuted(request, state.currentTick());
         }
+        // Timers are no progress while a request waits, or a primary could hide behind a periodic timer.
+        progress |= !timerOutcomes.isEmpty() && state.queue.isEmpty();
         state.markExecuted(done.seq());
         if (progress || isNullRequestProgress(done.seq(), done.batch())) {
             state.progress.recordProgress();
         }
-        publishOutcomes(done, unsignedReplies, out);
+        publishOutcomes(done, timerOutcomes, unsignedReplies, out);
         if (state.config.isCheckpoint(done.seq())) {
             Map<Bytes, Optional<Bytes>> changes = state.clientTable.evictIdleAndDrainChanges(state.agreedTimeMillis());
             state.eventLog.trim();
@@ -321,17 +328,41 @@ public final class Execution {
         }
     }
 
+    /** Adds the events of the timers that have fired to the event log, and returns their outcomes for the ledger. */
+    private List<Effect.UnsignedReply> recordTimers(Input.Executed executed) {
+        state.setNextTimerMillis(executed.nextTimerMillis());
+        List<Effect.UnsignedReply> outcomes = new ArrayList<>();
+        for (Input.TimerResult timer : executed.timers()) {
+            Input.Result result = timer.result();
+            state.eventLog.add(executed.seq(), state.agreedTimeMillis(), Emitted.TIMER, result.events());
+            outcomes.add(new Effect.UnsignedReply(
+                    FiredTimer.CLIENT,
+                    timer.deadlineMillis(),
+                    outcomes.size(),
+                    executed.seq(),
+                    state.agreedTimeMillis(),
+                    Digest.of(timer.operation()),
+                    result.outcome(),
+                    result.content(),
+                    false));
+        }
+        return outcomes;
+    }
+
     /** Takes a checkpoint between the regular ones. It evicts nothing, so it has no effect on later states. */
     public void takeExtraSnapshot(Effects out) {
         takeSnapshot(state.lastExecuted(), state.clientTable.drainChanges(), out);
     }
 
     /** Adds the outcomes of a batch to the ledger, if there is one, and sends them to the clients. */
-    private void publishOutcomes(RunningBatch done, List<Effect.UnsignedReply> outcomes, Effects out) {
+    private void publishOutcomes(
+            RunningBatch done, List<Effect.UnsignedReply> timers, List<Effect.UnsignedReply> outcomes, Effects out) {
         Optional<ReplyTree> tree = Optional.empty();
-        if (state.parameters.hasLedger() && !done.recorded().requests().isEmpty()) {
-            tree = Optional.of(ReplyTree.of(outcomes));
-            ledger.append(done.seq(), done.recordedDigest(), done.recorded(), tree.get(), out);
+        if (state.parameters.hasLedger() && !done.recorded().isNull()) {
+            ReplyTree all = ReplyTree.of(
+                    Stream.concat(timers.stream(), outcomes.stream()).toList());
+            ledger.append(done.seq(), done.recordedDigest(), done.recorded(), all, out);
+            tree = timers.isEmpty() ? Optional.of(all) : Optional.empty();
         }
         if (!outcomes.isEmpty()) {
             out.add(new Effect.SendReplies(state.view(), outcomes, tree));
@@ -396,11 +427,20 @@ public final class Execution {
         return 0;
     }
 
+    /** Returns the next deadline in the system entries of a state, or empty if its timers have not been activated. */
+    public static OptionalLong nextTimerMillis(List<StateView.Entry> system) {
+        return system.stream()
+                .filter(entry -> SystemEntry.NEXT_TIMER.matches(entry.key()))
+                .mapToLong(entry -> entry.value().getLong(0))
+                .findFirst();
+    }
+
     /** Resets execution to the checkpoint at {@code seq}, regardless of what was executed before. */
     public void resetToCheckpoint(long seq, Digest root, List<StateView.Entry> system) {
         InvariantViolation.check(runningBatch == null, "the state was replaced while a batch was executing");
         throttle.clear();
         state.resumeFromCheckpoint(seq, agreedTimeMillis(system));
+        state.setNextTimerMillis(nextTimerMillis(system).orElse(Input.Executed.NO_TIMER));
         state.clientTable.load(system);
         state.eventLog.load(system);
         ledger.load(seq, system);

@@ -1,6 +1,7 @@
 package io.pbft.replica.core.monitor;
 
 import io.pbft.replica.core.ReplicaReport;
+import io.pbft.replica.core.state.ClockEstimator;
 import io.pbft.replica.core.state.PeerProgress;
 import io.pbft.replica.core.state.ReplicaState;
 import io.pbft.replica.core.state.Slot;
@@ -50,6 +51,7 @@ public final class PrimaryMonitor {
     private final PeerProgress peers;
     private final SlowPrimaryDetector slowPrimary;
     private final Complaints complaints;
+    private final ClockEstimator clocks;
 
     /** The last tick at which this replica was not waiting for the primary. */
     private long idleSinceTick;
@@ -58,7 +60,12 @@ public final class PrimaryMonitor {
     private long idleTicks;
 
     public PrimaryMonitor(
-            ReplicaState state, PeerProgress peers, SlowPrimaryDetector slowPrimary, Complaints complaints) {
+            ReplicaState state,
+            PeerProgress peers,
+            SlowPrimaryDetector slowPrimary,
+            Complaints complaints,
+            ClockEstimator clocks) {
+        this.clocks = clocks;
         this.state = state;
         this.peers = peers;
         this.slowPrimary = slowPrimary;
@@ -199,6 +206,18 @@ public final class PrimaryMonitor {
                 return true;
             }
         }
-        return false;
+        return isTimerOverdue();
+    }
+
+    /**
+     * Returns whether a correct primary must have proposed a timer batch, although its clock may be behind by the allowed skew
+     * (rule: due timers). A lagging replica does not know whether the timer still exists.
+     */
+    private boolean isTimerOverdue() {
+        if (!state.hasTimer() || state.isAtEraBoundary() || state.isTransferringState() || peers.isAheadOfSelf()) {
+            return false;
+        }
+        boolean isPrimaryGone = state.connections.isClosedPastTimeout(state.primary());
+        return state.isTimerDue(clocks.proposalTimeMillis() - (isPrimaryGone ? 0 : state.parameters.clockSkewMillis()));
     }
 }

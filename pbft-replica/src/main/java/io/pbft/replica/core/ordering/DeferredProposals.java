@@ -12,8 +12,8 @@ import java.util.function.Consumer;
 /**
  * Holds back the proposals of the current view that lie in the last interval of the window. That interval is reserved
  * for {@link DivergenceRecovery}, and a Byzantine primary must not consume it before a divergence is detected. Such a
- * proposal is deferred rather than dropped, because the primary's window may have advanced slightly earlier. Not
- * thread-safe.
+ * proposal is deferred rather than dropped, because the primary's window may have advanced slightly earlier. A timer
+ * batch likewise waits until this replica has executed the batch that set the timer. Not thread-safe.
  */
 public final class DeferredProposals {
     private final ReplicaState state;
@@ -28,13 +28,19 @@ public final class DeferredProposals {
     /** Returns whether, judging by the checkpoints known locally, a correct primary cannot have made this proposal yet. */
     boolean mustDefer(Proposal proposal) {
         PrePrepare prePrepare = proposal.prePrepare().statement();
+        // Replicas of release 0.5.0 reject a timer batch, so none may commit before a timer exists (rule: due timers).
+        if (proposal.batch().isTimerBatch()
+                && prePrepare.seq() > state.lastExecuted()
+                && !state.isTimerDue(proposal.batch().timeMillis())) {
+            return true;
+        }
         if (prePrepare.replica() == state.self
                 || prePrepare.seq() <= DivergenceRecovery.proposalLimitSeq(state, state.highestKnownStableSeq())) {
             return false;
         }
         boolean granted = DivergenceRecovery.isLastIntervalOfEra(state, state.highestKnownStableSeq())
                 || idleCheckpoints.tryGrantReservedSeq(prePrepare.seq());
-        return !(proposal.batch().requests().isEmpty() && granted);
+        return !(proposal.batch().isNull() && granted);
     }
 
     void add(Proposal proposal) {

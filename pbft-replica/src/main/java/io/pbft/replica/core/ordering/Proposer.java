@@ -53,6 +53,7 @@ public final class Proposer {
         pipeline.onExecuted(state.lastExecuted(), state.currentTick());
         pipeline.setDistanceTicks(state.connections.distanceTicks());
         proposeBatches(out);
+        proposeTimerBatch(out);
         proposeNullRequests(out);
     }
 
@@ -64,6 +65,16 @@ public final class Proposer {
                 break;
             }
             propose(state.registry.buildBatch(nextSeq, clocks.proposalTimeMillis(), requests), out);
+        }
+    }
+
+    /** Waits for the batches in flight, because they may fire or cancel the timer (rule: due timers). */
+    private void proposeTimerBatch(Effects out) {
+        if (state.hasTimer() && lastAssignedSeq() == state.lastExecuted() && mayProposeInWindow() && !isLogFull()) {
+            long timeMillis = clocks.proposalTimeMillis();
+            if (state.isTimerDue(timeMillis)) {
+                propose(new Batch(timeMillis, List.of()), out);
+            }
         }
     }
 

@@ -19,6 +19,9 @@ public enum SystemEntry {
     EPOCH_FLOOR(new Keys(Bytes.utf8("F"), Integer.BYTES), Release.V0_1, Successor.DROPPED),
     AGREED_TIME(Keys.only("T"), Release.V0_1, Successor.COPIED_ALSO_BY_RESTORE),
 
+    /** The earliest deadline of a timer that can fire. The entry exists once the timers have been activated. */
+    NEXT_TIMER(Keys.only("TN"), Release.V0_6, Successor.COPIED_ALSO_BY_RESTORE),
+
     EVENT_BLOCK(Keys.startingWith("E"), Release.V0_2, Successor.DROPPED),
     EVICTED_EVENTS(Keys.only("G"), Release.V0_2, Successor.DROPPED),
     REGISTRY_ACTIVATION(Keys.only("A"), Release.V0_2, Successor.DROPPED),

@@ -85,7 +85,7 @@ public final class DivergenceRecovery {
      * window does.
      */
     public static boolean isExtraCheckpoint(ReplicaState state, long seq, Batch batch) {
-        return seq > proposalLimitSeq(state) && batch.requests().isEmpty();
+        return seq > proposalLimitSeq(state) && batch.isNull();
     }
 
     private long nextCheckpointSeq() {

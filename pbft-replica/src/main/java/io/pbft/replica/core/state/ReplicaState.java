@@ -19,6 +19,7 @@ import io.pbft.replica.core.Effect;
 import io.pbft.replica.core.Effects;
 import io.pbft.replica.core.ExecutionParameters;
 import io.pbft.replica.core.IgnoreReason;
+import io.pbft.replica.core.Input;
 import io.pbft.replica.core.InvariantViolation;
 import io.pbft.replica.core.Recovered;
 import io.pbft.replica.core.ReplicaReport;
@@ -90,6 +91,7 @@ public final class ReplicaState {
     private long lastExecuted;
     private long executedBeforeRollback;
     private long agreedTimeMillis;
+    private long nextTimerMillis = Input.Executed.NO_TIMER;
 
     private long tick;
     private long wallMillis;
@@ -393,6 +395,20 @@ public final class ReplicaState {
     public void advanceAgreedTime(long proposedMillis) {
         InvariantViolation.check(!isTransferringState(), "a batch started during a state transfer");
         agreedTimeMillis = Math.max(agreedTimeMillis, proposedMillis);
+    }
+
+    /** Records the earliest deadline among the timers of the executed state. */
+    public void setNextTimerMillis(long millis) {
+        nextTimerMillis = millis;
+    }
+
+    public boolean hasTimer() {
+        return nextTimerMillis != Input.Executed.NO_TIMER;
+    }
+
+    /** Returns whether a timer fires if the next batch has this timestamp. */
+    public boolean isTimerDue(long proposedMillis) {
+        return hasTimer() && nextTimerMillis <= Math.max(agreedTimeMillis, proposedMillis);
     }
 
     public void markExecuted(long seq) {

@@ -188,7 +188,10 @@ public final class LedgerReplay implements AutoCloseable {
             List<LedgerBody.Operation> operations, List<ReplayDriver.Details> details) {
         return IntStream.range(0, operations.size())
                 .mapToObj(i -> new ExecutedOperation(
-                        operations.get(i),
+                        details.get(i)
+                                .timer()
+                                .map(timer -> new LedgerBody.Operation(operations.get(i).leaf(), timer, Optional.empty()))
+                                .orElse(operations.get(i)),
                         details.get(i).result(),
                         details.get(i).caller(),
                         details.get(i).writes()))

@@ -46,10 +46,11 @@ final class FailureLog {
                 LOG.atLevel(level)
                         .setCause(new SanitizedException(failure.cause(), CAUSES_MAX))
                         .log(
-                                "replica {}: {} of client {} failed at sequence number {} and changed nothing",
+                                "replica {}: {} failed at sequence number {} and changed nothing",
                                 replica,
-                                PlainText.toLowerCaseWords(failure.kind().name()),
-                                failure.client(),
+                                failure.kind() == OperationFailure.Kind.TIMER
+                                        ? "a timer (see pbft timer list)"
+                                        : PlainText.toLowerCaseWords(failure.kind().name()) + " of client " + failure.client(),
                                 failure.seq());
             }
         } catch (RuntimeException e) {
@@ -74,7 +75,7 @@ final class FailureLog {
         // State machines reject invalid input with exactly this class, which is no reason to alert an operator.
         boolean expected =
                 failure.cause().getClass() == IllegalArgumentException.class || failure.cause() instanceof Rejection;
-        return expected ? Level.INFO : Level.WARN;
+        return expected && failure.kind() != OperationFailure.Kind.TIMER ? Level.INFO : Level.WARN;
     }
 
     private static String stackFingerprint(Exception cause) {

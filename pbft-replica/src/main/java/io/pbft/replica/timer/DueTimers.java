@@ -1,0 +1,94 @@
+package io.pbft.replica.timer;
+
+import io.pbft.checkpoint.ServiceTimers;
+import io.pbft.checkpoint.State;
+import io.pbft.crypto.Bytes;
+import io.pbft.protocol.Limits;
+import io.pbft.protocol.Outcome;
+import io.pbft.protocol.ledger.FiredTimer;
+import io.pbft.replica.Operation;
+import io.pbft.replica.core.Input;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Optional;
+import java.util.function.BiFunction;
+import java.util.function.Function;
+import java.util.function.Supplier;
+
+/** Fires the timers at the start of a batch. Replicas, replays and the test kits share this code. */
+public final class DueTimers {
+    /** No further timer fires after this many bytes of events, which leaves most of the budget to the operations. */
+    private static final int EMITTED_BYTES_MAX = Limits.EMITTED_BYTES_MAX / 4;
+
+    /** Runs work atomically. */
+    @FunctionalInterface
+    public interface Transactions {
+        /**
+         * Passes the whole state to {@code work}, and rolls its writes back if it throws.
+         *
+         * @param index the position of the timer among those of the batch
+         */
+        Input.Result run(int index, ScheduledTimer timer, Function<State, Bytes> work);
+    }
+
+    private DueTimers() {}
+
+    /**
+     * Fires the timers that are due at the time of {@code context}, up to the limits of one batch.
+     *
+     * @param earliest returns the next waiting timer of the current state
+     */
+    public static List<Input.TimerResult> fire(
+            Operation context,
+            Supplier<Optional<ScheduledTimer>> earliest,
+            BiFunction<Operation, State, Bytes> machine,
+            Transactions transactions) {
+        List<Input.TimerResult> fired = new ArrayList<>();
+        long emittedBytes = 0;
+        while (fired.size() < ServiceTimers.FIRED_PER_BATCH_MAX && emittedBytes < EMITTED_BYTES_MAX) {
+            ScheduledTimer timer = earliest.get().orElse(null);
+            if (timer == null || timer.timeMillis() > context.timeMillis()) {
+                break;
+            }
+            int index = fired.size();
+            Operation call = context.withClient(FiredTimer.CLIENT).withIndex(-1 - index);
+            Function<Bytes, Input.Result> deliver = payload -> transactions.run(index, timer, state -> {
+                long repeatMillis = call.timeMillis() + ServiceTimers.REPEAT_MILLIS_MIN;
+                StateWithTimers own = new StateWithTimers(state, repeatMillis, timer.payer(), () -> {});
+                own.timers().remove(timer);
+                // The limits do not apply, because a client could otherwise prevent an expiry by filling its quota.
+                return state.sizeLimit()
+                        .exempt(() ->
+                                machine.apply(call.withPayload(timer.route().concat(payload)), own));
+            });
+            Input.Result result = deliver.apply(timer.content());
+            if (result.outcome() != Outcome.EXECUTED && !isFailureRecordedByLayer(timer, result, deliver)) {
+                transactions.run(index, timer, state -> recordFailure(timer, result.content(), state));
+            }
+            for (Input.Event event : result.events()) {
+                emittedBytes += Limits.EMITTED_EVENT_BYTES
+                        + event.key().size()
+                        + event.body().size();
+            }
+            Bytes operation = new FiredTimer(timer.service(), timer.name(), timer.content()).encode();
+            fired.add(new Input.TimerResult(timer.timeMillis(), operation, result));
+        }
+        return fired;
+    }
+
+    /** The failure of an alarm is that of one client's timer, so the alarm must continue with the next one. */
+    private static boolean isFailureRecordedByLayer(
+            ScheduledTimer timer, Input.Result failure, Function<Bytes, Input.Result> deliver) {
+        return TimerTable.isAlarm(timer)
+                && deliver.apply(TimerTable.ALARM_FAILED.concat(failure.content()))
+                                .outcome()
+                        == Outcome.EXECUTED;
+    }
+
+    private static Bytes recordFailure(ScheduledTimer timer, Bytes text, State state) {
+        TimerSchedule schedule = new TimerSchedule(state);
+        schedule.remove(timer);
+        schedule.put(new ScheduledTimer(timer.route(), timer.name(), timer.timeMillis(), timer.payer(), true, text));
+        return Bytes.EMPTY;
+    }
+}

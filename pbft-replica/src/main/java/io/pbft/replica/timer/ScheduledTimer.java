@@ -1,0 +1,44 @@
+package io.pbft.replica.timer;
+
+import io.pbft.crypto.Bytes;
+import io.pbft.protocol.Limits;
+import io.pbft.protocol.service.Service;
+import io.pbft.protocol.wire.WireReader;
+import io.pbft.protocol.wire.WireWriter;
+
+/**
+ * An entry of the {@link TimerSchedule}.
+ *
+ * @param route the prefix that leads the payload through the layers to its service
+ * @param payer the client whose quota is charged for the entry and for the timer's writes
+ * @param content the payload, or the error text if the timer has failed
+ */
+public record ScheduledTimer(Bytes route, String name, long timeMillis, int payer, boolean failed, Bytes content) {
+    /** Returns the name of the service, which is empty for the unnamed service. */
+    public String service() {
+        int end = route.size() - Service.withoutPrefix(route).size();
+        return end == 0 ? "" : route.slice(2, end).toUtf8();
+    }
+
+    Bytes encode() {
+        WireWriter out = new WireWriter();
+        out.bytes(route);
+        out.bytes(Bytes.utf8(name));
+        out.i64(timeMillis);
+        out.u32(payer + 1);
+        out.bool(failed);
+        out.bytes(content);
+        return out.toBytes();
+    }
+
+    static ScheduledTimer decode(Bytes bytes) {
+        WireReader in = new WireReader(bytes);
+        return new ScheduledTimer(
+                in.bytes("route", Limits.KEY_BYTES_MAX),
+                in.bytes("name", Limits.KEY_BYTES_MAX).toUtf8(),
+                in.i64("timeMillis"),
+                in.u32("payer", Integer.MAX_VALUE) - 1,
+                in.bool("failed"),
+                in.bytes("content", Limits.VALUE_BYTES_MAX));
+    }
+}

@@ -1,0 +1,146 @@
+package io.pbft.replica.timer;
+
+import io.pbft.checkpoint.ServiceTimers;
+import io.pbft.checkpoint.SizeLimit;
+import io.pbft.checkpoint.State;
+import io.pbft.checkpoint.StateView;
+import io.pbft.crypto.Bytes;
+import io.pbft.protocol.service.Service;
+import io.pbft.protocol.service.Timer;
+import io.pbft.protocol.wire.WireWriter;
+import java.util.List;
+import java.util.Optional;
+import java.util.function.Predicate;
+
+/**
+ * Stores the timers of all services in the replicated state. Each route has its own index, so the timers of a retired service
+ * are skipped in one step. The error messages become replicated results, so they must not change.
+ *
+ * <pre>
+ * KEY_PREFIX 'n' route name        -> a {@link ScheduledTimer}
+ * KEY_PREFIX 'd' route time name   -> the key of that entry, while the timer is waiting
+ * </pre>
+ *
+ * @param state the whole state, including these keys
+ * @param route the prefix of the service whose timers are set and cancelled
+ * @param earliestMillis the earliest deadline that a new timer gets
+ * @param payer the {@link ScheduledTimer#payer} of new timers
+ * @param onChange is called before each write
+ * @param hasAlarms whether timer layers may rely on the schedule. It is false if a unit test calls a state machine directly
+ */
+public record TimerSchedule(State state, Bytes route, long earliestMillis, int payer, Runnable onChange, boolean hasAlarms)
+        implements ServiceTimers {
+    private static final Bytes FF = Bytes.wrap(new byte[] {Service.NAMED});
+
+    public static final Bytes KEY_PREFIX = TimerTable.KEY_PREFIX.concat(FF).concat(Bytes.utf8("pbft.timers/"));
+
+    /** The route of the unnamed service. It keeps the layers around that service from interpreting a payload. */
+    public static final Bytes UNNAMED = Bytes.wrap(new byte[] {Service.NAMED, 0});
+
+    static final Bytes BY_NAME_PREFIX = KEY_PREFIX.concat(Bytes.utf8("n"));
+    private static final Bytes BY_TIME_PREFIX = KEY_PREFIX.concat(Bytes.utf8("d"));
+
+    /** Creates a schedule for work that belongs to no client. */
+    public TimerSchedule(State state) {
+        this(state, Bytes.EMPTY, 0, SizeLimit.NO_CLIENT, () -> {}, true);
+    }
+
+    @Override
+    public ServiceTimers within(Bytes prefix) {
+        if (!prefix.equals(TimerTable.ALARM_ROUTE)) {
+            return new TimerSchedule(state, route.concat(prefix), earliestMillis, payer, onChange, hasAlarms);
+        }
+        // An alarm has the deadline of a client's timer, which may be due in the running batch.
+        return hasAlarms
+                ? new TimerSchedule(state, route.concat(prefix), 0, SizeLimit.NO_CLIENT, onChange, true)
+                : UNAVAILABLE;
+    }
+
+    @Override
+    public void set(String name, long timeMillis, Bytes payload) {
+        if (payload.size() > PAYLOAD_BYTES_MAX) {
+            throw new IllegalArgumentException(
+                    "a timer's payload has at most " + PAYLOAD_BYTES_MAX + " bytes, this one has " + payload.size());
+        }
+        cancel(name);
+        put(new ScheduledTimer(route, name, Math.max(timeMillis, earliestMillis), payer, false, payload));
+    }
+
+    void put(ScheduledTimer timer) {
+        onChange.run();
+        Bytes key = nameKey(timer.route(), timer.name());
+        state.put(key, timer.encode());
+        if (!timer.failed()) {
+            state.put(timeKey(timer), key);
+        }
+    }
+
+    @Override
+    public boolean cancel(String name) {
+        Optional<ScheduledTimer> timer = find(name);
+        timer.ifPresent(this::remove);
+        return timer.isPresent();
+    }
+
+    void remove(ScheduledTimer timer) {
+        onChange.run();
+        state.delete(nameKey(timer.route(), timer.name()));
+        state.delete(timeKey(timer));
+    }
+
+    @Override
+    public Timer.Standing status(String name) {
+        return find(name)
+                .map(timer -> TimerTable.status(timer.failed(), timer.timeMillis(), timer.content()))
+                .orElse(Timer.Standing.NONE);
+    }
+
+    private Optional<ScheduledTimer> find(String name) {
+        Bytes encoded = Bytes.utf8(name);
+        if (encoded.isEmpty()
+                || encoded.size() > Timer.NAME_BYTES_MAX
+                || !encoded.toUtf8().equals(name)) {
+            throw new IllegalArgumentException(
+                    "a timer's name must be 1 to " + Timer.NAME_BYTES_MAX + " bytes of valid Unicode text");
+        }
+        return state.get(nameKey(route, name)).map(ScheduledTimer::decode);
+    }
+
+    /** Returns the waiting timer with the earliest deadline, among the services that are not paused. */
+    public Optional<ScheduledTimer> earliest(Predicate<String> isPaused) {
+        ScheduledTimer earliest = null;
+        List<StateView.Entry> first = state.scan(BY_TIME_PREFIX, Bytes.EMPTY, 1);
+        while (!first.isEmpty()) {
+            ScheduledTimer timer =
+                    ScheduledTimer.decode(state.get(first.get(0).value()).orElseThrow());
+            if (!isPaused.test(timer.service()) && (earliest == null || timer.timeMillis() < earliest.timeMillis())) {
+                earliest = timer;
+            }
+            // No deadline is negative, so this key follows all timers of the route.
+            first = state.scan(
+                    BY_TIME_PREFIX,
+                    keyOf(BY_TIME_PREFIX, timer.route()).toBytes().concat(FF),
+                    1);
+        }
+        return Optional.ofNullable(earliest);
+    }
+
+    private static Bytes nameKey(Bytes route, String name) {
+        return keyOf(BY_NAME_PREFIX, route).toBytes().concat(Bytes.utf8(name));
+    }
+
+    private static Bytes timeKey(ScheduledTimer timer) {
+        WireWriter out = keyOf(BY_TIME_PREFIX, timer.route());
+        out.i64(timer.timeMillis());
+        out.raw(Bytes.utf8(timer.name()));
+        return out.toBytes();
+    }
+
+    /** Omits {@link #UNNAMED}, so that a service keeps its timers if it later shares the cluster with named services. */
+    private static WireWriter keyOf(Bytes prefix, Bytes route) {
+        WireWriter out = new WireWriter();
+        out.raw(prefix);
+        out.bytes(route.startsWith(UNNAMED) ? route.slice(UNNAMED.size(), route.size()) : route);
+        return out;
+    }
+}
