@@ -25,6 +25,7 @@ import java.util.Optional;
 import java.util.SortedSet;
 import java.util.TreeSet;
 import java.util.function.Function;
+import java.util.stream.IntStream;
 
 /**
  * Runs the real replicas, drivers and clients in virtual time. A run ends when every request has a reply and every
@@ -41,6 +42,9 @@ public final class Simulation {
 
     /** The time to request the last checkpoint, and to try several ledger sources that do not respond. */
     private static final long LEDGER_BOUND_MICROS = 120_000_000;
+
+    /** A run waits for the timers that are due this soon after its other work has ended. */
+    private static final long TIMER_HORIZON_MILLIS = 2_000;
 
     private final SimOptions options;
     private final World world;
@@ -199,6 +203,26 @@ public final class Simulation {
         }
         if (!finished && !tooManyFaulty) {
             checks.findings().report(Check.LIVENESS, describeUnfinished(deadline));
+        } else if (!tooManyFaulty && !checks.findings().hasSafetyViolation()) {
+            runUntilTimersHaveFired();
+        }
+    }
+
+    /** No client sends requests now, so the replicas must fire the timers on their own (rule: due timers). */
+    private void runUntilTimersHaveFired() {
+        long slowestClockMillis = IntStream.range(0, options.replicas())
+                .mapToLong(replica -> options.clockAheadMillis(replica, world.now()))
+                .min()
+                .orElse(0);
+        long horizonMillis = World.START_WALL_MILLIS + slowestClockMillis + world.now() / 1_000 + TIMER_HORIZON_MILLIS;
+        long waitMillis = TIMER_HORIZON_MILLIS + 2L * options.maxParameters().clockSkewMillis();
+        long deadline = world.now() + 1_000 * waitMillis + timeoutFactor * livenessBoundMicros(options);
+        while (checks.hasTimerUpTo(horizonMillis) && !checks.findings().hasSafetyViolation()) {
+            if (world.eventQueue().nextEventMicros() > deadline) {
+                checks.findings().report(Check.LIVENESS, "a timer is overdue " + describeUnfinished(deadline));
+                return;
+            }
+            world.eventQueue().runNextEvent();
         }
     }
 

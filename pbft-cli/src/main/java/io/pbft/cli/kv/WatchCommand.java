@@ -223,6 +223,9 @@ public final class WatchCommand implements Callable<Integer> {
             document.put("place", event.place().toString());
             document.put("timeMillis", event.timeMillis());
             document.put("client", event.client());
+            if (event.isFromTimer()) {
+                document.put("timer", true);
+            }
             data.putEncoded(document, "key", event.key());
             if (service.isEmpty()) {
                 document.put("deleted", value.isEmpty());

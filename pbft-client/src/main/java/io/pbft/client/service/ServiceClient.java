@@ -12,6 +12,8 @@ import io.pbft.protocol.Emitted;
 import io.pbft.protocol.Place;
 import io.pbft.protocol.service.Bundle;
 import io.pbft.protocol.service.Service;
+import io.pbft.protocol.service.Timer;
+import java.time.Duration;
 import java.time.Instant;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
@@ -74,6 +76,19 @@ public final class ServiceClient<Q, R> {
      */
     public List<R> queryAll(List<Q> queries) {
         return decodeResults(client.query(encodeBundle(queries), ReadMode.FAST_RESULT_ONLY));
+    }
+
+    /**
+     * Schedules an operation of this client, and replaces its timer of that name. The service must be wrapped in the {@code
+     * Timers} layer, which a pinned jar does in its provider.
+     */
+    public Timer.Standing setTimer(String name, Duration after, Q operation) {
+        return timers().call(new Timer.Set(name, after, service.operations().encode(operation)));
+    }
+
+    /** Returns a client for the {@code Timers} layer around this service, which queries and cancels timers. */
+    public ServiceClient<Timer, Timer.Standing> timers() {
+        return new ServiceClient<>(client, service.name().isEmpty() ? Timer.SERVICE : Timer.SERVICE.named(service.name()));
     }
 
     /**

@@ -46,6 +46,12 @@ public final class ClusterIds {
             DISABLED_MARKER.copyTo(id, DISABLED_MARKER_OFFSET);
             id[DISABLED_MASK_OFFSET] = (byte) BuiltInService.toMask(disabled);
         }
+        return withGeneration(Digest.copyOf(id, 0, Digest.SIZE));
+    }
+
+    /** Returns the ID that starts with the given bytes and records this release's generation. */
+    public static Digest withGeneration(Digest start) {
+        byte[] id = start.toBytes().toByteArray();
         GENERATION_MARKER.copyTo(id, RANDOM_BYTES);
         id[Digest.SIZE - 1] = (byte) GENERATION;
         return Digest.copyOf(id, 0, Digest.SIZE);

@@ -13,12 +13,15 @@ import java.time.Duration;
  * as a lease, whose operation runs if the client stops renewing it.
  *
  * <pre>{@code
- * ServiceClient<Timer, Timer.Standing> timers = new ServiceClient<>(client, Timer.SERVICE);
- * timers.call(new Timer.Set("rent", Duration.ofDays(30), BANK.encode(new Transfer("alice", "bob", 5))));
+ * bank.setTimer("rent", Duration.ofDays(30), new Transfer("alice", "bob", 5));
+ * bank.timers().call(new Timer.Cancel("rent"));
  * }</pre>
  */
 public sealed interface Timer {
-    /** The service definition for clients. The replicas must run the {@code Timers} layer. */
+    /**
+     * Addresses a {@code Timers} layer around all services. To address the layer inside a named service, such as a pinned jar, use
+     * {@code setTimer} and {@code timers} of that service's client.
+     */
     Service<Timer, Standing> SERVICE =
             Service.of(new FunctionFormat<>("timer", Timer::encode, Timer::decode), Format.json(Standing.class));
 

@@ -157,6 +157,7 @@ public final class ClientHistory {
         removeMatchingReads(specification, 0, reads);
         for (Effect.Execute batch : agreed) {
             ResultBudget.Meter meter = batch.budget().newMeter();
+            specification.startBatch(batch);
             for (Effect.OperationCall call : batch.calls()) {
                 Optional<KeyModel.Response> reply = specification.apply(batch, call, meter);
                 Optional<Call> decoded = Call.decode(call.operation());

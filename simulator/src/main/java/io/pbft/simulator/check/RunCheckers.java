@@ -23,6 +23,7 @@ import io.pbft.protocol.message.client.ReadRequest;
 import io.pbft.replica.core.Config;
 import io.pbft.replica.core.CoreEvent;
 import io.pbft.replica.core.Effect;
+import io.pbft.replica.core.Input;
 import io.pbft.replica.core.ReplicaReport;
 import io.pbft.simulator.NodeFault;
 import io.pbft.simulator.SimOptions;
@@ -38,6 +39,7 @@ import io.pbft.simulator.workload.Specification;
 import io.pbft.simulator.world.Topology;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Optional;
 import java.util.TreeMap;
 import java.util.function.IntFunction;
@@ -58,6 +60,8 @@ public final class RunCheckers implements RunObserver {
     private final DurableStateCheck durableStateCheck;
     private final FastReadCheck fastReadCheck;
     private final FairnessCheck fairnessCheck;
+    private final TimerCheck timerCheck;
+    private final Map<Integer, Effect.Execute> runningBatches = new TreeMap<>();
     private final OmittedRequestCheck omittedRequestCheck;
     private final ComplaintCheck complaintCheck;
     private final HandoverCheck handoverCheck;
@@ -118,6 +122,7 @@ public final class RunCheckers implements RunObserver {
         this.durableStateCheck = new DurableStateCheck(findings);
         this.fastReadCheck = new FastReadCheck(findings);
         this.fairnessCheck = new FairnessCheck(findings);
+        this.timerCheck = new TimerCheck(findings);
         this.omittedRequestCheck = new OmittedRequestCheck(findings, options.faultyReplicas());
         this.complaintCheck = new ComplaintCheck(
                 findings,
@@ -334,6 +339,7 @@ public final class RunCheckers implements RunObserver {
             fastReadCheck.onExecutedByMember(batch.seq());
         }
         orderCheck.onExecuted(replica, batch);
+        runningBatches.put(replica, batch);
         long ahead =
                 batch.timeMillis() - latestClockMillis() - options.parameters().clockSkewMillis();
         if (ahead > 0) {
@@ -342,6 +348,17 @@ public final class RunCheckers implements RunObserver {
                     "replica " + replica + " executes " + batch.seq() + " at a time " + ahead
                             + " ms later than any correct replica could vouch for");
         }
+    }
+
+    @Override
+    public void onResults(int replica, Input.Executed executed) {
+        subscriptionCheck.onExecuted(executed);
+        timerCheck.onExecuted(Objects.requireNonNull(runningBatches.get(replica)), executed);
+    }
+
+    /** Returns whether a timer with a deadline up to {@code millis} is still waiting. */
+    public boolean hasTimerUpTo(long millis) {
+        return timerCheck.nextTimerMillis() <= millis;
     }
 
     /** Returns an upper bound on every time that a replica's clock has shown so far. */
@@ -380,6 +397,7 @@ public final class RunCheckers implements RunObserver {
         }
         durableStateCheck.onEffect(replica, effect);
         fairnessCheck.onEffect(replica, effect);
+        timerCheck.onEffect(replica, effect);
         omittedRequestCheck.onEffect(replica, effect);
         complaintCheck.onEffect(replica, effect);
         if (effect instanceof Effect.ReportEvent note && HandoverCheck.isHandover(note)) {

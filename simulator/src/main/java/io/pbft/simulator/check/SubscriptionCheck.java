@@ -9,6 +9,7 @@ import io.pbft.replica.core.Input;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.TreeMap;
+import java.util.stream.Stream;
 
 /**
  * Checks that subscribers receive exactly the emitted events, once each and in order. The first correct replica to
@@ -52,7 +53,8 @@ public final class SubscriptionCheck {
         }
         executedSeq = batch.seq();
         int index = 0;
-        for (Input.Result result : batch.results()) {
+        Stream<Input.Result> timers = batch.timers().stream().map(Input.TimerResult::result);
+        for (Input.Result result : Stream.concat(timers, batch.results().stream()).toList()) {
             if (result.outcome() != Outcome.EXECUTED) {
                 continue;
             }

@@ -10,6 +10,8 @@ import io.pbft.replica.StateMachine;
 import io.pbft.replica.VersionedService;
 import io.pbft.replica.service.ServiceProvider;
 import io.pbft.replica.service.Services;
+import io.pbft.replica.timer.StateWithTimers;
+import io.pbft.replica.timer.TimerSchedule;
 import java.util.List;
 import java.util.Optional;
 import java.util.SortedMap;
@@ -82,10 +84,18 @@ record Outcome(
         });
     }
 
-    private static Outcome of(Operation operation, State state, Function<State, Bytes> call) {
-        BufferedState overlay = new BufferedState(state);
+    /** Includes the entries of timers, so that a change of a timer is buffered and compared like any other write. */
+    private static State whole(State state) {
+        return state instanceof StateWithTimers visible ? visible.timers().state() : state;
+    }
+
+    static Outcome of(Operation operation, State state, Function<State, Bytes> call) {
+        BufferedState overlay = new BufferedState(whole(state));
+        State seen = state.timers() instanceof TimerSchedule timers
+                ? new StateWithTimers(overlay, timers.earliestMillis(), timers.payer(), timers.onChange())
+                : overlay;
         try {
-            Bytes result = requireWithinSizeLimit(call.apply(overlay));
+            Bytes result = requireWithinSizeLimit(call.apply(seen));
             return new Outcome(result, Optional.empty(), overlay.changes(), overlay.events(), false);
         } catch (Exception e) {
             return failed(operation, e);
@@ -145,7 +155,8 @@ record Outcome(
                 .toString();
     }
 
-    void applyWritesTo(State state) {
+    void applyWritesTo(State target) {
+        State state = whole(target);
         writes.forEach((key, value) -> value.ifPresentOrElse(bytes -> state.put(key, bytes), () -> state.delete(key)));
     }
 

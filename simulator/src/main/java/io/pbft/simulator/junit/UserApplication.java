@@ -4,6 +4,8 @@ import io.pbft.checkpoint.State;
 import io.pbft.checkpoint.StateView;
 import io.pbft.crypto.Bytes;
 import io.pbft.protocol.Administrators;
+import io.pbft.protocol.Limits;
+import io.pbft.protocol.ledger.FiredTimer;
 import io.pbft.protocol.membership.AdminOperation;
 import io.pbft.protocol.membership.ServiceChange;
 import io.pbft.protocol.service.JarVersion;
@@ -11,9 +13,13 @@ import io.pbft.replica.Operation;
 import io.pbft.replica.StateMachine;
 import io.pbft.replica.VersionedService;
 import io.pbft.replica.core.Effect;
+import io.pbft.replica.core.Input;
 import io.pbft.replica.core.ResultBudget;
 import io.pbft.replica.service.PinnedServices;
 import io.pbft.replica.service.ServiceProvider;
+import io.pbft.replica.timer.DueTimers;
+import io.pbft.replica.timer.StateWithTimers;
+import io.pbft.replica.timer.TimerSchedule;
 import io.pbft.simulator.workload.Application;
 import io.pbft.simulator.workload.Call;
 import io.pbft.simulator.workload.KeyModel;
@@ -83,6 +89,11 @@ final class UserApplication implements Application {
     @Override
     public List<JarVersion> jars() {
         return rollout.map(JarRollout::versions).orElse(List.of());
+    }
+
+    @Override
+    public boolean hasCurrentFeatures() {
+        return true;
     }
 
     @Override
@@ -177,13 +188,6 @@ final class UserApplication implements Application {
             return machine.pinnedServices();
         }
 
-        /** A simulated cluster ID has no generation, but the jars should run as in a new cluster. */
-        private StateMachine withCurrentFeatures() {
-            pinnedServices().ifPresent(jars -> jars.setRandomActive(true));
-            pinnedServices().ifPresent(jars -> jars.setBundlesActive(true));
-            return machine;
-        }
-
         private int versionThatRan(Operation operation, Optional<Bytes> position) {
             return rollout.map(jars -> jars.takeVersionThatRan(replicaName, correct, operation.seq(), position))
                     .orElse(0);
@@ -192,7 +196,7 @@ final class UserApplication implements Application {
         @Override
         public Bytes apply(Operation wrapped, State state) {
             Operation operation = unwrap(wrapped);
-            Outcome outcome = Outcome.ofApply(withCurrentFeatures(), operation, state);
+            Outcome outcome = Outcome.ofApply(machine, operation, state);
             int version =
                     versionThatRan(operation, Optional.of(DivergenceDetector.position(wrapped.payload(), operation)));
             Outcome trial = inUnusualLocale(() -> Outcome.ofApply(newInstance(version), operation, state));
@@ -231,7 +235,7 @@ final class UserApplication implements Application {
             queriesByClient
                     .computeIfAbsent(operation.client(), client -> new TreeMap<>())
                     .put(operation.seq(), operation);
-            Outcome outcome = Outcome.ofQuery(withCurrentFeatures(), operation, state);
+            Outcome outcome = Outcome.ofQuery(machine, operation, state);
             int version = versionThatRan(operation, Optional.empty());
             Outcome trial = inUnusualLocale(() -> Outcome.ofQuery(newInstance(version), operation, state));
             divergences.compare(operation, outcome, replicaName, trial, "a new instance elsewhere");
@@ -252,7 +256,8 @@ final class UserApplication implements Application {
 
     /** Replays the agreed log at the end of the run. */
     private final class AgreedLogReplay implements Specification {
-        private final BufferedState state = new BufferedState(new EmptyState());
+        private final BufferedState wholeState = new BufferedState(new EmptyState());
+        private State state = new StateWithTimers(new TimerSchedule(wholeState));
         private StateMachine machine;
         private List<StateMachine> copies;
         private long seq;
@@ -284,11 +289,56 @@ final class UserApplication implements Application {
         }
 
         @Override
-        public Optional<KeyModel.Response> apply(
-                Effect.Execute batch, Effect.OperationCall call, ResultBudget.Meter meter) {
-            position = batch.seq() == seq ? position + 1 : 0;
+        public void startBatch(Effect.Execute batch) {
+            if (batch.isNull()) {
+                return;
+            }
+            position = -1;
             seq = batch.seq();
             timeMillis = batch.timeMillis();
+            Operation context = newOperation(
+                    batch, new Effect.OperationCall(FiredTimer.CLIENT, Bytes.EMPTY), Limits.RESULT_BYTES_MAX);
+            TimerSchedule schedule = new TimerSchedule(wholeState);
+            try {
+                DueTimers.fire(context, () -> schedule.earliest(service -> false), this::fire, (index, timer, work) -> {
+                    Outcome outcome = Outcome.of(context, wholeState, work);
+                    outcome.applyWritesTo(wholeState);
+                    return outcome.failure()
+                            .map(text -> new Input.Result(io.pbft.protocol.Outcome.FAILED, Bytes.utf8(text)))
+                            .orElse(new Input.Result(io.pbft.protocol.Outcome.EXECUTED, outcome.result()));
+                });
+            } catch (Outcome.Halting e) {
+                divergences.reportHalt(e);
+            }
+        }
+
+        private Bytes fire(Operation timer, State own) {
+            rollout.ifPresent(jars -> jars.onReplayedOperation(DivergenceDetector.position(timer.payload(), timer)));
+            Outcome outcome = runAndCompareCopies(timer, instance -> Outcome.ofApply(instance, timer, own));
+            divergences.compareWithFirstOutcome(timer.payload(), timer, outcome, "the replay at the end");
+            outcome.applyWritesTo(own);
+            return outcome.resultOrThrow();
+        }
+
+        private Operation newOperation(Effect.Execute batch, Effect.OperationCall call, int resultBytesMax) {
+            return new Operation(
+                    unwrap(call.operation()),
+                    call.client(),
+                    batch.seq(),
+                    batch.timeMillis(),
+                    batch.seed(),
+                    call.permissions(),
+                    resultBytesMax,
+                    batch.revokedClients(),
+                    Set.of(),
+                    batch.ownership());
+        }
+
+        @Override
+        public Optional<KeyModel.Response> apply(
+                Effect.Execute batch, Effect.OperationCall call, ResultBudget.Meter meter) {
+            position++;
+            state = new StateWithTimers(wholeState, timeMillis, call.client(), () -> {});
             if (call.client() >= Administrators.FIRST_ID) {
                 AdminOperation adminOperation = AdminOperation.decode(call.operation());
                 if (adminOperation instanceof AdminOperation.ChangeJar change) {
@@ -303,18 +353,7 @@ final class UserApplication implements Application {
                 }
                 return Optional.empty();
             }
-            Operation operation = new Operation(
-                            unwrap(call.operation()),
-                            call.client(),
-                            batch.seq(),
-                            batch.timeMillis(),
-                            batch.seed(),
-                            call.permissions(),
-                            meter.availableBytes(call.client()),
-                            batch.revokedClients(),
-                            Set.of(),
-                            batch.ownership())
-                    .nested(position);
+            Operation operation = newOperation(batch, call, meter.availableBytes(call.client())).nested(position);
             rollout.ifPresent(
                     jars -> jars.onReplayedOperation(DivergenceDetector.position(call.operation(), operation)));
             Outcome outcome;

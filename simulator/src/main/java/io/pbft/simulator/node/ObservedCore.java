@@ -51,7 +51,7 @@ final class ObservedCore implements WrappedCore {
             }
         }
         if (correct && input instanceof Input.Executed executed) {
-            observer.subscriptionCheck().onExecuted(executed);
+            observer.onResults(replicaId, executed);
         }
         core.step(input, effects);
         tickCount += input instanceof Input.Tick ? 1 : 0;

@@ -13,6 +13,7 @@ import io.pbft.protocol.message.Signed;
 import io.pbft.protocol.message.client.ReadRequest;
 import io.pbft.replica.core.Config;
 import io.pbft.replica.core.Effect;
+import io.pbft.replica.core.Input;
 import io.pbft.replica.core.ReplicaReport;
 import io.pbft.simulator.check.SubscriptionCheck;
 import io.pbft.simulator.model.ModelStep;
@@ -38,6 +39,9 @@ public interface RunObserver {
     void onEraTransition(int replica, Config config, Link proof);
 
     void onExecuted(int replica, Effect.Execute batch);
+
+    /** The replica's state machine has finished the batch that the replica last started. */
+    void onResults(int replica, Input.Executed executed);
 
     /** The replica's core emitted an effect. Effects are reported in order. */
     void onEffect(int replica, Effect effect);

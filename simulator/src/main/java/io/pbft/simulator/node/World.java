@@ -13,6 +13,7 @@ import io.pbft.protocol.Sealer;
 import io.pbft.protocol.Verifier;
 import io.pbft.protocol.VerifierContext;
 import io.pbft.protocol.governance.Descriptor;
+import io.pbft.protocol.membership.ClusterIds;
 import io.pbft.protocol.membership.Registration;
 import io.pbft.protocol.message.Signed;
 import io.pbft.protocol.message.client.Request;
@@ -56,6 +57,8 @@ public final class World {
 
     /** The wall-clock time at the start of every run (2025-01-01), in milliseconds since the epoch. */
     public static final long START_WALL_MILLIS = 1_735_689_600_000L;
+
+    private static final Digest CLUSTER_ID = Digest.of(Bytes.utf8("simulated cluster"));
 
     private final SimOptions options;
     private final EventQueue eventQueue = new EventQueue();
@@ -139,7 +142,7 @@ public final class World {
         this.verifierContext = charteredConfig
                 .map(VerifierContext::of)
                 .orElseGet(() -> new VerifierContext(
-                        Digest.of(Bytes.utf8("simulated cluster")),
+                        application.hasCurrentFeatures() ? ClusterIds.withGeneration(CLUSTER_ID) : CLUSTER_ID,
                         options.quorum(),
                         replicaKeys,
                         clientKeys.subList(0, options.clients()),

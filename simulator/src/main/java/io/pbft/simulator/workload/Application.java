@@ -41,6 +41,11 @@ public interface Application {
         return List.of();
     }
 
+    /** Returns whether the cluster has the features of a new one. Otherwise, only a cluster with a charter has them. */
+    default boolean hasCurrentFeatures() {
+        return false;
+    }
+
     /** Gives a replica all {@link #jars}. Until then, it has only the first. */
     default void installJars(String node) {}
 

@@ -12,6 +12,9 @@ public interface Specification {
      */
     Optional<KeyModel.Response> apply(Effect.Execute batch, Effect.OperationCall call, ResultBudget.Meter meter);
 
+    /** Starts the next batch, and fires its timers. */
+    default void startBatch(Effect.Execute batch) {}
+
     /** Executes a read on the current state. */
     KeyModel.Response query(int client, Call call);
 

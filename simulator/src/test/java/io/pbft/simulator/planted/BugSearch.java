@@ -10,6 +10,7 @@ import io.pbft.simulator.attack.AttackPlan;
 import io.pbft.simulator.attack.AttackRun;
 import io.pbft.simulator.check.ViolationCollector;
 import io.pbft.simulator.junit.RolloutScenario;
+import io.pbft.simulator.junit.TimerScenario;
 import io.pbft.simulator.world.Topology;
 import java.util.ArrayList;
 import java.util.List;
@@ -30,6 +31,7 @@ public final class BugSearch implements LongFunction<String> {
     private final boolean charter;
     private final boolean rollout;
     private final boolean budget;
+    private final boolean timers;
     private final AttackPlan attack;
     private final Pattern aim;
 
@@ -38,7 +40,8 @@ public final class BugSearch implements LongFunction<String> {
      *
      * @param options the command-line options that all runs share. If they include the word {@code exactly},
      *     no faults or parameters are generated. The word {@code charter} selects {@link CharterScenario}, {@code rollout}
-     *     selects the service of {@link RolloutScenario}, {@code budget} selects {@link LedgerBudgetScenario}, and
+     *     selects the service of {@link RolloutScenario}, {@code budget} selects {@link LedgerBudgetScenario},
+     *     {@code timers} selects the service of {@link TimerScenario}, and
      *     {@code attack} runs the {@link AttackPlan} after it for ten minutes
      * @param aim a regular expression; runs whose command line does not match it are skipped
      */
@@ -49,6 +52,7 @@ public final class BugSearch implements LongFunction<String> {
         charter = words.remove("charter");
         rollout = words.remove("rollout");
         budget = words.remove("budget");
+        timers = words.remove("timers");
         int attackIndex = words.indexOf("attack");
         attack = attackIndex < 0 ? null : AttackPlan.parse(words.get(attackIndex + 1));
         base = SimOptions.parse(attack == null ? words : List.of());
@@ -80,7 +84,7 @@ public final class BugSearch implements LongFunction<String> {
         if (tooMany || !aim.matcher(options.toCommandLine()).find()) {
             return "";
         }
-        SimResult result = rollout ? RolloutScenario.run(options) : Simulation.run(options, false);
+        SimResult result = timers ? TimerScenario.run(options) : rollout ? RolloutScenario.run(options) : Simulation.run(options, false);
         if (result.verdict() == SimResult.Verdict.OK) {
             return "";
         }

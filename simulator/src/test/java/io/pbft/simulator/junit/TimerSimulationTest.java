@@ -1,0 +1,41 @@
+package io.pbft.simulator.junit;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.pbft.simulator.SimOptions;
+import io.pbft.simulator.SimResult;
+import java.util.List;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+
+class TimerSimulationTest {
+    private static SimResult run(String options) {
+        SimResult result = TimerScenario.run(SimOptions.parse(List.of((options + " --ops 12 --think 1ms").split(" "))));
+        assertThat(result.violations()).isEmpty();
+        return result;
+    }
+
+    @Test
+    void idlePrimaryFiresTimersAndIsNotSuspectedIfItsClockIsBehind() {
+        assertThat(run("--clock-skew 0=-2400 --clock-skew 1=-2400 --clock-skew 2=2400 --clock-skew 3=2400")
+                        .highestView())
+                .isZero();
+    }
+
+    @Test
+    void backupsReplaceAnIdlePrimaryThatFiresNoTimer() {
+        assertThat(run("--crash 0@600ms").highestView()).isPositive();
+        assertThat(run("--partition 600ms..60s:{0}|{1,2,3}").highestView()).isPositive();
+    }
+
+    @Test
+    void ledgerRecordsTimerBatchesAcrossARestart() {
+        run("--parameters ledger=1,checkpointInterval=4,window=16 --crash 1@300ms --restart 1@900ms");
+    }
+
+    @Test
+    @Tag("slow")
+    void timersOfAPinnedJarSurviveGeneratedFaultsAndAnUpgrade() {
+        assertThat(TimerScenario.cluster().check(1, 8).viewChanges()).isPositive();
+    }
+}
