@@ -230,8 +230,7 @@ class RunningClientTest {
         try (PbftClient owner = connect(3)) {
             ServiceClient<Timer, Timer.Standing> timers = new ServiceClient<>(owner, Timer.SERVICE);
             timers.call(new Timer.Set("rent", Duration.ofDays(1), put));
-            // This one is due immediately, and fires before the next operation of any client.
-            timers.call(new Timer.Set("due", Duration.ZERO, put));
+            timers.call(new Timer.Set("due", Duration.ofHours(1), put));
         }
         assertThat(run("timer", "list", "--dir", dir)).contains("3\trent\tWAITING\t", "3\tdue\tWAITING\t");
         assertThat(run("timer", "cancel", "--dir", dir, "--dry-run", 3)).contains("Would cancel 2 timers");

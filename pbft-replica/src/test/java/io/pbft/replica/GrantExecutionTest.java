@@ -76,7 +76,8 @@ class GrantExecutionTest {
         driver.trackDetails();
         driver.execute(batch.digest(), batch);
         driver.takeExtraCheckpoint();
-        return driver.details().get(0).result();
+        // The outcomes of timers come first.
+        return driver.details().get(driver.details().size() - 1).result();
     }
 
     private String call(int client, Bytes operation) {

@@ -63,9 +63,9 @@ class ServiceTimersTest {
     private final List<Operation> calls = new ArrayList<>();
     private final List<OperationFailure> failures = new ArrayList<>();
     private final PinnedJar first = PinnedJar.of("escrow", 1, Escrow::new);
-    private final PinnedJar third = PinnedJar.of("escrow", 3, Escrow::new);
+    private final PinnedJar second = PinnedJar.of("escrow", 2, Escrow::new);
     private StateMachine machine = Bundles.over(
-            Services.of(new Escrow()).withJars(JarStore.of().add(first).add(third)));
+            Services.of(new Escrow()).withJars(JarStore.of().add(first).add(second)));
     private ActiveSettings settings = new ActiveSettings(store, Digest.ZERO, List.of(first.version()), 4);
     private Set<Integer> revoked = Set.of();
     private long seq;
@@ -269,11 +269,11 @@ class ServiceTimersTest {
     @Test
     void timersWaitWhileTheirServiceIsRetiredAndFireInItsNextVersionAfterARestart() {
         run(1, call("set a 100 expire"), clientTimer(1, "b", 100, "x"));
-        assertThat(run(2, changeJar(new JarVersion("escrow", 2, Digest.ZERO), first.version().digest()))
+        assertThat(run(2, changeJar(new JarVersion("escrow", 1, Digest.ZERO), first.version().digest()))
                         .nextTimerMillis())
                 .isEqualTo(NONE);
         assertThat(run(200).timers()).isEmpty();
-        assertThat(run(200, changeJar(third.version(), Digest.ZERO)).nextTimerMillis()).isEqualTo(100);
+        assertThat(run(200, changeJar(second.version(), Digest.ZERO)).nextTimerMillis()).isEqualTo(100);
 
         store.takeCheckpoint(seq, settings.addToSystemChanges(Map.of()), root -> {});
         settings = new ActiveSettings(store, Digest.ZERO);

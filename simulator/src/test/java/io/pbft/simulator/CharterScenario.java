@@ -215,23 +215,25 @@ public final class CharterScenario {
 
     /** The target sets a timer, and then races the expulsion with a renewal. */
     private void expel() {
-        for (int client : List.of(1, 0)) {
-            Timer.Set timer = new Timer.Set("timer", Duration.ofMillis(1), Bytes.utf8("timer " + client));
+        Duration delay = Duration.ofSeconds(20);
+        long earliestMillis = cluster.nowMillis() + delay.toMillis();
+        for (int client : List.of(0, 1)) {
+            Timer.Set timer = new Timer.Set("timer", delay, Bytes.utf8("timer " + client));
             cluster.await(cluster.submit(client, signer("client " + client), Timer.SERVICE.encode(timer)));
         }
         Signer expelled = signers.get(model.organizations.get("a").approval());
         startRenewal(0);
         decide(approve(propose(new Action.Expel("a"))));
+        boolean isExpelledInTime = cluster.nowMillis() < earliestMillis;
         List<Submission> ignored = List.of(
                 cluster.submit(0, signer("client 0"), Bytes.utf8("expelled")),
                 cluster.submit(
                         Administrators.FIRST_ID, signer("a operator"), new AdminOperation.ReadEraStatus().encode()));
         Stream<Signer> approvers = Stream.concat(approvers(model.threshold - 1).stream(), Stream.of(expelled));
         decide(approve(propose(new Action.SetThreshold(1)), approvers.toList()));
-        cluster.await(cluster.submit(1, signer("client 1"), Bytes.utf8("fires the due timers")));
+        cluster.runUntil("the timer of a remaining client", () -> cluster.applied.contains(Bytes.utf8("timer 1")));
         require(ignored.stream().allMatch(each -> cluster.replyTo(each).isEmpty()), "an expelled key is served");
-        require(cluster.applied.contains(Bytes.utf8("timer 1")), "the timer of a remaining client does not fire");
-        require(!cluster.applied.contains(Bytes.utf8("timer 0")), "the timer of an expelled client fires");
+        require(!isExpelledInTime || !cluster.applied.contains(Bytes.utf8("timer 0")), "the timer of an expelled client fires");
     }
 
     /** Admits the expelled name again, while the service's view of the organizations is compared with the model. */

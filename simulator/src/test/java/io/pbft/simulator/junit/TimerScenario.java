@@ -22,10 +22,10 @@ public final class TimerScenario implements ServiceProvider, StateMachine {
     private static final Bytes PREFIX = Service.prefix("deadlines");
 
     public static SimResult run(SimOptions options) {
-        return cluster().run(options);
+        return SimulatedCluster.ofJars(PinnedJar.of("deadlines", 1, TimerScenario::new)).run(options);
     }
 
-    static SimulatedCluster cluster() {
+    static SimulatedCluster withUpgrade() {
         return SimulatedCluster.ofJars(
                 PinnedJar.of("deadlines", 1, TimerScenario::new), PinnedJar.of("deadlines", 2, TimerScenario::new));
     }

@@ -36,6 +36,6 @@ class TimerSimulationTest {
     @Test
     @Tag("slow")
     void timersOfAPinnedJarSurviveGeneratedFaultsAndAnUpgrade() {
-        assertThat(TimerScenario.cluster().check(1, 8).viewChanges()).isPositive();
+        assertThat(TimerScenario.withUpgrade().check(1, 8).viewChanges()).isPositive();
     }
 }
