@@ -88,7 +88,11 @@ public final class ActivationTrial {
         SystemEntry.requireKnown(store.systemEntries());
         this.store = store;
         this.settings = new ActiveSettings(store, clusterId, genesisJars);
-        this.runner = new OperationRunner(machine, store, settings, failed -> failure = failed.cause());
+        this.runner = new OperationRunner(machine, store, settings, failed -> {
+            if (failed.kind() != OperationFailure.Kind.TIMER) {
+                failure = failed.cause();
+            }
+        });
         Ownership agreed = owners.get();
         // Queries come from client 0, which must have an organization even if it was revoked.
         this.ownership = new Ownership(
@@ -159,7 +163,11 @@ public final class ActivationTrial {
 
     /** Reports the writes of each later call that succeeds. */
     public void trackWrites(Consumer<List<StateWrite>> listener) {
-        runner.trackWrites((position, writes) -> listener.accept(writes));
+        runner.trackWrites((position, writes) -> {
+            if (position >= 0) {
+                listener.accept(writes);
+            }
+        });
     }
 
     /** Executes an operation in its own batch. The clients alternate, and have all permissions. */

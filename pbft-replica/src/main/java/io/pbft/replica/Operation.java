@@ -191,9 +191,16 @@ public record Operation(
         return withIndex(index);
     }
 
+    /** Internal. Returns whether this is the operation of a pinned jar in a cluster below feature level 4. */
+    @ApiStatus.Internal
+    @SuppressWarnings("exports")
+    public boolean isRestrictedToRelease050() {
+        return position.equals(RANDOM_INACTIVE);
+    }
+
     /** Throws the same error as release 0.5.0, so that a jar's exception handlers behave identically on both releases. */
     private void requireRandomActive() {
-        if (position.equals(RANDOM_INACTIVE)) {
+        if (isRestrictedToRelease050()) {
             throw new NoSuchMethodError("This jar uses random values or timers, which need feature level 4."
                     + " Upgrade all replicas, and run: pbft upgrade activate --service pbft-features=4");
         }

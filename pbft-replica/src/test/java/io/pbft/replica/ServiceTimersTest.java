@@ -101,7 +101,8 @@ class ServiceTimersTest {
             }
             if (words[0].equals("fail") || words[0].equals("reject")) {
                 state.timers().set("rolled back", 0, Bytes.EMPTY);
-                throw new IllegalArgumentException("already " + query(operation, state).toUtf8());
+                throw new IllegalArgumentException(
+                        "already " + query(operation, state).toUtf8());
             }
             return query(operation, state);
         }
@@ -172,7 +173,9 @@ class ServiceTimersTest {
 
     private List<TimerInfo> list(long timeMillis) {
         Input.Executed listed = run(timeMillis, admin(new AdminOperation.ListTimers(Bytes.EMPTY)));
-        return ((AdminResult.TimerPage) AdminResult.decode(listed.results().get(0).content())).timers();
+        return ((AdminResult.TimerPage)
+                        AdminResult.decode(listed.results().get(0).content()))
+                .timers();
     }
 
     @Test
@@ -189,7 +192,8 @@ class ServiceTimersTest {
         assertThat(names(executed)).containsExactly("a", "b", "c");
         assertThat(executed.results().get(0).content().toUtf8()).isEqualTo("expired");
         assertThat(calls).extracting(Operation::isTimer).containsExactly(true, true, true, false);
-        assertThat(calls.stream().<UUID>map(call -> call.newRandom().nextUuid())).doesNotHaveDuplicates();
+        assertThat(calls.stream().<UUID>map(call -> call.newRandom().nextUuid()))
+                .doesNotHaveDuplicates();
         assertThat(executed.nextTimerMillis()).isEqualTo(NONE);
         assertThat(store.state().scan(TimerSchedule.KEY_PREFIX, Bytes.EMPTY, 1)).isEmpty();
     }
@@ -197,7 +201,10 @@ class ServiceTimersTest {
     @Test
     void rejectionUndoesAClientTimerOnlyBeforeTheActivationWhichCarriesItOver() {
         settings = new ActiveSettings(store, Digest.ZERO, List.of(first.version()), 3);
-        assertThat(result(1, call("set a 100 expire"))).contains("feature level 4");
+        assertThat(result(1, call("set a 100 expire"))).contains("the service's code threw an Error");
+        assertThat(failures.get(0).cause()).hasCauseInstanceOf(NoSuchMethodError.class);
+        assertThat(result(1, new Effect.OperationCall(1, Bytes.utf8("set a 100 expire"))))
+                .contains("feature level 4");
         run(1, clientTimer(1, "t", 100, "expire"));
         Bytes status = ESCROW.concat(STATUS);
         assertThat(run(200, call("reject")).results().get(0).outcome()).isEqualTo(Outcome.FAILED);
@@ -212,7 +219,12 @@ class ServiceTimersTest {
 
     @Test
     void failedTimerIsRolledBackAndReportedAndBlocksNoOther() {
-        run(1, call("set a 100 fail"), call("set b 101 x"), clientTimer(2, "c", 101, "fail"), clientTimer(2, "d", 102, "x"));
+        run(
+                1,
+                call("set a 100 fail"),
+                call("set b 101 x"),
+                clientTimer(2, "c", 101, "fail"),
+                clientTimer(2, "d", 102, "x"));
 
         Input.Executed executed = run(200, call("ask a"), call("read"));
 
@@ -240,25 +252,47 @@ class ServiceTimersTest {
     @Test
     void backlogIsFiredInBoundedBatchesButNotByNullRequests() {
         int count = ServiceTimers.FIRED_PER_BATCH_MAX + 5;
-        run(1, Digest.ZERO, IntStream.range(0, count).mapToObj(i -> call("set t" + i + " 100 x")).toList());
+        run(
+                1,
+                Digest.ZERO,
+                IntStream.range(0, count)
+                        .mapToObj(i -> call("set t" + i + " 100 x"))
+                        .toList());
         assertThat(run(100).timers()).hasSize(ServiceTimers.FIRED_PER_BATCH_MAX);
         assertThat(run(100, NewViewPlan.NULL_DIGEST, List.of()).timers()).isEmpty();
         assertThat(run(100).timers()).hasSize(5);
 
-        run(100, Digest.ZERO, IntStream.range(0, 50).mapToObj(i -> call("set t" + i + " 200 loud")).toList());
+        run(
+                100,
+                Digest.ZERO,
+                IntStream.range(0, 50)
+                        .mapToObj(i -> call("set t" + i + " 200 loud"))
+                        .toList());
         Input.Executed loud = run(200, call("loud"));
-        assertThat(loud.timers()).hasSize(11).allMatch(timer -> timer.result().events().size() == 1);
+        assertThat(loud.timers())
+                .hasSize(11)
+                .allMatch(timer -> timer.result().events().size() == 1);
         assertThat(loud.results().get(0).events()).hasSize(1);
     }
 
     @Test
     void waitingAndCancelledTimersCostNothingPerBatch() {
-        run(1, Digest.ZERO, IntStream.range(0, 500).mapToObj(i -> call("set t" + i + " 1000 x")).toList());
+        run(
+                1,
+                Digest.ZERO,
+                IntStream.range(0, 500)
+                        .mapToObj(i -> call("set t" + i + " 1000 x"))
+                        .toList());
         scans = 0;
         run(2, new Effect.OperationCall(1, Bytes.utf8("read")));
         assertThat(scans).isZero();
 
-        assertThat(run(3, Digest.ZERO, IntStream.range(0, 500).mapToObj(i -> call("cancel t" + i)).toList())
+        assertThat(run(
+                                3,
+                                Digest.ZERO,
+                                IntStream.range(0, 500)
+                                        .mapToObj(i -> call("cancel t" + i))
+                                        .toList())
                         .nextTimerMillis())
                 .isEqualTo(NONE);
         scans = 0;
@@ -269,16 +303,23 @@ class ServiceTimersTest {
     @Test
     void timersWaitWhileTheirServiceIsRetiredAndFireInItsNextVersionAfterARestart() {
         run(1, call("set a 100 expire"), clientTimer(1, "b", 100, "x"));
-        assertThat(run(2, changeJar(new JarVersion("escrow", 1, Digest.ZERO), first.version().digest()))
+        assertThat(run(
+                                2,
+                                changeJar(
+                                        new JarVersion("escrow", 1, Digest.ZERO),
+                                        first.version().digest()))
                         .nextTimerMillis())
                 .isEqualTo(NONE);
         assertThat(run(200).timers()).isEmpty();
-        assertThat(run(200, changeJar(second.version(), Digest.ZERO)).nextTimerMillis()).isEqualTo(100);
+        assertThat(run(200, changeJar(second.version(), Digest.ZERO)).nextTimerMillis())
+                .isEqualTo(100);
 
         store.takeCheckpoint(seq, settings.addToSystemChanges(Map.of()), root -> {});
         settings = new ActiveSettings(store, Digest.ZERO);
         assertThat(settings.nextTimerMillis()).hasValue(100);
-        assertThat(run(200).timers()).hasSize(2).allMatch(timer -> timer.result().outcome() == Outcome.EXECUTED);
+        assertThat(run(200).timers())
+                .hasSize(2)
+                .allMatch(timer -> timer.result().outcome() == Outcome.EXECUTED);
     }
 
     @Test
@@ -288,7 +329,9 @@ class ServiceTimersTest {
         assertThat(result(3, call("set c 100 x"))).contains("quota is exceeded");
         revoked = Set.of(1);
 
-        assertThat(run(200).timers()).hasSize(2).allMatch(timer -> timer.result().outcome() == Outcome.EXECUTED);
+        assertThat(run(200).timers())
+                .hasSize(2)
+                .allMatch(timer -> timer.result().outcome() == Outcome.EXECUTED);
         assertThat(store.state().get(ESCROW.concat(STATUS))).isPresent();
     }
 
@@ -296,7 +339,8 @@ class ServiceTimersTest {
     void cancellationByAnAdministratorSparesServiceTimersAndLeavesNoAlarm() {
         run(1, call("set a 500 x"), clientTimer(1, "b", 100, "x"));
         TimerCancellation.Approved all = new TimerCancellation.Approved(new TimerCancellation(1, "", 0), List.of());
-        assertThat(run(2, admin(new AdminOperation.CancelTimers(all))).nextTimerMillis()).isEqualTo(500);
+        assertThat(run(2, admin(new AdminOperation.CancelTimers(all))).nextTimerMillis())
+                .isEqualTo(500);
     }
 
     @Test
@@ -326,6 +370,8 @@ class ServiceTimersTest {
         assertThat(result(3, puts.get(0))).contains("reserved for timers");
         State visible = new StateWithTimers(new TimerSchedule(store.state()));
         visible.timers().set("hidden", 5, Bytes.EMPTY);
-        assertThat(visible.scan(Bytes.EMPTY, Bytes.EMPTY, 2)).extracting(StateView.Entry::key).containsExactly(lookalike, last);
+        assertThat(visible.scan(Bytes.EMPTY, Bytes.EMPTY, 2))
+                .extracting(StateView.Entry::key)
+                .containsExactly(lookalike, last);
     }
 }

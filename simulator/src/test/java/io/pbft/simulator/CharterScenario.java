@@ -233,7 +233,9 @@ public final class CharterScenario {
         decide(approve(propose(new Action.SetThreshold(1)), approvers.toList()));
         cluster.runUntil("the timer of a remaining client", () -> cluster.applied.contains(Bytes.utf8("timer 1")));
         require(ignored.stream().allMatch(each -> cluster.replyTo(each).isEmpty()), "an expelled key is served");
-        require(!isExpelledInTime || !cluster.applied.contains(Bytes.utf8("timer 0")), "the timer of an expelled client fires");
+        require(
+                !isExpelledInTime || !cluster.applied.contains(Bytes.utf8("timer 0")),
+                "the timer of an expelled client fires");
     }
 
     /** Admits the expelled name again, while the service's view of the organizations is compared with the model. */

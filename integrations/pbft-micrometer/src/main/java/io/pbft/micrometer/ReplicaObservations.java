@@ -78,7 +78,7 @@ public final class ReplicaObservations implements StateMachine {
     }
 
     private Bytes runObserved(Operation operation, String mode, Function<Operation, Bytes> run) {
-        if (!Traced.is(operation.payloadView())) {
+        if (!Traced.is(operation.payloadView()) || operation.isTimer()) {
             return run.apply(operation);
         }
         Traced traced = Traced.decode(operation.payloadView());

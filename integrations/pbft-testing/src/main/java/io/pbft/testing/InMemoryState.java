@@ -123,7 +123,9 @@ public final class InMemoryState implements State {
      */
     public void advanceTo(StateMachine machine, long timeMillis) {
         List<RuntimeException> failures = new ArrayList<>();
-        for (var next = earliestTimer(); next.isPresent() && next.get().timeMillis() <= timeMillis; next = earliestTimer()) {
+        for (var next = earliestTimer();
+                next.isPresent() && next.get().timeMillis() <= timeMillis;
+                next = earliestTimer()) {
             clockMillis = Math.max(clockMillis, next.get().timeMillis());
             fireDueTimers(machine, inContext(Operation.of(Bytes.EMPTY).withClient(FiredTimer.CLIENT)), failures);
         }
@@ -138,7 +140,9 @@ public final class InMemoryState implements State {
     }
 
     private void fireDueTimers(StateMachine machine, Operation next, List<RuntimeException> failures) {
-        Operation context = next.withRights(Rights.ALL).withResultBytesMax(Limits.RESULT_BYTES_MAX).nested(-1 - ++timerBatchCount);
+        Operation context = next.withRights(Rights.ALL)
+                .withResultBytesMax(Limits.RESULT_BYTES_MAX)
+                .nested(-1 - ++timerBatchCount);
         DueTimers.fire(context, this::earliestTimer, machine::apply, (index, timer, work) -> {
             try {
                 return new Input.Result(Outcome.EXECUTED, runOnWholeState(true, work));

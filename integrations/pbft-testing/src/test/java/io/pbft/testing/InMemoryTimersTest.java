@@ -42,7 +42,9 @@ class InMemoryTimersTest {
         state.advanceTo(clock, 2_500);
         state.apply(clock, Operation.of(Bytes.EMPTY));
 
-        assertThat(state.events()).extracting(event -> event.key().toUtf8()).containsExactly("0", "1000", "2000", "2500");
+        assertThat(state.events())
+                .extracting(event -> event.key().toUtf8())
+                .containsExactly("0", "1000", "2000", "2500");
         assertThat(state.scan(Bytes.EMPTY, Bytes.EMPTY, 1)).isEmpty();
     }
 
@@ -61,6 +63,7 @@ class InMemoryTimersTest {
         Operation ask = Operation.of(Timer.SERVICE.encode(new Timer.Ask("t")));
         layer.apply(ask.withPayload(Timer.SERVICE.encode(new Timer.Set("t", Duration.ZERO, FAIL))), state);
 
-        assertThat(Timer.SERVICE.results().decode(layer.apply(ask, state)).phase()).isNotEqualTo(Timer.Phase.WAITING);
+        assertThat(Timer.SERVICE.results().decode(layer.apply(ask, state)).phase())
+                .isNotEqualTo(Timer.Phase.WAITING);
     }
 }

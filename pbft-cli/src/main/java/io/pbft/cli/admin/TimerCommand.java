@@ -92,7 +92,8 @@ public final class TimerCommand extends CommandGroup {
                 return;
             }
             for (TimerInfo timer : timers) {
-                String setter = timer.client() == TimerInfo.SERVICE_CLIENT ? "service" : Integer.toString(timer.client());
+                String setter =
+                        timer.client() == TimerInfo.SERVICE_CLIENT ? "service" : Integer.toString(timer.client());
                 out.println(setter + "\t" + TerminalText.escapeLine(timer.name()) + "\t" + phase(timer) + "\t"
                         + Instant.ofEpochMilli(timer.timeMillis()) + "\t" + TerminalText.escapeLine(timer.service()));
             }

@@ -97,7 +97,8 @@ public final class ReleasedOperationText {
 
     static Optional<AdminOperation> administrative(LedgerBody.Operation operation) {
         try {
-            return operation.leaf().client() < Administrators.FIRST_ID || operation.leaf().client() == FiredTimer.CLIENT
+            return operation.leaf().client() < Administrators.FIRST_ID
+                            || operation.leaf().client() == FiredTimer.CLIENT
                     ? Optional.empty()
                     : Optional.of(AdminOperation.decode(operation.bytes()));
         } catch (MalformedMessage e) {

@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.pbft.checkpoint.State;
 import io.pbft.checkpoint.StateView;
 import io.pbft.cli.CommandRun;
+import io.pbft.cli.Eventually;
 import io.pbft.cli.run.BuiltInServices;
 import io.pbft.client.ClientConfig;
 import io.pbft.client.PbftClient;
@@ -103,7 +104,8 @@ class TimerLedgerTest {
         ClusterConfig config = ClusterConfig.read(genesis, new Ed25519());
         for (int id = 0; id < 4; id++) {
             JarStore jars = JarStore.of().add(PinnedJar.read(jar));
-            servers.add(ReplicaServer.fromDirectory(dir, id, BuiltInServices.of(config).withJars(jars)));
+            servers.add(ReplicaServer.fromDirectory(
+                    dir, id, BuiltInServices.of(config).withJars(jars)));
         }
         run("service", "activate", "--dir", dir, jar);
         try (PbftClient client = PbftClient.connect(ClientConfig.fromDirectory(dir, 0))) {
@@ -122,11 +124,13 @@ class TimerLedgerTest {
                 .startsWith("service\tfar\tWAITING");
         run("backup", "--dir", dir, temp.resolve("backup"));
         Path ledger = dir.resolve("replica-0/ledger");
-        Eventually.holds("the timers are certified", () -> CommandRun.of("ledger", "show", ledger, "--genesis", genesis)
-                        .out()
-                        .split("  timer  EXECUTED")
-                        .length
-                == 3);
+        Eventually.holds(
+                "the timers are certified",
+                () -> CommandRun.of("ledger", "show", ledger, "--genesis", genesis)
+                                .out()
+                                .split("  timer  EXECUTED")
+                                .length
+                        == 3);
         stop();
 
         assertThat(run("ledger", "verify", ledger, "--genesis", genesis)).contains("The ledger is valid");

@@ -88,7 +88,8 @@ public final class ServiceClient<Q, R> {
 
     /** Returns a client for the {@code Timers} layer around this service, which queries and cancels timers. */
     public ServiceClient<Timer, Timer.Standing> timers() {
-        return new ServiceClient<>(client, service.name().isEmpty() ? Timer.SERVICE : Timer.SERVICE.named(service.name()));
+        return new ServiceClient<>(
+                client, service.name().isEmpty() ? Timer.SERVICE : Timer.SERVICE.named(service.name()));
     }
 
     /**

@@ -31,7 +31,8 @@ import java.util.Optional;
 public record LedgerBody(Batch batch, List<ReplyLeaf> leaves) {
     private static final int LEAF_BYTES = Integer.BYTES + 2 * Long.BYTES + 2 * Digest.SIZE + 1;
 
-    static final int BYTES_MAX = Limits.BATCH_BYTES_MAX + (Limits.BATCH_OPERATIONS_MAX + ServiceTimers.FIRED_PER_BATCH_MAX) * LEAF_BYTES;
+    static final int BYTES_MAX =
+            Limits.BATCH_BYTES_MAX + (Limits.BATCH_OPERATIONS_MAX + ServiceTimers.FIRED_PER_BATCH_MAX) * LEAF_BYTES;
 
     /**
      * An operation that has an outcome. Its bytes are a view of the batch, and are empty for a {@link FiredTimer}.

@@ -209,7 +209,7 @@ public final class PinnedServices {
             JarCode.run(provider.getClass().getClassLoader(), () -> {
                 StateMachine machine = create(next, jar, provider);
                 if (previous > 0) {
-                    provider.migrate(own);
+                    provider.migrate(limits.isPresent() ? own : ServiceState.withoutTimers(own));
                 }
                 // Only an activation that replicas of release 0.5.0 cannot execute has limits.
                 if (limits.isPresent()) {
@@ -241,7 +241,12 @@ public final class PinnedServices {
             implements StateMachine {
         @Override
         public Bytes apply(Operation operation, State state) {
-            return JarCode.run(loader, () -> requireActive().apply(host.forJar(operation), state));
+            return JarCode.run(
+                    loader,
+                    () -> requireActive()
+                            .apply(
+                                    host.forJar(operation),
+                                    host.randomActive ? state : ServiceState.withoutTimers(state)));
         }
 
         @Override

@@ -57,7 +57,7 @@ public final class Timers implements StateMachine {
                     ? onAlarm(operation, state)
                     : inner.apply(operation, ServiceState.hidingPrefix(state, TimerTable.KEY_PREFIX));
         }
-        if (new TimerTable(state).hasWaitingAlarm()) {
+        if (!operation.isRestrictedToRelease050() && new TimerTable(state).hasWaitingAlarm()) {
             return dispatchOperation(operation, state);
         }
         // Each timer is checked separately against the size limit and its owner's quota. Otherwise a timer that grows
@@ -77,11 +77,14 @@ public final class Timers implements StateMachine {
             result = state.sizeLimit().chargeTo(owner, () -> {
                 TimerTable.Entry timer = table.removeDue(due).orElseThrow();
                 if (payload.startsWith(failed)) {
-                    table.recordFailure(due, payload.slice(failed.size(), payload.size()).toUtf8());
+                    table.recordFailure(
+                            due, payload.slice(failed.size(), payload.size()).toUtf8());
                 } else if (!alarm.revokedClients().contains(owner)) {
-                    Operation scheduled = alarm.withPayload(timer.content()).withClient(owner).withRights(timer.rights());
-                    return state.sizeLimit().enforce(() -> ServiceCallTracker.ofThisThread()
-                            .runNested(alarm, scheduled, true, () -> dispatchOperation(scheduled, state)));
+                    Operation scheduled =
+                            alarm.withPayload(timer.content()).withClient(owner).withRights(timer.rights());
+                    return state.sizeLimit()
+                            .enforce(() -> ServiceCallTracker.ofThisThread()
+                                    .runNested(alarm, scheduled, true, () -> dispatchOperation(scheduled, state)));
                 }
                 return Bytes.EMPTY;
             });
@@ -164,7 +167,7 @@ public final class Timers implements StateMachine {
             }
             status = new TimerTable(state).set(set, operation);
         }
-        if (!(requested instanceof Timer.Ask)) {
+        if (!(requested instanceof Timer.Ask) && !operation.isRestrictedToRelease050()) {
             TimerTable.updateAlarm(state, Bytes.EMPTY);
         }
         return Timer.SERVICE.results().encode(status);

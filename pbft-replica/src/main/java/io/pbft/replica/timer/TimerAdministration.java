@@ -72,7 +72,8 @@ public final class TimerAdministration {
                 ScheduledTimer timer = ScheduledTimer.decode(entry.value());
                 TimerInfo info = new TimerInfo(
                         timer.service(), TimerInfo.SERVICE_CLIENT, timer.name(), timer.failed(), timer.timeMillis());
-                return (TimerTable.isAlarm(timer) && !timer.failed()) || addToPage.test(new StoredTimer(entry.key(), info));
+                return (TimerTable.isAlarm(timer) && !timer.failed())
+                        || addToPage.test(new StoredTimer(entry.key(), info));
             });
         }
         return new AdminResult.TimerPage(page, next.orElse(Bytes.EMPTY));
@@ -81,7 +82,8 @@ public final class TimerAdministration {
     /** Prepares a state for the {@link TimerSchedule}, and gives each table an alarm. It runs no code of a service. */
     public static void activate(State state) {
         // A state machine without Services may have let its clients write any key, and thus forge a timer.
-        state.scan(TimerSchedule.KEY_PREFIX, Bytes.EMPTY, Integer.MAX_VALUE).forEach(entry -> state.delete(entry.key()));
+        state.scan(TimerSchedule.KEY_PREFIX, Bytes.EMPTY, Integer.MAX_VALUE)
+                .forEach(entry -> state.delete(entry.key()));
         State withTimers = new StateWithTimers(new TimerSchedule(state));
         for (Table table : possibleTables(state)) {
             try {
@@ -136,9 +138,7 @@ public final class TimerAdministration {
         while (true) {
             List<StateView.Entry> chunk = source.scan(prefix, next, SCAN_CHUNK_ENTRIES);
             for (StateView.Entry entry : chunk) {
-                if (timersRead == TIMERS_READ_MAX
-                        || bytesRead >= READ_BYTES_MAX
-                        || !visitor.test(entry)) {
+                if (timersRead == TIMERS_READ_MAX || bytesRead >= READ_BYTES_MAX || !visitor.test(entry)) {
                     return Optional.of(entry.key());
                 }
                 timersRead++;

@@ -28,7 +28,8 @@ import java.util.function.Predicate;
  * @param onChange is called before each write
  * @param hasAlarms whether timer layers may rely on the schedule. It is false if a unit test calls a state machine directly
  */
-public record TimerSchedule(State state, Bytes route, long earliestMillis, int payer, Runnable onChange, boolean hasAlarms)
+public record TimerSchedule(
+        State state, Bytes route, long earliestMillis, int payer, Runnable onChange, boolean hasAlarms)
         implements ServiceTimers {
     private static final Bytes FF = Bytes.wrap(new byte[] {Service.NAMED});
 

@@ -165,7 +165,8 @@ public final class StatementValidator {
                     Rejection.BAD_BATCH, requests.size() + " requests with " + batch.operationCount() + " operations");
         }
         boolean named = !batch.keys().isEmpty();
-        if (!requests.isEmpty() && (named ? batchKeyPolicy == BatchKeyPolicy.NEVER : batchKeyPolicy == BatchKeyPolicy.ALWAYS)) {
+        if (!requests.isEmpty()
+                && (named ? batchKeyPolicy == BatchKeyPolicy.NEVER : batchKeyPolicy == BatchKeyPolicy.ALWAYS)) {
             throw new ValidationFailure(
                     Rejection.BAD_BATCH,
                     requests.size() + " requests with " + batch.keys().size() + " keys");

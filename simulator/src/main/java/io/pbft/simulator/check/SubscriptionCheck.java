@@ -54,7 +54,8 @@ public final class SubscriptionCheck {
         executedSeq = batch.seq();
         int index = 0;
         Stream<Input.Result> timers = batch.timers().stream().map(Input.TimerResult::result);
-        for (Input.Result result : Stream.concat(timers, batch.results().stream()).toList()) {
+        for (Input.Result result :
+                Stream.concat(timers, batch.results().stream()).toList()) {
             if (result.outcome() != Outcome.EXECUTED) {
                 continue;
             }

@@ -353,7 +353,8 @@ final class UserApplication implements Application {
                 }
                 return Optional.empty();
             }
-            Operation operation = newOperation(batch, call, meter.availableBytes(call.client())).nested(position);
+            Operation operation = newOperation(batch, call, meter.availableBytes(call.client()))
+                    .nested(position);
             rollout.ifPresent(
                     jars -> jars.onReplayedOperation(DivergenceDetector.position(call.operation(), operation)));
             Outcome outcome;

@@ -22,7 +22,8 @@ public final class TimerScenario implements ServiceProvider, StateMachine {
     private static final Bytes PREFIX = Service.prefix("deadlines");
 
     public static SimResult run(SimOptions options) {
-        return SimulatedCluster.ofJars(PinnedJar.of("deadlines", 1, TimerScenario::new)).run(options);
+        return SimulatedCluster.ofJars(PinnedJar.of("deadlines", 1, TimerScenario::new))
+                .run(options);
     }
 
     static SimulatedCluster withUpgrade() {

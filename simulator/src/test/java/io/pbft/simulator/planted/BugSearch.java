@@ -84,7 +84,9 @@ public final class BugSearch implements LongFunction<String> {
         if (tooMany || !aim.matcher(options.toCommandLine()).find()) {
             return "";
         }
-        SimResult result = timers ? TimerScenario.run(options) : rollout ? RolloutScenario.run(options) : Simulation.run(options, false);
+        SimResult result = timers
+                ? TimerScenario.run(options)
+                : rollout ? RolloutScenario.run(options) : Simulation.run(options, false);
         if (result.verdict() == SimResult.Verdict.OK) {
             return "";
         }

@@ -88,7 +88,8 @@ final class BatchFilter {
         if (!isActive || requests.size() == ordered.requests().size()) {
             return ordered.isTimerBatch() && !firesTimer ? Optional.of(Batch.NULL) : Optional.empty();
         }
-        return Optional.of(requests.isEmpty() && !firesTimer ? Batch.NULL : new Batch(ordered.timeMillis(), requests, keys));
+        return Optional.of(
+                requests.isEmpty() && !firesTimer ? Batch.NULL : new Batch(ordered.timeMillis(), requests, keys));
     }
 
     /** Returns the replies to the omitted requests. A deferred request has none, because it may still be executed. */

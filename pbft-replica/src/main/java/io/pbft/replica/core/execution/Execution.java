@@ -182,7 +182,9 @@ public final class Execution {
         }
         Optional<Batch> reduced = filter.reducedBatch();
         Batch recorded = reduced.orElse(batch);
-        Digest recordedDigest = recorded.isNull() ? Batch.NULL.digest() : reduced.map(Batch::digest).orElse(digest);
+        Digest recordedDigest = recorded.isNull()
+                ? Batch.NULL.digest()
+                : reduced.map(Batch::digest).orElse(digest);
         state.advanceAgreedTime(recorded.timeMillis());
         runningBatch = new RunningBatch(seq, batch, recorded, recordedDigest, filter, requests, planned);
         out.add(new Effect.Execute(

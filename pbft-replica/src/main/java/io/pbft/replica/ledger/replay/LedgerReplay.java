@@ -190,7 +190,8 @@ public final class LedgerReplay implements AutoCloseable {
                 .mapToObj(i -> new ExecutedOperation(
                         details.get(i)
                                 .timer()
-                                .map(timer -> new LedgerBody.Operation(operations.get(i).leaf(), timer, Optional.empty()))
+                                .map(timer -> new LedgerBody.Operation(
+                                        operations.get(i).leaf(), timer, Optional.empty()))
                                 .orElse(operations.get(i)),
                         details.get(i).result(),
                         details.get(i).caller(),

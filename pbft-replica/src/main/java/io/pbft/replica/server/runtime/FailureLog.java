@@ -50,7 +50,8 @@ final class FailureLog {
                                 replica,
                                 failure.kind() == OperationFailure.Kind.TIMER
                                         ? "a timer (see pbft timer list)"
-                                        : PlainText.toLowerCaseWords(failure.kind().name()) + " of client " + failure.client(),
+                                        : PlainText.toLowerCaseWords(
+                                                        failure.kind().name()) + " of client " + failure.client(),
                                 failure.seq());
             }
         } catch (RuntimeException e) {
