@@ -11,7 +11,7 @@ import io.pbft.crypto.Bytes;
  *     io.pbft.protocol.service.Service#prefix}
  */
 public record Emitted(Place place, long timeMillis, int client, Bytes key, Bytes body) {
-    /** The {@link #client} of a timer's events. It is the ID of the 64th administrator, because older clients accept no higher one. */
+    /** The {@link #client} of a timer's events. It is the last administrator's ID, because older clients accept no higher one. */
     public static final int TIMER = Administrators.LAST_ID;
 
     /** Returns whether a timer emitted this event. */

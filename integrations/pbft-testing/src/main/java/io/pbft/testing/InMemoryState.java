@@ -116,8 +116,8 @@ public final class InMemoryState implements State {
     }
 
     /**
-     * Advances the time as in an idle cluster, so that each timer up to {@code timeMillis} fires at its deadline. Later operations
-     * have at least this time.
+     * Advances the time as in an idle cluster, so that each timer up to {@code timeMillis} fires at its deadline. Later
+     * operations have at least this time.
      *
      * @throws RuntimeException the exception of the first timer that failed, after all timers have fired
      */

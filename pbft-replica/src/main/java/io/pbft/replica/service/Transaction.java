@@ -1,5 +1,6 @@
 package io.pbft.replica.service;
 
+import io.pbft.checkpoint.ServiceTimers;
 import io.pbft.checkpoint.SizeLimit;
 import io.pbft.checkpoint.State;
 import io.pbft.crypto.Bytes;
@@ -50,5 +51,10 @@ public final class Transaction extends QueryContext implements State {
     @Override
     public SizeLimit sizeLimit() {
         return state.sizeLimit();
+    }
+
+    @Override
+    public ServiceTimers timers() {
+        return state.timers();
     }
 }

@@ -19,8 +19,8 @@ import java.time.Duration;
  */
 public sealed interface Timer {
     /**
-     * Addresses a {@code Timers} layer around all services. To address the layer inside a named service, such as a pinned jar, use
-     * {@code setTimer} and {@code timers} of that service's client.
+     * Addresses a {@code Timers} layer around all services. To address the layer inside a named service, such as a pinned jar,
+     * use {@code setTimer} and {@code timers} of that service's client.
      */
     Service<Timer, Standing> SERVICE =
             Service.of(new FunctionFormat<>("timer", Timer::encode, Timer::decode), Format.json(Standing.class));

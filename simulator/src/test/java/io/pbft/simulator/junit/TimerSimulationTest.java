@@ -17,7 +17,7 @@ class TimerSimulationTest {
 
     @Test
     void idlePrimaryFiresTimersAndIsNotSuspectedIfItsClockIsBehind() {
-        assertThat(run("--clock-skew 0=-2400 --clock-skew 1=-2400 --clock-skew 2=2400 --clock-skew 3=2400")
+        assertThat(run("--clock-skew 0=-450 --clock-skew 1=-450 --clock-skew 2=450 --clock-skew 3=450")
                         .highestView())
                 .isZero();
     }

@@ -319,6 +319,10 @@ public final class Execution {
             state.progress.recordProgress();
         }
         publishOutcomes(done, timerOutcomes, unsignedReplies, out);
+        takeSnapshotIfDue(done, out);
+    }
+
+    private void takeSnapshotIfDue(RunningBatch done, Effects out) {
         if (state.config.isCheckpoint(done.seq())) {
             Map<Bytes, Optional<Bytes>> changes = state.clientTable.evictIdleAndDrainChanges(state.agreedTimeMillis());
             state.eventLog.trim();
