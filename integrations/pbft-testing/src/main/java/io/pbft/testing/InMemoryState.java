@@ -24,6 +24,7 @@ import io.pbft.replica.timer.DueTimers;
 import io.pbft.replica.timer.ScheduledTimer;
 import io.pbft.replica.timer.StateWithTimers;
 import io.pbft.replica.timer.TimerSchedule;
+import java.time.Instant;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
@@ -133,6 +134,11 @@ public final class InMemoryState implements State {
         if (!failures.isEmpty()) {
             throw failures.get(0);
         }
+    }
+
+    /** Like {@link #advanceTo(StateMachine, long)}, for a typed service. The time starts at {@link Instant#EPOCH}. */
+    public void advanceTo(TypedService service, Instant time) {
+        advanceTo(service.create(), time.toEpochMilli());
     }
 
     private Optional<ScheduledTimer> earliestTimer() {

@@ -6,11 +6,14 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import io.pbft.checkpoint.State;
 import io.pbft.checkpoint.StateView;
 import io.pbft.crypto.Bytes;
+import io.pbft.protocol.service.Command;
 import io.pbft.protocol.service.Timer;
 import io.pbft.replica.Operation;
 import io.pbft.replica.StateMachine;
 import io.pbft.replica.service.Timers;
+import io.pbft.replica.service.TypedService;
 import java.time.Duration;
+import java.time.Instant;
 import org.junit.jupiter.api.Test;
 
 class InMemoryTimersTest {
@@ -46,6 +49,38 @@ class InMemoryTimersTest {
                 .extracting(event -> event.key().toUtf8())
                 .containsExactly("0", "1000", "2000", "2500");
         assertThat(state.scan(Bytes.EMPTY, Bytes.EMPTY, 1)).isEmpty();
+    }
+
+    static final class Offer extends TypedService {
+        record Open(Instant deadline, boolean withHandler) implements Command<Boolean> {}
+
+        record Expire(String reason) {}
+
+        Offer() {
+            super("offer");
+            onCommand(Open.class, (open, tx) -> {
+                boolean existed = tx.cancelTimer("offer");
+                tx.setTimer("offer", open.deadline(), open.withHandler() ? new Expire("late") : open);
+                return existed;
+            });
+            onTimer(Expire.class, (expire, tx) -> tx.emit(tx.caller() + " " + tx.now(), expire));
+        }
+    }
+
+    @Test
+    void typedTimerReachesItsHandlerWhichNoClientCanCall() {
+        Offer offer = new Offer();
+        assertThat(state.call(offer, new Offer.Open(Instant.ofEpochSecond(1), true))).isFalse();
+        assertThat(state.call(offer, new Offer.Open(Instant.ofEpochSecond(2, 1), true))).isTrue();
+        assertThatThrownBy(() -> state.call(offer, new Offer.Open(Instant.EPOCH, false))).hasMessageContaining("onTimer");
+
+        state.advanceTo(offer, Instant.ofEpochSecond(9));
+
+        assertThat(state.events())
+                .extracting(event -> event.key().toUtf8())
+                .containsExactly("pbft:timer 1970-01-01T00:00:02.001Z");
+        Operation forged = Operation.of(state.events().get(0).body());
+        assertThatThrownBy(() -> state.apply(offer.create(), forged)).hasMessageContaining("INVALID_OPERATION");
     }
 
     @Test

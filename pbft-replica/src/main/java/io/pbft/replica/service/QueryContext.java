@@ -2,6 +2,7 @@ package io.pbft.replica.service;
 
 import io.pbft.checkpoint.StateView;
 import io.pbft.crypto.Bytes;
+import io.pbft.protocol.ledger.FiredTimer;
 import io.pbft.replica.Operation;
 import java.time.Instant;
 import java.util.List;
@@ -17,9 +18,14 @@ public sealed class QueryContext implements StateView permits Transaction {
         this.state = state;
     }
 
-    /** Returns the caller's {@linkplain Operation#organization organization}, or {@code client:ID} if it has none. */
+    /**
+     * Returns the caller's {@linkplain Operation#organization organization}, or {@code client:ID} if it has none. The caller of a
+     * timer is {@code pbft:timer}.
+     */
     public final String caller() {
-        return operation.organization().orElse("client:" + operation.client());
+        return operation.client() == FiredTimer.CLIENT
+                ? "pbft:timer"
+                : operation.organization().orElse("client:" + operation.client());
     }
 
     /** Returns the time on which the replicas have agreed. */

@@ -25,7 +25,7 @@ import java.util.Optional;
  * discarded when they are due. A service needs no layer for its own deadlines; see {@link State#timers}.
  *
  * <p>From feature level 4 on, these timers fire like a service's own: in a separate transaction at the start of a batch, also in
- * an idle cluster. Before that, or if a layer around this one does not forward {@link State#timers}, up to {@value
+ * an idle cluster. Before that, or if an outer layer does not forward {@link State#timers}, up to {@value
  * #FIRED_PER_OPERATION_MAX} due timers fire as part of the next operation, and are rolled back if that operation fails.
  *
  * <p>Place this layer around {@link Services} or inside a named service. Its keys start with the bytes 0xFF 0xFF, which

@@ -7,14 +7,36 @@ import io.pbft.crypto.Bytes;
 import io.pbft.protocol.service.TypedOperations;
 import io.pbft.replica.Operation;
 import java.nio.charset.StandardCharsets;
+import java.time.Instant;
+import java.util.Set;
 
 /** The context of a handler that may write. If the handler throws, all of its changes are rolled back. */
 public final class Transaction extends QueryContext implements State {
     private final State state;
+    private final Set<Class<?>> timerTypes;
 
-    Transaction(Operation operation, State state) {
+    Transaction(Operation operation, State state, Set<Class<?>> timerTypes) {
         super(operation, state);
         this.state = state;
+        this.timerTypes = timerTypes;
+    }
+
+    /**
+     * Passes a record to its {@code onTimer} handler at the deadline, and replaces any timer of that name. {@link ServiceTimers}
+     * describes the guarantees. Later versions of the service must keep a handler for the records of waiting timers.
+     */
+    public void setTimer(String name, Instant deadline, Object timer) {
+        if (!timerTypes.contains(timer.getClass())) {
+            throw new IllegalArgumentException("Cannot set the timer. Register a handler with onTimer for "
+                    + timer.getClass().getName() + ".");
+        }
+        // Round up, so that the handler's time is never before the deadline.
+        timers().set(name, deadline.plusNanos(999_999).toEpochMilli(), TypedOperations.encode(timer));
+    }
+
+    /** Deletes a waiting or failed timer, and returns whether it existed. */
+    public boolean cancelTimer(String name) {
+        return timers().cancel(name);
     }
 
     /**

@@ -4,6 +4,7 @@ import io.pbft.checkpoint.State;
 import io.pbft.checkpoint.StateView;
 import io.pbft.checkpoint.StorageFailure;
 import io.pbft.crypto.Bytes;
+import io.pbft.protocol.ledger.FiredTimer;
 import io.pbft.protocol.service.Command;
 import io.pbft.protocol.service.Format;
 import io.pbft.protocol.service.Query;
@@ -17,6 +18,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
+import java.util.function.BiConsumer;
 import java.util.function.BiFunction;
 import java.util.function.Supplier;
 import java.util.stream.Stream;
@@ -29,7 +31,13 @@ final class TypedDispatcher implements StateMachine {
     private final Map<Class<?>, Handler> handlers = new LinkedHashMap<>();
     private final Format<Object> operations;
 
-    TypedDispatcher(Class<?> service, List<Handler> registered) {
+    private final Map<Class<?>, BiConsumer<Object, Transaction>> timerHandlers;
+    private final Format<Object> timers;
+
+    TypedDispatcher(
+            Class<?> service, List<Handler> registered, Map<Class<?>, BiConsumer<Object, Transaction>> timerHandlers) {
+        this.timerHandlers = timerHandlers;
+        this.timers = TypedOperations.format("the timer", timerHandlers.keySet());
         for (Handler handler : registered) {
             Class<?> type = handler.type();
             require(handlers.put(type, handler) == null, type.getName() + " has two handlers. Remove one.");
@@ -71,9 +79,16 @@ final class TypedDispatcher implements StateMachine {
 
     @Override
     public Bytes apply(Operation operation, State state) {
+        Transaction transaction = new Transaction(operation, state, timerHandlers.keySet());
+        if (operation.client() == FiredTimer.CLIENT) {
+            return withCode(Rejection.REJECTED, () -> {
+                Object timer = timers.decode(operation.payloadView());
+                Objects.requireNonNull(timerHandlers.get(timer.getClass())).accept(timer, transaction);
+                return Bytes.EMPTY;
+            });
+        }
         Object value = decode(operation);
-        return run(
-                value, value instanceof Query ? new QueryContext(operation, state) : new Transaction(operation, state));
+        return run(value, value instanceof Query ? new QueryContext(operation, state) : transaction);
     }
 
     @Override

@@ -8,8 +8,11 @@ import io.pbft.protocol.service.TypedOperation;
 import io.pbft.protocol.service.TypedOperations;
 import io.pbft.replica.StateMachine;
 import java.util.ArrayList;
+import java.util.LinkedHashMap;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
+import java.util.function.BiConsumer;
 import java.util.function.BiFunction;
 import java.util.random.RandomGenerator;
 import org.jspecify.annotations.Nullable;
@@ -35,6 +38,7 @@ import org.jspecify.annotations.Nullable;
 public abstract class TypedService implements ServiceProvider {
     private final String name;
     private final List<TypedDispatcher.Handler> handlers = new ArrayList<>();
+    private final Map<Class<?>, BiConsumer<Object, Transaction>> timerHandlers = new LinkedHashMap<>();
 
     /**
      * Creates a service, whose own constructor then registers the handlers.
@@ -56,6 +60,14 @@ public abstract class TypedService implements ServiceProvider {
     protected final <Q extends Query<R>, R extends @Nullable Object> void onQuery(
             Class<Q> type, BiFunction<Q, QueryContext, R> handler) {
         handlers.add(new TypedDispatcher.Handler(type, (value, view) -> handler.apply(type.cast(value), view)));
+    }
+
+    /** Registers the handler of a record that the service passes to {@link Transaction#setTimer}. No client can call it. */
+    protected final <T> void onTimer(Class<T> type, BiConsumer<T, Transaction> handler) {
+        if (timerHandlers.put(type, (value, tx) -> handler.accept(type.cast(value), tx)) != null) {
+            throw new IllegalArgumentException(
+                    "Cannot create the service. " + type.getName() + " has two timer handlers. Remove one.");
+        }
     }
 
     /**
@@ -90,7 +102,7 @@ public abstract class TypedService implements ServiceProvider {
      */
     @Override
     public final StateMachine create() {
-        return Guard.over(new TypedDispatcher(getClass(), handlers));
+        return Guard.over(new TypedDispatcher(getClass(), handlers, timerHandlers));
     }
 
     @Override

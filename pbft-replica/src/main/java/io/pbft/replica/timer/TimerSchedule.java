@@ -61,7 +61,7 @@ public record TimerSchedule(
     public void set(String name, long timeMillis, Bytes payload) {
         if (payload.size() > PAYLOAD_BYTES_MAX) {
             throw new IllegalArgumentException(
-                    "a timer's payload has at most " + PAYLOAD_BYTES_MAX + " bytes, this one has " + payload.size());
+                    "a timer's payload has at most " + PAYLOAD_BYTES_MAX + " bytes, not " + payload.size());
         }
         cancel(name);
         put(new ScheduledTimer(route, name, Math.max(timeMillis, earliestMillis), payer, false, payload));
