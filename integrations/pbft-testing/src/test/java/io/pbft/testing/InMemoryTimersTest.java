@@ -70,9 +70,12 @@ class InMemoryTimersTest {
     @Test
     void typedTimerReachesItsHandlerWhichNoClientCanCall() {
         Offer offer = new Offer();
-        assertThat(state.call(offer, new Offer.Open(Instant.ofEpochSecond(1), true))).isFalse();
-        assertThat(state.call(offer, new Offer.Open(Instant.ofEpochSecond(2, 1), true))).isTrue();
-        assertThatThrownBy(() -> state.call(offer, new Offer.Open(Instant.EPOCH, false))).hasMessageContaining("onTimer");
+        assertThat(state.call(offer, new Offer.Open(Instant.ofEpochSecond(1), true)))
+                .isFalse();
+        assertThat(state.call(offer, new Offer.Open(Instant.ofEpochSecond(2, 1), true)))
+                .isTrue();
+        assertThatThrownBy(() -> state.call(offer, new Offer.Open(Instant.EPOCH, false)))
+                .hasMessageContaining("onTimer");
 
         state.advanceTo(offer, Instant.ofEpochSecond(9));
 

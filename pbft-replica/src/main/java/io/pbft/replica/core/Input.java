@@ -67,7 +67,8 @@ public sealed interface Input {
      * @param timers the timers that fired before the operations, in order
      * @param nextTimerMillis the earliest deadline of a timer that can fire, or {@link #NO_TIMER}
      */
-    record Executed(long seq, List<Result> results, int featureLevel, List<TimerResult> timers, long nextTimerMillis) implements Input {
+    record Executed(long seq, List<Result> results, int featureLevel, List<TimerResult> timers, long nextTimerMillis)
+            implements Input {
         public static final long NO_TIMER = Long.MAX_VALUE;
 
         public Executed {
