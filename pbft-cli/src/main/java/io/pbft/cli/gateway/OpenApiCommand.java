@@ -14,6 +14,7 @@ import io.pbft.replica.service.TypedService;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.TreeMap;
 import java.util.concurrent.Callable;
 import picocli.CommandLine.Command;
@@ -60,7 +61,7 @@ public final class OpenApiCommand implements Callable<Integer> {
             provider = jar.newProvider();
             provider.create();
         } catch (RuntimeException | LinkageError e) {
-            throw CliException.usage("cannot load " + file + ": " + e.getMessage(), e);
+            throw CliException.usage("cannot load " + file + ": " + Objects.requireNonNullElse(e.getCause(), e), e);
         }
         if (provider instanceof TypedService service) {
             return service;
