@@ -1,11 +1,13 @@
 package io.pbft.cli;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.pbft.cli.support.Exit;
 import io.pbft.client.ClientConfig;
 import io.pbft.client.EventsEndedException;
 import io.pbft.client.Follower;
+import io.pbft.client.OperationFailedException;
 import io.pbft.client.PbftClient;
 import io.pbft.client.PbftException;
 import io.pbft.client.kv.KvClient;
@@ -15,6 +17,7 @@ import io.pbft.protocol.Place;
 import io.pbft.protocol.ProtocolParameters;
 import io.pbft.protocol.kv.KvEvent;
 import io.pbft.protocol.kv.KvOperation;
+import io.pbft.protocol.service.Format;
 import io.pbft.protocol.service.Service;
 import io.pbft.protocol.service.Timer;
 import io.pbft.replica.kv.KvStateMachine;
@@ -209,6 +212,28 @@ class RunningClientTest {
                 .doesNotContain("deleted");
         assertThat(CommandRun.of("watch", "--dir", dir, "--service", "Bank").err())
                 .contains("--service: ", "a to z");
+    }
+
+    @Test
+    void watchOfAnUnknownServiceFails() {
+        CommandRun run = CommandRun.of("watch", "--dir", dir, "--service", "bnak", "--timeout", 60);
+        assertThat(run.exit()).isEqualTo(Exit.NEGATIVE_RESULT);
+        assertThat(run.err()).contains("cannot watch bnak", "no service of that name");
+    }
+
+    @Test
+    void bundleThatReachesTheKeyValueServiceNamesItsRequirements() {
+        List<Bytes> reads = List.of(new KvOperation.Get(Bytes.utf8("k")).encode());
+        try (PbftClient client = connect(0)) {
+            ServiceClient<Bytes, Bytes> bank = new ServiceClient<>(
+                    client, Service.of(Format.bytes(), Format.bytes()).named("bank"));
+            assertThatThrownBy(() -> bank.queryAll(reads)).hasMessageContaining("feature level 4");
+            assertThatThrownBy(() -> bank.callAll(reads))
+                    .hasMessageContaining("feature level 4")
+                    .isInstanceOfSatisfying(
+                            OperationFailedException.class,
+                            failure -> assertThat(failure.receipt()).isPresent());
+        }
     }
 
     @Test

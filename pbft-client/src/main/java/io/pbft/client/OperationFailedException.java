@@ -2,6 +2,7 @@ package io.pbft.client;
 
 import io.pbft.protocol.service.Rejection;
 import java.util.Optional;
+import org.jetbrains.annotations.ApiStatus;
 
 /**
  * Reports that the state machine failed the operation and its changes were rolled back. The message comes from the
@@ -20,6 +21,13 @@ public final class OperationFailedException extends PbftException {
     /** Returns the code of a {@link Rejection}, with which the message also starts, or empty for a different failure. */
     public Optional<String> code() {
         return Rejection.codeOf(String.valueOf(getMessage()));
+    }
+
+    /** Internal. Returns this failure with a further sentence in its message. */
+    @ApiStatus.Internal
+    @SuppressWarnings("exports")
+    public OperationFailedException withAdvice(String advice) {
+        return new OperationFailedException(getMessage() + ". " + advice, receipt);
     }
 
     /** Returns the proof of the failure, or empty for an unordered read. */

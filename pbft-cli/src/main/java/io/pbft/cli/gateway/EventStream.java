@@ -2,6 +2,7 @@ package io.pbft.cli.gateway;
 
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.pbft.cli.support.Json;
+import io.pbft.cli.support.ServiceProbe;
 import io.pbft.client.EventsEndedException;
 import io.pbft.client.Follower;
 import io.pbft.client.Following;
@@ -25,9 +26,6 @@ import java.util.function.BooleanSupplier;
  * reader stay at the replicas.
  */
 final class EventStream implements Follower<Emitted> {
-    /** This failure is a replicated result, so its text never changes. */
-    static final String NO_SUCH_SERVICE = "this cluster has no service of that name";
-
     private static final long HEARTBEAT_NANOS = TimeUnit.SECONDS.toNanos(5);
 
     private final Exchange exchange;
@@ -116,7 +114,7 @@ final class EventStream implements Follower<Emitted> {
     @Override
     public void onQuiet(Place place, Instant asOf) {
         if (!exchange.status.isDone() && serviceIsMissing.getAsBoolean()) {
-            exchange.refuse(new RequestException(404, NO_SUCH_SERVICE + ". Check the name, or activate the service"));
+            exchange.refuse(new RequestException(404, ServiceProbe.MISSING));
         } else if (System.nanoTime() - lastHeartbeatNanos >= HEARTBEAT_NANOS) {
             lastHeartbeatNanos = System.nanoTime();
             exchange.sendEvents("id: " + place + "\nevent: position\ndata:\n\n", false)

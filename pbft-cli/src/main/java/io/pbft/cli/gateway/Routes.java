@@ -1,6 +1,7 @@
 package io.pbft.cli.gateway;
 
 import com.fasterxml.jackson.databind.node.ObjectNode;
+import io.pbft.cli.support.ServiceProbe;
 import io.pbft.client.Receipt;
 import io.pbft.crypto.Bytes;
 import io.pbft.protocol.Place;
@@ -239,20 +240,11 @@ final class Routes {
                     503, "the gateway already serves its limit of " + STREAMS_MAX + " event streams");
         }
         streams.add(exchange);
-        EventStream stream = new EventStream(exchange, style(parameters), () -> !reconnects && isMissing(service));
+        EventStream stream = new EventStream(
+                exchange,
+                style(parameters),
+                () -> !reconnects && ServiceProbe.isMissing(operations.client(), service, timeout));
         stream.serve(parse(400, () -> stream.subscribe(operations.client(), service, prefix, after)), timeout);
-    }
-
-    /** Sends an empty query, because no list includes the services that have no version. Returns false if in doubt. */
-    private boolean isMissing(String service) {
-        return !service.isEmpty()
-                && operations
-                        .client()
-                        .readWithoutOrdering(
-                                Payloads.prefix(service), timeout.dividedBy(2).plusMillis(1))
-                        .handle((reply, failure) ->
-                                failure != null && EventStream.NO_SUCH_SERVICE.equals(failure.getMessage()))
-                        .join();
     }
 
     /**

@@ -4,6 +4,7 @@ import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.pbft.cli.support.CliException;
 import io.pbft.cli.support.Exit;
 import io.pbft.cli.support.Json;
+import io.pbft.cli.support.ServiceProbe;
 import io.pbft.cli.support.ShutdownSignal;
 import io.pbft.cli.text.TerminalText;
 import io.pbft.client.EventsEndedException;
@@ -124,6 +125,9 @@ public final class WatchCommand implements Callable<Integer> {
             printer.subscribe(from);
             CompletableFuture<Place> started = printer.startPosition;
             CompletableFuture.anyOf(started, end).get(options.timeout().toMillis(), TimeUnit.MILLISECONDS);
+            if (!end.isDone() && ServiceProbe.isMissing(client, service, options.timeout())) {
+                throw CliException.failed("cannot watch " + service + ", because " + ServiceProbe.MISSING);
+            }
             if (!end.isDone()) {
                 String keys = watched.isEmpty() ? "" : " keys that begin with " + data.formatForMessage(watched);
                 spec.commandLine()

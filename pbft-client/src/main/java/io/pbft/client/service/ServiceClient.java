@@ -2,6 +2,7 @@ package io.pbft.client.service;
 
 import io.pbft.client.Follower;
 import io.pbft.client.Following;
+import io.pbft.client.OperationFailedException;
 import io.pbft.client.PbftClient;
 import io.pbft.client.PbftException;
 import io.pbft.client.ReadMode;
@@ -17,6 +18,7 @@ import java.time.Duration;
 import java.time.Instant;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
+import java.util.function.Function;
 
 /**
  * A typed client for an application-defined service. Calls fail as described in {@link PbftClient}, or with a {@link
@@ -28,6 +30,9 @@ import java.util.concurrent.CompletableFuture;
  * @param <R> the type of its results
  */
 public final class ServiceClient<Q, R> {
+    /** The key-value service's error for the first byte of a bundle. It is a replicated result, so it never changes. */
+    private static final String BUNDLE_AT_KEY_VALUE_SERVICE = "the code of a key-value operation, found 254";
+
     private final PbftClient client;
     private final Service<Q, R> service;
 
@@ -67,7 +72,7 @@ public final class ServiceClient<Q, R> {
      * pinned jar and feature level 4, or else the {@code Bundles} layer around the replicas' whole state machine.
      */
     public List<R> callAll(List<Q> operations) {
-        return decodeResults(client.call(encodeBundle(operations)));
+        return runBundle(operations, client::call);
     }
 
     /**
@@ -75,7 +80,7 @@ public final class ServiceClient<Q, R> {
      * query fails. It has the same requirements as {@link #callAll}.
      */
     public List<R> queryAll(List<Q> queries) {
-        return decodeResults(client.query(encodeBundle(queries), ReadMode.FAST_RESULT_ONLY));
+        return runBundle(queries, bundle -> client.query(bundle, ReadMode.FAST_RESULT_ONLY));
     }
 
     /**
@@ -126,8 +131,16 @@ public final class ServiceClient<Q, R> {
         return new Emitted(event.place(), event.timeMillis(), event.client(), key, event.body());
     }
 
-    private Bytes encodeBundle(List<Q> operations) {
-        return Bundle.of(operations.stream().map(service::encode).toList());
+    private List<R> runBundle(List<Q> operations, Function<Bytes, Reply> send) {
+        try {
+            return decodeResults(send.apply(
+                    Bundle.of(operations.stream().map(service::encode).toList())));
+        } catch (OperationFailedException e) {
+            throw String.valueOf(e.getMessage()).endsWith(BUNDLE_AT_KEY_VALUE_SERVICE)
+                    ? e.withAdvice("The cluster does not execute bundles for this service. It needs a pinned jar and"
+                            + " feature level 4 (see 'pbft upgrade status'), or the Bundles layer")
+                    : e;
+        }
     }
 
     private List<R> decodeResults(Reply reply) {
