@@ -72,7 +72,10 @@ public record ReservationReview(ClusterConfig cluster, JsonNode lastConfig) {
 
     void describe(Action.RestoreIdentity restore, ReviewText text) {
         String name = restore.organization();
-        Optional<String> before = identities().map(all -> all.of(name));
+        // A restoration leaves the charter unchanged, so a saved identity may be outdated and must not suggest "no
+        // change".
+        Optional<String> before =
+                identities().map(all -> all.of(name)).filter(saved -> !saved.equals(restore.identity()));
         text.change(
                 "Restore the identity under which services see " + name, before.orElse(UNKNOWN), restore.identity());
         text.value(
@@ -87,6 +90,7 @@ public record ReservationReview(ClusterConfig cluster, JsonNode lastConfig) {
                 + ", or that it was not expelled on purpose. Confirm both over a separate channel.");
         identities()
                 .flatMap(all -> all.obstacle(cluster.charter(), restore))
-                .ifPresent(reason -> text.warn("The proposal would fail, because " + reason + "."));
+                .ifPresent(reason -> text.warn("As of the last 'pbft config', the proposal is invalid, because "
+                        + reason + ". Do not rely on that, because identities can change until it expires."));
     }
 }

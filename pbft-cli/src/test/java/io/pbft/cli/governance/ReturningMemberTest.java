@@ -2,6 +2,8 @@ package io.pbft.cli.governance;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.pbft.cli.CommandRun;
+import io.pbft.cli.Eventually;
 import io.pbft.cli.PbftProcess;
 import io.pbft.cli.cluster.ClusterDirectory;
 import io.pbft.cli.support.Json;
@@ -11,6 +13,7 @@ import io.pbft.protocol.Rights;
 import io.pbft.protocol.governance.Action;
 import io.pbft.protocol.governance.ClientRecord;
 import io.pbft.protocol.governance.Proposal;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
 import org.junit.jupiter.api.AfterEach;
@@ -28,11 +31,13 @@ class ReturningMemberTest {
 
     private FourFounders cluster;
     private Consortium orgs;
+    private Path genesis;
 
     @BeforeEach
     void found(@TempDir Path temp) throws Exception {
         cluster = new FourFounders(temp);
         orgs = cluster.orgs;
+        genesis = Files.copy(orgs.dir("birch").resolve("cluster.json"), temp.resolve("genesis.json"));
     }
 
     @AfterEach
@@ -66,11 +71,32 @@ class ReturningMemberTest {
                 .contains(
                         "before west.2 after west hands over all assets", "records for west to all", "Nothing proves");
         cluster.awaitCharter("cedar");
+        orgs.run("cedar", "config");
         orgs.pass(restoration, "acme", "birch", "cedar");
         assertThat(Json.parse(orgs.run("birch", "config --json"))
                         .at("/identities/west")
                         .asText())
                 .isEqualTo("west");
+        assertAuditorReplaysTheRestoration();
+
+        // Cedar's saved identities precede the restoration, which has not changed the charter.
+        assertThat(orgs.run("cedar", "proposal show", orgs.propose("acme", "org restore-identity west.2"))
+                        .replaceAll("\\s+", " "))
+                .contains("Do not rely on that")
+                .doesNotContain("would fail", "(unchanged)");
+    }
+
+    private void assertAuditorReplaysTheRestoration() throws Exception {
+        Path ledger = orgs.dir("birch").resolve("replica-1/ledger");
+        // These requests lead to a checkpoint, whose head covers the restoration.
+        orgs.run("birch", "config");
+        Eventually.holds(
+                "the ledger has the restoration",
+                () -> CommandRun.of("ledger", "show", ledger, "--genesis", genesis, "--all")
+                        .out()
+                        .contains("RestoreIdentity"));
+        CommandRun replay = CommandRun.of("ledger", "replay", ledger, "--genesis", genesis);
+        assertThat(replay.out()).as(replay.err()).contains("All outcomes match");
     }
 
     private void assertUsedKeysAreRefused(Path earlier, PublicKey revoked) throws Exception {
