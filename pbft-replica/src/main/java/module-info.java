@@ -12,6 +12,7 @@ module io.pbft.replica {
     requires micrometer.core;
     requires micrometer.registry.prometheus;
     requires org.objectweb.asm;
+    requires org.objectweb.asm.tree;
     requires org.slf4j;
     requires static com.google.errorprone.annotations;
     requires static org.jetbrains.annotations;
@@ -41,6 +42,10 @@ module io.pbft.replica {
             io.pbft.simulator;
     exports io.pbft.replica.ledger.replay to
             io.pbft.cli;
+    exports io.pbft.replica.limits to
+            io.pbft.cli,
+            io.pbft.simulator,
+            io.pbft.testing;
     exports io.pbft.replica.server.admin to
             io.pbft.benchmarks,
             io.pbft.cli;

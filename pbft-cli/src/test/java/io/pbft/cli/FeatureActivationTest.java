@@ -7,6 +7,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import io.pbft.checkpoint.durable.LmdbStateStore;
 import io.pbft.checkpoint.store.StateStore;
 import io.pbft.checkpoint.tree.StateEntry;
+import io.pbft.cli.service.Runaway;
 import io.pbft.cli.service.TestJars;
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Digest;
@@ -70,6 +71,10 @@ class FeatureActivationTest {
         ClusterFixture.awaitEra(servers, 0);
         Object[] activateJar = {"service", "activate", "--dir", dir, "--dry-run", TestJars.pinned(dir, 1, "one")};
         assertThat(CommandRun.of(activateJar).err()).contains("below feature level 4", "Multi-Release");
+        Path withNewApi = TestJars.withNestedClasses(dir, Runaway.class, 1);
+        assertThat(CommandRun.of("service", "activate", "--dir", dir, withNewApi)
+                        .err())
+                .contains("uses API of release 0.6.0", "pbft-features=4");
 
         assertThat(activate(FeatureLevel.NEWEST + 1).err()).contains("needs version", "Nothing was changed");
         assertThat(activate(FeatureLevel.NEWEST).out()).contains("replaces version 3");

@@ -14,6 +14,7 @@ import io.pbft.protocol.membership.AdminOperation;
 import io.pbft.protocol.membership.JarChange;
 import io.pbft.protocol.membership.ServiceChange;
 import io.pbft.protocol.service.JarVersion;
+import io.pbft.protocol.service.WorkLimits;
 import io.pbft.replica.core.Config;
 import io.pbft.replica.core.Effect;
 import io.pbft.replica.core.ExecutionParameters;
@@ -23,7 +24,9 @@ import io.pbft.replica.core.ResultBudget;
 import io.pbft.replica.core.execution.Execution;
 import io.pbft.replica.core.replicated.Registry;
 import io.pbft.replica.core.replicated.SystemEntry;
+import io.pbft.replica.limits.WorkMeter;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 import java.util.Set;
@@ -53,7 +56,7 @@ public final class ActivationTrial {
     private @Nullable Exception failure;
 
     /** The result of a call, and the exception that caused it if the call failed. */
-    public record Call(Input.Result result, Optional<Exception> failure, Duration duration) {}
+    public record Call(Input.Result result, Optional<Exception> failure, Duration duration, WorkMeter.Usage usage) {}
 
     /** @param era the configuration under which the store's checkpoint was certified */
     public ActivationTrial(ClusterConfig era, StateStore store, StateMachine machine) {
@@ -134,9 +137,14 @@ public final class ActivationTrial {
         return ownership.organizations();
     }
 
-    public Call activate(JarVersion jar) {
+    /** Returns the limits of the service's active jar. */
+    public Optional<WorkLimits> limits(String service) {
+        return Optional.ofNullable(settings.limits().get(service));
+    }
+
+    public Call activate(JarVersion jar, Optional<WorkLimits> limits) {
         Digest replaced = activeJar(jar.service()).map(JarVersion::digest).orElse(Digest.ZERO);
-        JarChange change = new JarChange(new Action.ChangeJar(jar, replaced), timeMillis);
+        JarChange change = new JarChange(new Action.ChangeJar(jar, replaced, limits), timeMillis);
         return activate(new AdminOperation.ChangeJar(new JarChange.Approved(change, List.of())));
     }
 
@@ -195,7 +203,9 @@ public final class ActivationTrial {
     private Call call(Supplier<Input.Result> work) {
         failure = null;
         long start = System.nanoTime();
-        Input.Result result = work.get();
-        return new Call(result, Optional.ofNullable(failure), Duration.ofNanos(System.nanoTime() - start));
+        List<Input.Result> result = new ArrayList<>();
+        WorkMeter.Usage usage = WorkMeter.measure(() -> result.add(work.get()));
+        return new Call(
+                result.get(0), Optional.ofNullable(failure), Duration.ofNanos(System.nanoTime() - start), usage);
     }
 }

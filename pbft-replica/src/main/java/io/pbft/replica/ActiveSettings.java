@@ -145,7 +145,8 @@ final class ActiveSettings {
         }
         if (change.limits().isPresent()) {
             // This message becomes a replicated result, so it must not change.
-            throw new IllegalStateException("work limits need feature level 4. Activate pbft-features=4 first");
+            throw new IllegalStateException(
+                    "work limits and the API of release 0.6.0 need feature level 4. Activate pbft-features=4 first");
         }
         return Optional.empty();
     }

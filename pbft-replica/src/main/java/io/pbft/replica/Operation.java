@@ -57,9 +57,6 @@ public record Operation(
         Set<BuiltInService> disabledServices,
         Ownership ownership,
         Bytes position) {
-    /** Replaces the position while {@link #newRandom} is unavailable. No real position has this length. */
-    private static final Bytes RANDOM_INACTIVE = Bytes.utf8("-");
-
     /** Creates an operation without a position. A layer must use the {@code with} methods, which preserve the position. */
     public Operation(
             Bytes payload,
@@ -138,10 +135,9 @@ public record Operation(
 
     /**
      * Returns whether this is the call of one of the service's own {@linkplain io.pbft.checkpoint.State#timers timers}, which no
-     * client can imitate. A pinned jar needs the same feature level as for {@link #newRandom}.
+     * client can imitate.
      */
     public boolean isTimer() {
-        requireRandomActive();
         return client == FiredTimer.CLIENT;
     }
 
@@ -173,52 +169,20 @@ public record Operation(
      * choose among many outcomes, and every replica and reader of the ledger can compute them. A client can predict them if it
      * guesses the batch and its time, which is easy on an idle cluster. The values of a query are always predictable.
      *
-     * <p>Releases before 0.6.0 lack this method. In a pinned jar, it therefore fails on all replicas until the cluster has
-     * feature level 4. Other code halts a replica of an earlier release.
+     * <p>Releases before 0.6.0 lack this method. In a pinned jar, it therefore fails on all replicas unless the jar was
+     * activated at feature level 4. Other code halts a replica of an earlier release.
      */
     public OperationRandom newRandom() {
-        requireRandomActive();
         return new OperationRandom(this);
     }
 
     /**
      * Returns a copy with its own {@linkplain #newRandom random values}. A layer that runs several operations for one calls
-     * this method with a different index for each. Negative indexes are reserved for timers. A pinned jar needs the
-     * same feature level as for {@link #newRandom}.
+     * this method with a different index for each. Negative indexes are reserved for timers.
      */
     public Operation nested(int index) {
-        requireRandomActive();
-        return withIndex(index);
-    }
-
-    /** Internal. Returns whether this is the operation of a pinned jar in a cluster below feature level 4. */
-    @ApiStatus.Internal
-    @SuppressWarnings("exports")
-    public boolean isRestrictedToRelease050() {
-        return position.equals(RANDOM_INACTIVE);
-    }
-
-    /** Throws the same error as release 0.5.0, so that a jar's exception handlers behave identically on both releases. */
-    private void requireRandomActive() {
-        if (isRestrictedToRelease050()) {
-            throw new NoSuchMethodError("This jar uses random values or timers, which need feature level 4."
-                    + " Upgrade all replicas, and run: pbft upgrade activate --service pbft-features=4");
-        }
-    }
-
-    /** Internal. Like {@link #nested}, but for the layers that jars of earlier releases use, so it never fails. */
-    @ApiStatus.Internal
-    @SuppressWarnings("exports")
-    public Operation withIndex(int index) {
         Bytes step = Bytes.wrap(ByteBuffer.allocate(Integer.BYTES).putInt(index).array());
-        return position.equals(RANDOM_INACTIVE) ? this : withPosition(position.concat(step));
-    }
-
-    /** Internal. Returns a copy whose {@link #newRandom} and {@link #nested} fail as in release 0.5.0. */
-    @ApiStatus.Internal
-    @SuppressWarnings("exports")
-    public Operation withoutRandom() {
-        return withPosition(RANDOM_INACTIVE);
+        return withPosition(position.concat(step));
     }
 
     private Operation withPosition(Bytes other) {

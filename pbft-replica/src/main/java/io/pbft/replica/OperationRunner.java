@@ -115,7 +115,6 @@ final class OperationRunner {
         if (pinned != null || !settings.jars().isEmpty()) {
             retryWithJar(() -> {
                 requirePinnedServices().use(settings.jars(), settings.limits());
-                requirePinnedServices().setRandomActive(settings.isActive(Feature.OPERATION_RANDOM));
                 requirePinnedServices().setBundlesActive(settings.isActive(Feature.JAR_BUNDLES));
                 return true;
             });

@@ -93,12 +93,6 @@ class PinnedServicesTest {
             if (operation.payload().toUtf8().equals("crash")) {
                 throw new NoClassDefFoundError("Library");
             }
-            if (operation.payload().toUtf8().equals("random")) {
-                operation.newRandom();
-            }
-            if (operation.payload().toUtf8().equals("nested")) {
-                operation.nested(0);
-            }
             if (operation.payload().toUtf8().equals("unprintable")) {
                 throw new UnprintableException();
             }
@@ -250,19 +244,6 @@ class PinnedServicesTest {
         assertThat(query()).isEqualTo("b aa");
     }
 
-    @Test
-    void randomValuesFailAsInRelease050UntilTheFeatureLevelIsRaised() {
-        assertThat(run(add(), write("random"), write("nested"))).containsExactly(DONE, ERROR, ERROR);
-        for (String key : List.of("random", "timed")) {
-            Bytes timer = Timer.SERVICE.encode(new Timer.Set(key, Duration.ofMillis(1), Bytes.utf8(key)));
-            run(new Effect.OperationCall(0, named(timer), Rights.ALL));
-        }
-        assertThat(run(write("a"))).containsExactly("1: a timed");
-
-        assertThat(run(activateRelease(FeatureLevel.SERVICE, 3, 4), write("random"), write("nested")))
-                .containsExactly(DONE, "1: a random timed", "1: a nested random timed");
-    }
-
     private static Effect.OperationCall bundle(Bytes... parts) {
         return new Effect.OperationCall(0, Bundle.of(List.of(parts)), Rights.ALL);
     }
@@ -306,7 +287,7 @@ class PinnedServicesTest {
 
     @Test
     void activationRecordsLimitsOnlyFromFeatureLevel4() {
-        WorkLimits chosen = new WorkLimits(50_000, 20);
+        WorkLimits chosen = new WorkLimits(5_000_000, 20);
         Effect.OperationCall upgrade =
                 change(new Action.ChangeJar(second.version(), first.version().digest()).withLimits(chosen));
         assertThat(run(add(), upgrade).get(1)).contains("need feature level 4");

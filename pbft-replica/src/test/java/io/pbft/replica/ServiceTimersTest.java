@@ -201,8 +201,7 @@ class ServiceTimersTest {
     @Test
     void rejectionUndoesAClientTimerOnlyBeforeTheActivationWhichCarriesItOver() {
         settings = new ActiveSettings(store, Digest.ZERO, List.of(first.version()), 3);
-        assertThat(result(1, call("set a 100 expire"))).contains("the service's code threw an Error");
-        assertThat(failures.get(0).cause()).hasCauseInstanceOf(NoSuchMethodError.class);
+        assertThat(result(1, call("set a 100 expire"))).contains("feature level 4");
         assertThat(result(1, new Effect.OperationCall(1, Bytes.utf8("set a 100 expire"))))
                 .contains("feature level 4");
         run(1, clientTimer(1, "t", 100, "expire"));

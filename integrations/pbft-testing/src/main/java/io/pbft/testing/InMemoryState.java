@@ -13,12 +13,14 @@ import io.pbft.protocol.governance.Ownership;
 import io.pbft.protocol.ledger.FiredTimer;
 import io.pbft.protocol.service.TypedOperation;
 import io.pbft.protocol.service.TypedOperations;
+import io.pbft.protocol.service.WorkLimits;
 import io.pbft.replica.FailureText;
 import io.pbft.replica.Operation;
 import io.pbft.replica.OperationView;
 import io.pbft.replica.StateMachine;
 import io.pbft.replica.VersionedService;
 import io.pbft.replica.core.Input;
+import io.pbft.replica.limits.LimitedMachine;
 import io.pbft.replica.service.TypedService;
 import io.pbft.replica.timer.DueTimers;
 import io.pbft.replica.timer.ScheduledTimer;
@@ -62,6 +64,7 @@ public final class InMemoryState implements State {
     private final Map<Integer, Rights> permissions = new TreeMap<>();
     private final Set<Integer> revoked = new TreeSet<>();
     private int appliedCount;
+    private WorkLimits limits = WorkLimits.DEFAULT;
 
     private int timerBatchCount;
 
@@ -70,6 +73,15 @@ public final class InMemoryState implements State {
 
     /** Creates an empty state. */
     public InMemoryState() {}
+
+    /**
+     * Replaces the default limits of each operation and query. Accesses to the state always count. Loops and calls count only if
+     * the state machine comes from a {@link io.pbft.replica.service.PinnedJar#read jar} or from {@link
+     * io.pbft.replica.service.PinnedJar#ofClass}.
+     */
+    public void setLimits(WorkLimits limits) {
+        this.limits = limits;
+    }
 
     /** Adds organizations. From now on, this state supplies the organizations and the client's owner to each operation. */
     public void admit(String... names) {
@@ -149,14 +161,15 @@ public final class InMemoryState implements State {
         Operation context = next.withRights(Rights.ALL)
                 .withResultBytesMax(Limits.RESULT_BYTES_MAX)
                 .nested(-1 - ++timerBatchCount);
-        DueTimers.fire(context, this::earliestTimer, machine::apply, (index, timer, work) -> {
-            try {
-                return new Input.Result(Outcome.EXECUTED, runOnWholeState(true, work));
-            } catch (RuntimeException e) {
-                failures.add(e);
-                return new Input.Result(Outcome.FAILED, Bytes.utf8(FailureText.describe(e)));
-            }
-        });
+        DueTimers.fire(
+                context, this::earliestTimer, new LimitedMachine(machine, limits)::apply, (index, timer, work) -> {
+                    try {
+                        return new Input.Result(Outcome.EXECUTED, runOnWholeState(true, work));
+                    } catch (RuntimeException e) {
+                        failures.add(e);
+                        return new Input.Result(Outcome.FAILED, Bytes.utf8(FailureText.describe(e)));
+                    }
+                });
     }
 
     /**
@@ -168,14 +181,16 @@ public final class InMemoryState implements State {
         fireDueTimers(machine, ordered, new ArrayList<>());
         return runOnWholeState(true, state -> {
             State own = new StateWithTimers(state, ordered.timeMillis(), ordered.client(), () -> {});
-            return OperationView.requireResultWithinLimit(machine.apply(ordered, own));
+            return OperationView.requireResultWithinLimit(new LimitedMachine(machine, limits).apply(ordered, own));
         });
     }
 
     /** Executes a read-only query and returns its result. */
     public Bytes query(StateMachine machine, Operation operation) {
         return runAtomically(
-                false, state -> OperationView.requireResultWithinLimit(machine.query(inContext(operation), state)));
+                false,
+                state -> OperationView.requireResultWithinLimit(
+                        new LimitedMachine(machine, limits).query(inContext(operation), state)));
     }
 
     /** Executes a command or query of a typed service as client 0, and returns its result as a client would decode it. */

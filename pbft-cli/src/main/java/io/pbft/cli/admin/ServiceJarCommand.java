@@ -4,6 +4,7 @@ import io.pbft.cli.determinism.JarScan;
 import io.pbft.cli.governance.ProposeOptions;
 import io.pbft.cli.service.ServiceFiles;
 import io.pbft.cli.service.ServiceListing;
+import io.pbft.cli.service.WorkLimitOptions;
 import io.pbft.cli.support.Exit;
 import io.pbft.cli.support.Json;
 import io.pbft.client.admin.AdminClient;
@@ -12,9 +13,12 @@ import io.pbft.protocol.governance.Action;
 import io.pbft.protocol.membership.Feature;
 import io.pbft.protocol.membership.ServiceReport;
 import io.pbft.protocol.service.JarVersion;
+import io.pbft.protocol.service.WorkLimits;
+import io.pbft.replica.service.PinnedJar;
 import java.io.PrintWriter;
 import java.nio.file.Path;
 import java.util.List;
+import java.util.Optional;
 import java.util.concurrent.Callable;
 import java.util.function.Function;
 import picocli.CommandLine.Command;
@@ -77,10 +81,20 @@ abstract class ServiceJarCommand implements Callable<Integer> {
                 description = "The jar, whose manifest names the service and version.")
         private Path file;
 
+        @Mixin
+        private WorkLimitOptions limitOptions;
+
         @Override
         public Integer call() {
-            JarVersion jar = ServiceFiles.readPinned(file).version();
+            PinnedJar pinned = ServiceFiles.readPinned(file);
+            JarVersion jar = pinned.version();
+            Optional<WorkLimits> limits = limitOptions.forJar(pinned);
             JarScan.print(file, spec.commandLine().getErr());
+            if (limits.isPresent()) {
+                return run(
+                        admin -> admin.jarActivation(jar, limits.get()),
+                        changes -> changes.activation(jar, limits.get()));
+            }
             return run(
                     admin -> warnOfOldRules(admin.featureLevel(), admin.jarActivation(jar)),
                     changes -> warnOfOldRules(changes.featureLevel(), changes.activation(jar)));

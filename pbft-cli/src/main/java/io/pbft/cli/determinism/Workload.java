@@ -5,6 +5,7 @@ import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Digest;
 import io.pbft.protocol.service.JarVersion;
 import io.pbft.protocol.service.Service;
+import io.pbft.protocol.service.WorkLimits;
 import io.pbft.replica.service.ServiceProvider;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -71,8 +72,9 @@ public final class Workload {
         setup.add(Keyword.STATE + " " + encode(state));
     }
 
-    public void activate(JarVersion jar) {
-        addStep(Keyword.ACTIVATE_JAR, encode(jar), "the activation of version " + jar.version());
+    public void activate(JarVersion jar, Optional<WorkLimits> limits) {
+        String chosen = limits.map(it -> " " + it.steps() + " " + it.depth()).orElse("");
+        addStep(Keyword.ACTIVATE_JAR, encode(jar) + chosen, "the activation of version " + jar.version());
     }
 
     public void activate(String service, int from, int to) {

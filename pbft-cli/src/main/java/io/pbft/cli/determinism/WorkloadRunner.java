@@ -9,6 +9,7 @@ import io.pbft.cli.service.ServiceFiles;
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Digest;
 import io.pbft.protocol.service.JarVersion;
+import io.pbft.protocol.service.WorkLimits;
 import io.pbft.replica.ActivationTrial;
 import io.pbft.replica.StateWrite;
 import io.pbft.replica.kv.KvStateMachine;
@@ -20,6 +21,7 @@ import java.nio.file.Path;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Locale;
+import java.util.Optional;
 import java.util.function.Consumer;
 import java.util.stream.Stream;
 
@@ -94,7 +96,12 @@ final class WorkloadRunner {
         String[] line = step.split(" ", 2);
         String[] words = line[1].split(" ", -1);
         return switch (Keyword.valueOf(line[0])) {
-            case ACTIVATE_JAR -> trial.activate(decodeJar(line[1]));
+            case ACTIVATE_JAR ->
+                trial.activate(
+                        decodeJar(line[1]),
+                        words.length > 3
+                                ? Optional.of(new WorkLimits(Long.parseLong(words[3]), Integer.parseInt(words[4])))
+                                : Optional.empty());
             case ACTIVATE_RELEASE -> trial.activate(words[0], Integer.parseInt(words[1]), Integer.parseInt(words[2]));
             case OPERATION -> trial.apply(Bytes.fromHex(line[1]));
             case QUERY -> trial.query(Bytes.fromHex(line[1]));

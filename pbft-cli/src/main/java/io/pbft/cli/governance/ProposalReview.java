@@ -19,6 +19,7 @@ import io.pbft.protocol.governance.Proposal;
 import io.pbft.protocol.membership.FeatureLevel;
 import io.pbft.protocol.membership.ParameterValues;
 import io.pbft.protocol.membership.RecoveryPolicy;
+import io.pbft.protocol.service.WorkLimits;
 import io.pbft.protocol.wire.Addresses;
 import java.time.Instant;
 import java.time.temporal.ChronoUnit;
@@ -259,6 +260,13 @@ final class ProposalReview {
         } else {
             text.line("Activate " + change.next().describe());
             text.jar(change.next());
+            change.limits().ifPresent(limits -> text.value("limits", limits.describe()));
+            if (change.limits()
+                    .filter(limits -> limits.steps() > WorkLimits.DEFAULT.steps())
+                    .isPresent()) {
+                text.warn(
+                        "The step limit exceeds the default, so a faulty operation can pause the cluster for longer.");
+            }
             text.warn("An activation cannot be undone. Give your replica the jar before you approve,"
                     + " or it will halt until it has it.");
         }

@@ -124,6 +124,9 @@ record AdminText(Supplier<Optional<ClusterConfig>> era, Function<PublicKey, Opti
             return "retire " + version + " with the jar " + change.replaced().toHex();
         }
         return "activate " + version + " with the jar " + next.digest().toHex()
+                + change.limits()
+                        .map(limits -> " and limits of " + limits.describe())
+                        .orElse("")
                 + (change.replaced().equals(Digest.ZERO)
                         ? ""
                         : ", in place of the jar " + change.replaced().toHex());

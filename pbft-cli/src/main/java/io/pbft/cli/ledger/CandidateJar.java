@@ -3,8 +3,10 @@ package io.pbft.cli.ledger;
 import io.pbft.cli.run.BuiltInServices;
 import io.pbft.cli.service.ServiceFiles;
 import io.pbft.cli.service.ServiceJar;
+import io.pbft.cli.service.WorkLimitOptions;
 import io.pbft.protocol.ClusterConfig;
 import io.pbft.protocol.service.JarVersion;
+import io.pbft.protocol.service.WorkLimits;
 import io.pbft.replica.StateMachine;
 import io.pbft.replica.server.config.ServiceBuild;
 import io.pbft.replica.service.PinnedJar;
@@ -18,6 +20,7 @@ import java.util.stream.Stream;
 /**
  * The jar that {@code pbft service try} examines, which is either pinned or has {@code Releases}.
  *
+ * @param limits the limits that its activation names
  * @param builds the services in the jar
  * @param locations this jar and the values of {@code --service}
  * @param installed the jars of a replica that has installed this jar
@@ -25,10 +28,11 @@ import java.util.stream.Stream;
 record CandidateJar(
         Path file,
         Optional<PinnedJar> pinned,
+        Optional<WorkLimits> limits,
         List<ServiceBuild> builds,
         List<Path> locations,
         ServiceFiles installed) {
-    static CandidateJar read(Path file, List<Path> currentJars) {
+    static CandidateJar read(Path file, List<Path> currentJars, WorkLimitOptions limits) {
         ServiceFiles current = ServiceFiles.of(currentJars);
         List<Path> locations =
                 Stream.concat(currentJars.stream(), Stream.of(file)).toList();
@@ -38,7 +42,7 @@ record CandidateJar(
             JarVersion version = jar.version();
             ServiceBuild build =
                     new ServiceBuild(version.service(), version.digest().toHex(), List.of(version.version()));
-            return new CandidateJar(file, Optional.of(jar), List.of(build), locations, current);
+            return new CandidateJar(file, Optional.of(jar), limits.forJar(jar), List.of(build), locations, current);
         }
         // A jar with Releases replaces its predecessor on the replicas, so its own copies of the old versions must run.
         List<ServiceBuild> builds = ServiceJar.load(file).builds();
@@ -48,6 +52,7 @@ record CandidateJar(
         List<Path> releases = Stream.concat(others, Stream.of(file)).toList();
         return new CandidateJar(
                 file,
+                Optional.empty(),
                 Optional.empty(),
                 builds,
                 locations,

@@ -13,12 +13,17 @@ import io.pbft.protocol.ClusterSettings;
 import io.pbft.protocol.service.Format;
 import io.pbft.protocol.service.JarVersion;
 import io.pbft.protocol.service.Service;
+import io.pbft.protocol.service.WorkLimits;
 import io.pbft.replica.ActivationTrial;
 import io.pbft.replica.StateMachine;
 import io.pbft.replica.VersionedService;
 import io.pbft.replica.core.Input;
+import io.pbft.replica.limits.LimitExceededException;
+import io.pbft.replica.limits.WorkMeter;
+import io.pbft.replica.limits.WorkMeter.Usage;
 import io.pbft.replica.server.config.ServiceBuild;
 import io.pbft.replica.service.MissingJarError;
+import io.pbft.replica.service.PinnedJar;
 import io.pbft.replica.service.ServiceProvider;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -27,6 +32,7 @@ import java.util.List;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.Random;
+import java.util.SplittableRandom;
 import java.util.stream.LongStream;
 
 /** Activates one service of a jar twice on the same stored state, compares it between JVMs, and reports the findings. */
@@ -82,14 +88,19 @@ final class ServiceTrial {
 
     void run(long pauseMillisMax) throws InterruptedException {
         report.line("service", build.name() + ", version " + version);
+        jar.pinned()
+                .flatMap(PinnedJar::firstUseOfNewApi)
+                .ifPresent(use -> report.line("  needs", "feature level 4, for " + use));
         try {
             Run first = activateAndQuery();
             if (reportMigration(first)) {
                 Run second = activateAndQuery();
                 // In the second run the service's code is as cold as on a replica, and the code of pbft is warm.
                 reportPause(second.pause(), pauseMillisMax);
-                if (reportDeterminism(first.replicatedEffects().equals(second.replicatedEffects()))) {
-                    compareJvms(first);
+                // A sample that does not end in the other JVMs must not run in this one.
+                if (reportDeterminism(first.replicatedEffects().equals(second.replicatedEffects()))
+                        && compareJvms(first)) {
+                    jar.pinned().ifPresent(this::reportWork);
                 }
                 reportQueries(first.answers());
             }
@@ -119,7 +130,7 @@ final class ServiceTrial {
             StateMachine machine = jar.newMachine(cluster);
             ActivationTrial trial = new ActivationTrial(cluster, store, machine);
             Optional<ActivationTrial.Call> activation = jar.pinned()
-                    .map(pinned -> trial.activate(pinned.version()))
+                    .map(pinned -> trial.activate(pinned.version(), jar.limits()))
                     .or(() -> activateRelease(trial, machine, store));
             List<Input.Event> events =
                     activation.map(call -> call.result().events()).orElse(List.of());
@@ -227,7 +238,8 @@ final class ServiceTrial {
         return same;
     }
 
-    private void compareJvms(Run run) throws InterruptedException {
+    /** Returns whether both JVMs executed all samples with the same effects. */
+    private boolean compareJvms(Run run) throws InterruptedException {
         Workload workload = new Workload(
                 cluster.clusterId(),
                 run.organizations(),
@@ -236,7 +248,7 @@ final class ServiceTrial {
                 jar.installed().releasesJars());
         workload.startFrom(directory);
         if (jar.pinned().isPresent()) {
-            workload.activate(jar.pinned().get().version());
+            workload.activate(jar.pinned().get().version(), jar.limits());
         } else if (run.activation().isPresent()) {
             workload.activate(build.name(), activeRelease, version);
         }
@@ -250,6 +262,53 @@ final class ServiceTrial {
         String agreement = comparison.warnings().isEmpty() ? "same changes and results" : "not fully compared";
         report.line("  other JVMs", comparison.difference().isPresent() ? "differ" : agreement);
         comparison.difference().ifPresent(difference -> fault("NONDETERMINISTIC", difference));
+        return comparison.difference().isEmpty() && comparison.warnings().isEmpty();
+    }
+
+    /** Runs the migration and the samples once more, and reports how close they come to the limits. */
+    private void reportWork(PinnedJar pinned) {
+        try (LmdbStateStore store = openState()) {
+            ActivationTrial trial = new ActivationTrial(cluster, store, jar.newMachine(cluster));
+            Usage migration = trial.activate(pinned.version(), jar.limits()).usage();
+            WorkLimits limits = trial.limits(build.name()).orElse(null);
+            if (limits == null) {
+                report.line("  work", "unlimited, because the cluster lacks feature level 4");
+                return;
+            }
+            ServiceProvider provider = pinned.newProvider();
+            SplittableRandom random = new SplittableRandom(0);
+            List<ActivationTrial.Call> calls = new ArrayList<>();
+            for (long number = 0; number < Workload.SAMPLES; number++) {
+                provider.sampleOperation(number, random, trial.organizations())
+                        .map(trial::apply)
+                        .ifPresent(calls::add);
+                provider.sampleQuery(number, random, trial.organizations())
+                        .map(trial::query)
+                        .ifPresent(calls::add);
+                if (calls.stream().anyMatch(call -> call.failure().orElse(null) instanceof LimitExceededException)) {
+                    fault(
+                            "WORK_LIMIT",
+                            "sample " + number
+                                    + " exceeds a limit. Correct the jar, or raise --max-steps or --max-depth");
+                    break;
+                }
+            }
+            Usage samples = calls.stream().map(ActivationTrial.Call::usage).reduce(Usage.NONE, Usage::max);
+            reportUsage("migration", migration, limits.steps() * WorkMeter.MIGRATION_FACTOR, limits.depth());
+            reportUsage("samples", samples, limits.steps(), limits.depth());
+        }
+    }
+
+    private void reportUsage(String name, Usage usage, long stepsMax, int depthMax) {
+        json.withObjectProperty("work")
+                .putObject(name)
+                .put("steps", usage.steps())
+                .put("stepsMax", stepsMax)
+                .put("depth", usage.depth())
+                .put("depthMax", depthMax);
+        report.line(
+                "  " + name,
+                usage.steps() + " of " + stepsMax + " steps, and a depth of " + usage.depth() + " of " + depthMax);
     }
 
     /** A sample may name a key that does not exist, so a rejection is a fault only if the active version answers it. */

@@ -5,6 +5,7 @@ import io.pbft.cli.backup.JournalOptions;
 import io.pbft.cli.backup.JournalPlan;
 import io.pbft.cli.backup.JournalReplay;
 import io.pbft.cli.determinism.JarScan;
+import io.pbft.cli.service.WorkLimitOptions;
 import io.pbft.cli.support.CliException;
 import io.pbft.cli.support.Exit;
 import io.pbft.cli.support.InputFile;
@@ -41,7 +42,8 @@ import picocli.CommandLine.Spec;
         name = "try",
         description = {
             "Try a jar and its migration on a backup or a ledger, without contacting the cluster.",
-            "Exits with 1 if the activation fails, is too slow or is not deterministic, if a sample query breaks, or if"
+            "Exits with 1 if the activation fails, is too slow or is not deterministic, if a sample breaks or exceeds"
+                    + " a limit, or if"
                     + " the jars do not reproduce the ledger. The jar's code runs with your privileges."
         },
         footer = {
@@ -92,6 +94,9 @@ public final class TryCommand implements Callable<Integer> {
     private boolean json;
 
     @Mixin
+    private WorkLimitOptions limits;
+
+    @Mixin
     private JournalOptions journal;
 
     private final TrialReport report = new TrialReport();
@@ -103,7 +108,7 @@ public final class TryCommand implements Callable<Integer> {
         }
         pauseMillisMax.ifPresent(millis -> CliException.checkRange("--max-pause", millis, 0, Integer.MAX_VALUE));
         NativeProvider.register();
-        CandidateJar jar = CandidateJar.read(jarFile, currentJars);
+        CandidateJar jar = CandidateJar.read(jarFile, currentJars, limits);
         String kind = jar.pinned().isPresent() ? "pinned" : "releases";
         String digest = jar.builds().get(0).digest();
         report.json().put("kind", kind).put("sha256", digest).putArray("services");

@@ -114,7 +114,7 @@ final class SimServiceOption {
         long count = Math.max(Workload.SAMPLES, options.operationCount());
         for (int i = 0; i < pinned.size(); i++) {
             if (i > 0) {
-                workload.activate(pinned.get(i).version());
+                workload.activate(pinned.get(i).version(), Optional.empty());
             }
             workload.addSamples(pinned.get(i).newProvider(), options.seed() + i, count);
         }

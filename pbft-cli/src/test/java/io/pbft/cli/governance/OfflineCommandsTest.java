@@ -24,6 +24,7 @@ import io.pbft.protocol.governance.ClientRecord;
 import io.pbft.protocol.governance.Grant;
 import io.pbft.protocol.governance.Proposal;
 import io.pbft.protocol.service.JarVersion;
+import io.pbft.protocol.service.WorkLimits;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.PrintWriter;
@@ -363,6 +364,9 @@ class OfflineCommandsTest {
                 Map.entry(List.of(new Action.CancelTimers(7, "rent")), "Cancel the timer \"rent\" of client 7"));
         expected.forEach((actions, text) ->
                 assertThat(review(actions.toArray(Action[]::new))).contains(text, "expires 2", "f = 1"));
+        assertThat(review(new Action.ChangeJar(new JarVersion("bank", 2, jar), jar)
+                        .withLimits(new WorkLimits(50_000_000, 99))))
+                .contains("limits 50000000 steps and 99 nested calls", "exceeds the default");
         assertThat(expected.keySet().stream().flatMap(List::stream).<Class<?>>map(Object::getClass))
                 .contains(Action.class.getPermittedSubclasses());
     }

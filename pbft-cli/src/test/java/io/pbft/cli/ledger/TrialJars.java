@@ -129,6 +129,31 @@ public final class TrialJars {
         }
     }
 
+    /** Overflows the stack inside the JDK, which the limits do not cover. */
+    public static final class MatchesDeeply extends Notes {
+        @Override
+        public void migrate(State state) {
+            state.put(
+                    Bytes.utf8("matches"), Bytes.utf8("" + "ab".repeat(500_000).matches("(a|b)+")));
+        }
+    }
+
+    /** Its sample operation needs a little more than two million steps. */
+    public static final class ReadsMuch extends Notes {
+        @Override
+        public Bytes apply(Operation operation, State state) {
+            for (int i = 0; i < 10_000; i++) {
+                var unused = state.get(operation.payloadView());
+            }
+            return Bytes.EMPTY;
+        }
+
+        @Override
+        public Optional<Bytes> sampleOperation(long number, RandomGenerator random) {
+            return Optional.of(request(name(), "a")).filter(sample -> number == 3);
+        }
+    }
+
     public static final class WritesTheClock extends Notes {
         @Override
         public void migrate(State state) {

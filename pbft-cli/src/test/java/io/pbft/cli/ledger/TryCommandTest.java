@@ -222,7 +222,8 @@ class TryCommandTest {
         onBackup(version2(TrialJars.Throws.class), "ACTIVATION");
         onBackup(TrialJars.pinned(temp, TrialJars.Converts.class, "notes", 3), "ACTIVATION");
         onBackup(version2(TrialJars.Shop.class), "ACTIVATION");
-        onBackup(version2(TrialJars.Recurses.class), "HALTS");
+        onBackup(version2(TrialJars.Recurses.class), "ACTIVATION");
+        onBackup(version2(TrialJars.MatchesDeeply.class), "HALTS");
         onBackup(version2(TrialJars.WritesTheClock.class), "NONDETERMINISTIC");
         onBackup(version2(TrialJars.EmitsTheClock.class), "NONDETERMINISTIC");
         onBackup(version2(TrialJars.LosesAKey.class), "QUERY");
@@ -239,6 +240,17 @@ class TryCommandTest {
                         0,
                         "--json"),
                 "PAUSE");
+    }
+
+    @Test
+    void reportsHowCloseTheSamplesComeToTheChosenLimits() throws IOException {
+        Path jar = version2(TrialJars.ReadsMuch.class);
+        CommandRun run = attempt(jar, "--backup", backup, "--service", notes, "--max-steps", 2_000_000, "--json");
+        JsonNode work = report(run, "WORK_LIMIT").at("/services/0/work");
+        assertThat(work.at("/samples/steps").asLong()).isBetween(2_000_001L, 2_001_000L);
+        assertThat(work.at("/samples/stepsMax").asLong()).isEqualTo(2_000_000);
+        assertThat(work.at("/migration/stepsMax").asLong()).isEqualTo(20_000_000);
+        assertUsage(attempt(jar, "--backup", backup, "--max-depth", 100_000), "must be 16 to 1500");
     }
 
     @Test

@@ -7,7 +7,8 @@ import io.pbft.replica.Operation;
 import io.pbft.replica.StateMachine;
 import io.pbft.replica.service.ServiceProvider;
 import java.util.UUID;
-import java.util.concurrent.locks.LockSupport;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.TimeUnit;
 
 /** The only class of the jar from {@link TestJars#buggy}. It has an endless loop and a non-deterministic operation. */
 public final class BuggyEcho implements ServiceProvider, StateMachine {
@@ -36,7 +37,10 @@ public final class BuggyEcho implements ServiceProvider, StateMachine {
     public Bytes query(Operation operation, StateView state) {
         while (operation.payload().toUtf8().startsWith("loop") && !Boolean.getBoolean(RELEASED)) {
             var unused = state.scan(Bytes.EMPTY, Bytes.EMPTY, 1);
-            LockSupport.parkNanos(10_000_000);
+            // The work limits do not recognize this pause, so they would end the loop only after minutes.
+            new CompletableFuture<>()
+                    .completeOnTimeout("", 10, TimeUnit.MILLISECONDS)
+                    .join();
         }
         return Bytes.utf8("ok");
     }

@@ -53,6 +53,18 @@ public final class TestJars {
         return write(directory.resolve("buggy.jar"), pinnedEntries(BuggyEcho.class, 1, ""));
     }
 
+    /** Writes a pinned jar with a provider and its nested classes. */
+    public static Path withNestedClasses(Path directory, Class<?> provider, int version) throws IOException {
+        Map<String, String> entries = pinnedEntries(provider, version, "");
+        for (Class<?> nested : provider.getDeclaredClasses()) {
+            String name = nested.getName().replace('.', '/') + ".class";
+            try (InputStream code = nested.getResourceAsStream("/" + name)) {
+                entries.put(name, new String(code.readAllBytes(), StandardCharsets.ISO_8859_1));
+            }
+        }
+        return write(directory.resolve(provider.getSimpleName() + version + ".jar"), entries);
+    }
+
     static Map<String, String> pinnedEntries(int version, String answer) throws IOException {
         return pinnedEntries(PinnedEcho.class, version, answer);
     }

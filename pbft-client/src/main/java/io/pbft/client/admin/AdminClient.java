@@ -34,6 +34,7 @@ import io.pbft.protocol.membership.AdminResult;
 import io.pbft.protocol.membership.Change.Approval;
 import io.pbft.protocol.membership.Plan;
 import io.pbft.protocol.service.JarVersion;
+import io.pbft.protocol.service.WorkLimits;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
@@ -346,6 +347,11 @@ public final class AdminClient implements AutoCloseable {
     @SuppressWarnings("exports")
     public int featureLevel() {
         return new JarChanges(connection).featureLevel();
+    }
+
+    /** Returns the action that activates a jar with its own limits, which need feature level 4. */
+    public Action.ChangeJar jarActivation(JarVersion jar, WorkLimits limits) {
+        return new JarChanges(connection).activation(jar, limits);
     }
 
     /** Returns the action for {@link #retireService}. */

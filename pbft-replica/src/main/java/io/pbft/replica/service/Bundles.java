@@ -10,6 +10,7 @@ import io.pbft.replica.Operation;
 import io.pbft.replica.ServiceCallTracker;
 import io.pbft.replica.StateMachine;
 import io.pbft.replica.VersionedService;
+import io.pbft.replica.limits.WorkMeter;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
@@ -59,6 +60,10 @@ public final class Bundles implements StateMachine {
         if (!Bundle.is(operation.payloadView()) || operation.client() == FiredTimer.CLIENT) {
             return run.apply(operation);
         }
+        return WorkMeter.runTogether(() -> runParts(operation, run));
+    }
+
+    private static Bytes runParts(Operation operation, Function<Operation, Bytes> run) {
         List<Bytes> parts = Bundle.operations(operation.payloadView());
         List<Bytes> results = new ArrayList<>();
         // The encoded results also contain their count and the length of each.
@@ -68,7 +73,7 @@ public final class Bundles implements StateMachine {
         ServiceCallTracker tracker = ServiceCallTracker.ofThisThread();
         for (Bytes part : parts) {
             Operation single =
-                    operation.withIndex(results.size()).withPayload(part).withResultBytesMax(Math.max(0, space));
+                    operation.nested(results.size()).withPayload(part).withResultBytesMax(Math.max(0, space));
             Bytes result = tracker.runNested(operation, single, false, () -> run.apply(single));
             space -= result.size();
             left -= result.size();

@@ -1,5 +1,7 @@
 package io.pbft.replica.service;
 
+import io.pbft.replica.limits.Instrumenter;
+import io.pbft.replica.limits.NewApi;
 import java.io.ByteArrayInputStream;
 import java.io.InputStream;
 import java.net.MalformedURLException;
@@ -73,10 +75,6 @@ final class JarClassLoader extends ClassLoader {
         clearAssertionStatus();
     }
 
-    boolean isLimited() {
-        return limited;
-    }
-
     static String entryName(String className) {
         return className.replace('.', '/') + ".class";
     }
@@ -109,7 +107,11 @@ final class JarClassLoader extends ClassLoader {
         boolean isShared = limited
                 ? SHARED.matcher(name).matches()
                 : SHARED_PACKAGES.stream().anyMatch(name::startsWith);
-        if (isShared || (code == null && mayBelongToPbft(name))) {
+        if (!limited && NewApi.isNewClass(name)) {
+            if (code == null) {
+                throw new ClassNotFoundException(name + " needs a jar that was activated at feature level 4");
+            }
+        } else if (isShared || (code == null && mayBelongToPbft(name))) {
             try {
                 return Class.forName(name, false, PBFT);
             } catch (ClassNotFoundException e) {
@@ -118,6 +120,7 @@ final class JarClassLoader extends ClassLoader {
         }
         if (code != null) {
             describePackage(packageOf(name));
+            code = limited ? Instrumenter.instrument(code, this, this::isInJar) : NewApi.hideMembers(code, this);
             return defineClass(name, code, 0, code.length, domain);
         } else if (!limited) {
             return getParent().loadClass(name);
@@ -126,6 +129,11 @@ final class JarClassLoader extends ClassLoader {
         }
         // The parent would also find the modules of an application that embeds the replica.
         throw new ClassNotFoundException(name);
+    }
+
+    /** Affects the count of steps, so it must not depend on the packages of this JDK. */
+    private boolean isInJar(String name) {
+        return entries.containsKey(entryName(name)) && !SHARED.matcher(name).matches();
     }
 
     private void describePackage(String name) {

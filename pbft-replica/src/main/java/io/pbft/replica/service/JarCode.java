@@ -2,6 +2,7 @@ package io.pbft.replica.service;
 
 import io.pbft.protocol.MachineErrors;
 import io.pbft.replica.FailureText;
+import io.pbft.replica.limits.WorkMeter;
 import java.util.function.Supplier;
 
 /** Runs the code of pinned jars, so that neither the host's class path nor an error in that code affects a replica. */
@@ -31,7 +32,7 @@ final class JarCode {
      * because the code may differ between replicas.
      */
     static <T> T runNested(Supplier<T> code) {
-        return RUNNING.get() ? containErrors(code) : code.get();
+        return WorkMeter.runSeparately(() -> RUNNING.get() ? containErrors(code) : code.get());
     }
 
     /**

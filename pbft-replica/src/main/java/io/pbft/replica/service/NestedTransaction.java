@@ -4,6 +4,7 @@ import io.pbft.checkpoint.SizeLimit;
 import io.pbft.checkpoint.State;
 import io.pbft.crypto.Bytes;
 import io.pbft.protocol.Limits;
+import io.pbft.replica.limits.WorkMeter;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Deque;
@@ -36,7 +37,12 @@ final class NestedTransaction implements State {
         return emittedBytes;
     }
 
+    /** Is free of charge, or a timer with many writes would fail every operation before which it fires. */
     void rollBack() {
+        WorkMeter.runUnlimited(this::undoWrites);
+    }
+
+    private void undoWrites() {
         while (!undoLog.isEmpty()) {
             UndoRecord before = undoLog.pop();
             before.value().ifPresentOrElse(value -> state.put(before.key(), value), () -> state.delete(before.key()));

@@ -4,6 +4,7 @@ import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Digest;
 import io.pbft.protocol.MachineErrors;
 import io.pbft.protocol.service.JarVersion;
+import io.pbft.replica.limits.NewApi;
 import java.io.ByteArrayInputStream;
 import java.io.EOFException;
 import java.io.IOException;
@@ -13,9 +14,11 @@ import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Arrays;
+import java.util.Comparator;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.function.Function;
 import java.util.function.Supplier;
 import java.util.jar.Attributes;
@@ -57,15 +60,32 @@ public final class PinnedJar {
     /** Creates a provider, given whether the jar's activation records work limits. */
     private final Function<Boolean, ServiceProvider> providers;
 
-    private PinnedJar(JarVersion version, Function<Boolean, ServiceProvider> providers) {
+    private final Map<String, byte[]> entries;
+
+    private PinnedJar(JarVersion version, Map<String, byte[]> entries, Function<Boolean, ServiceProvider> providers) {
+        this.entries = entries;
         this.version = version;
         this.providers = providers;
     }
 
-    /** Returns a substitute for tests, which needs no file. Its digest covers only the name and the version. */
+    /**
+     * Returns a substitute for tests, which needs no file. Its digest covers only the name and the version. Only its accesses to
+     * the state count towards its limits; see {@link #ofClass}.
+     */
     public static PinnedJar of(String service, int version, Supplier<? extends ServiceProvider> providers) {
         Digest digest = Digest.of(Bytes.utf8("pbft.test-jar " + service + " " + version));
-        return new PinnedJar(new JarVersion(service, version, digest), limited -> providers.get());
+        return new PinnedJar(new JarVersion(service, version, digest), Map.of(), limited -> providers.get());
+    }
+
+    /**
+     * Returns a substitute for tests, to which all {@linkplain io.pbft.protocol.service.WorkLimits limits} apply. It loads the
+     * provider and its dependencies from the class path again, so they share no objects or static fields with the test.
+     */
+    public static PinnedJar ofClass(String service, int version, Class<? extends ServiceProvider> provider) {
+        return of(
+                service,
+                version,
+                () -> instantiate(provider.getName(), new ClassPathLoader(provider.getClassLoader())));
     }
 
     /** Returns whether the file is a readable jar whose manifest has one of the two attributes. */
@@ -106,7 +126,7 @@ public final class PinnedJar {
         JarVersion version = declaredVersion(entries, Digest.of(content));
         requireSupportedClasses(entries);
         String provider = providerClass(entries);
-        return new PinnedJar(version, limited -> instantiate(provider, entries, limited));
+        return new PinnedJar(version, entries, limited -> instantiate(provider, new JarClassLoader(entries, limited)));
     }
 
     private static IOException tooLarge() {
@@ -218,8 +238,7 @@ public final class PinnedJar {
         return names.get(0);
     }
 
-    private static ServiceProvider instantiate(String name, Map<String, byte[]> entries, boolean limited) {
-        ClassLoader loader = new JarClassLoader(entries, limited);
+    private static ServiceProvider instantiate(String name, ClassLoader loader) {
         Thread thread = Thread.currentThread();
         ClassLoader host = thread.getContextClassLoader();
         thread.setContextClassLoader(loader);
@@ -241,6 +260,17 @@ public final class PinnedJar {
 
     public JarVersion version() {
         return version;
+    }
+
+    /** Internal. Returns a type or member that the jar uses and release 0.5.0 lacks. */
+    @ApiStatus.Internal
+    @SuppressWarnings("exports")
+    public Optional<String> firstUseOfNewApi() {
+        return entries.entrySet().stream()
+                .filter(entry -> entry.getKey().endsWith(".class")
+                        && !isSupplied(entry.getKey().replace('/', '.')))
+                .flatMap(entry -> NewApi.firstUse(entry.getValue()).stream())
+                .min(Comparator.naturalOrder());
     }
 
     /** Runs the jar's code to create its provider. Each call uses a new class loader, so providers share no static fields. */

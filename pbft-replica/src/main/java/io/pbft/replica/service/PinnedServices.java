@@ -12,6 +12,9 @@ import io.pbft.protocol.service.WorkLimits;
 import io.pbft.replica.Operation;
 import io.pbft.replica.StateMachine;
 import io.pbft.replica.VersionedService;
+import io.pbft.replica.limits.LimitedMachine;
+import io.pbft.replica.limits.MeteredState;
+import io.pbft.replica.limits.WorkMeter;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Map;
@@ -40,7 +43,6 @@ public final class PinnedServices {
 
     private Map<String, WorkLimits> limitsInUse = Map.of();
 
-    private boolean randomActive = true;
     private boolean bundlesActive = true;
 
     PinnedServices(JarStore store) {
@@ -99,18 +101,11 @@ public final class PinnedServices {
             Optional<WorkLimits> own = Optional.ofNullable(limits.get(jar.service()));
             boolean isLoaded =
                     known != null && known.jar().equals(jar) && known.limits().equals(own);
-            next.put(prefix, isLoaded ? known : load(jar, own));
+            next.put(prefix, isLoaded ? known : new LoadedService(jar, own, load(jar, own)));
         }
         services = next;
         jarsInUse = active;
         limitsInUse = limits;
-    }
-
-    /** Internal. Sets whether the jars may call {@link Operation#newRandom}, which replicas of release 0.5.0 lack. */
-    @ApiStatus.Internal
-    @SuppressWarnings("exports")
-    public void setRandomActive(boolean active) {
-        randomActive = active;
     }
 
     /** Internal. Sets whether {@link Services} executes the bundles for these jars, which release 0.5.0 does not. */
@@ -125,20 +120,17 @@ public final class PinnedServices {
         return bundlesActive && !services.isEmpty();
     }
 
-    private Operation forJar(Operation operation) {
-        return randomActive ? operation : operation.withoutRandom();
-    }
-
-    private LoadedService load(JarVersion version, Optional<WorkLimits> limits) {
+    private StateMachine load(JarVersion version, Optional<WorkLimits> limits) {
         if (version.isRetired()) {
-            return new LoadedService(this, version, limits, null, PinnedServices.class.getClassLoader());
+            return new JarMachine(version, null, PinnedServices.class.getClassLoader());
         }
         PinnedJar jar = store.require(version);
         try {
             ServiceProvider provider = newProvider(jar, limits);
             ClassLoader loader = provider.getClass().getClassLoader();
-            return new LoadedService(
-                    this, version, limits, JarCode.run(loader, () -> create(version, jar, provider)), loader);
+            StateMachine machine =
+                    new JarMachine(version, JarCode.run(loader, () -> create(version, jar, provider)), loader);
+            return limits.isPresent() ? new LimitedMachine(machine, limits.get()) : machine;
         } catch (RuntimeException e) {
             // The jar has worked at its activation, so the cause may be local and must not become a result.
             throw new ConfigException(
@@ -167,7 +159,8 @@ public final class PinnedServices {
     /** Returns the state machine for a prefix, or null if that service has never had a pinned jar. */
     @Nullable
     StateMachine machineFor(Bytes prefix) {
-        return services.get(prefix);
+        LoadedService service = services.get(prefix);
+        return service == null ? null : service.machine();
     }
 
     /**
@@ -203,24 +196,31 @@ public final class PinnedServices {
         if (before.isEmpty()) {
             own.delete(VersionedService.ACTIVE_VERSION_KEY);
         }
-        if (jar != null) {
-            // These classes are discarded, so a replica that has restarted since has the same static fields.
-            ServiceProvider provider = newProvider(jar, limits);
-            JarCode.run(provider.getClass().getClassLoader(), () -> {
-                StateMachine machine = create(next, jar, provider);
-                if (previous > 0) {
-                    provider.migrate(limits.isPresent() ? own : ServiceState.withoutTimers(own));
-                }
-                // Only an activation that replicas of release 0.5.0 cannot execute has limits.
-                if (limits.isPresent()) {
-                    provider.tables().migrate(own);
-                }
-                return machine;
-            });
+        if (jar != null && limits.isPresent()) {
+            WorkMeter.runMigration(limits.get(), () -> migrate(next, jar, limits, previous, MeteredState.of(own)));
+        } else if (jar != null) {
+            migrate(next, jar, limits, previous, own);
         }
         return Stream.concat(active.stream().filter(other -> !other.service().equals(next.service())), Stream.of(next))
                 .sorted(Comparator.comparing(JarVersion::service))
                 .toList();
+    }
+
+    private static StateMachine migrate(
+            JarVersion next, PinnedJar jar, Optional<WorkLimits> limits, int previous, State own) {
+        // These classes are discarded, so a replica that has restarted since has the same static fields.
+        ServiceProvider provider = newProvider(jar, limits);
+        return JarCode.run(provider.getClass().getClassLoader(), () -> {
+            StateMachine machine = create(next, jar, provider);
+            if (previous > 0) {
+                provider.migrate(own);
+            }
+            // Only an activation that replicas of release 0.5.0 cannot execute has limits.
+            if (limits.isPresent()) {
+                provider.tables().migrate(own);
+            }
+            return machine;
+        });
     }
 
     /** Returns the version whose data a service without a pinned jar has, or 0 if it has none. It consults no code. */
@@ -231,27 +231,19 @@ public final class PinnedServices {
                 .orElseGet(() -> state.scan(Bytes.EMPTY, Bytes.EMPTY, 1).size());
     }
 
-    /** A service with its state machine, which is null if the service was retired. */
-    private record LoadedService(
-            PinnedServices host,
-            JarVersion jar,
-            Optional<WorkLimits> limits,
-            @Nullable StateMachine machine,
-            ClassLoader loader)
+    private record LoadedService(JarVersion jar, Optional<WorkLimits> limits, StateMachine machine) {}
+
+    /** A service's state machine, which is null if the service was retired. */
+    private record JarMachine(JarVersion jar, @Nullable StateMachine machine, ClassLoader loader)
             implements StateMachine {
         @Override
         public Bytes apply(Operation operation, State state) {
-            return JarCode.run(
-                    loader,
-                    () -> requireActive()
-                            .apply(
-                                    host.forJar(operation),
-                                    host.randomActive ? state : ServiceState.withoutTimers(state)));
+            return JarCode.run(loader, () -> requireActive().apply(operation, state));
         }
 
         @Override
         public Bytes query(Operation operation, StateView state) {
-            return JarCode.run(loader, () -> requireActive().query(host.forJar(operation), state));
+            return JarCode.run(loader, () -> requireActive().query(operation, state));
         }
 
         private StateMachine requireActive() {

@@ -32,8 +32,6 @@ final class ServiceState implements State {
     /** Whether the service is versioned, and therefore owns the key of its active version even if it has no name. */
     private final boolean versioned;
 
-    private boolean timersInactive;
-
     private ServiceState(
             StateView state, @Nullable State writable, Bytes prefix, Bytes hiddenPrefix, boolean versioned) {
         this.versioned = versioned;
@@ -119,20 +117,8 @@ final class ServiceState implements State {
         return writable == null ? SizeLimit.NONE : writable.sizeLimit();
     }
 
-    /** Makes {@link #timers} fail as in release 0.5.0, for a pinned jar in a cluster that may still have such replicas. */
-    static State withoutTimers(State state) {
-        if (state instanceof ServiceState own) {
-            own.timersInactive = true;
-        }
-        return state;
-    }
-
     @Override
     public ServiceTimers timers() {
-        if (timersInactive) {
-            throw new NoSuchMethodError("This jar uses timers, which need feature level 4. Upgrade all replicas,"
-                    + " and run: pbft upgrade activate --service pbft-features=4");
-        }
         boolean isUnnamed = prefix.isEmpty() && hiddenPrefix.equals(RESERVED_PREFIX);
         return writable == null
                 ? ServiceTimers.UNAVAILABLE

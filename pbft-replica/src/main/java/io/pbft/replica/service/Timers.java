@@ -57,7 +57,7 @@ public final class Timers implements StateMachine {
                     ? onAlarm(operation, state)
                     : inner.apply(operation, ServiceState.hidingPrefix(state, TimerTable.KEY_PREFIX));
         }
-        if (!operation.isRestrictedToRelease050() && new TimerTable(state).hasWaitingAlarm()) {
+        if (new TimerTable(state).hasWaitingAlarm()) {
             return dispatchOperation(operation, state);
         }
         // Each timer is checked separately against the size limit and its owner's quota. Otherwise a timer that grows
@@ -105,9 +105,8 @@ public final class Timers implements StateMachine {
                 break;
             }
             // The size distinguishes this layer from one inside a named service, which sees a shorter payload.
-            Operation now = operation
-                    .withIndex(--index)
-                    .withIndex(operation.payloadView().size());
+            Operation now =
+                    operation.nested(--index).nested(operation.payloadView().size());
             emitted += state.sizeLimit().chargeTo(due.client(), () -> fireTimer(due, now, state));
         }
         if (emitted > before) {
@@ -167,7 +166,7 @@ public final class Timers implements StateMachine {
             }
             status = new TimerTable(state).set(set, operation);
         }
-        if (!(requested instanceof Timer.Ask) && !operation.isRestrictedToRelease050()) {
+        if (!(requested instanceof Timer.Ask)) {
             TimerTable.updateAlarm(state, Bytes.EMPTY);
         }
         return Timer.SERVICE.results().encode(status);

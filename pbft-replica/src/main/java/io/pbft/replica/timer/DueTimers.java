@@ -8,6 +8,7 @@ import io.pbft.protocol.Outcome;
 import io.pbft.protocol.ledger.FiredTimer;
 import io.pbft.replica.Operation;
 import io.pbft.replica.core.Input;
+import io.pbft.replica.limits.LimitExceededException;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
@@ -51,7 +52,7 @@ public final class DueTimers {
                 break;
             }
             int index = fired.size();
-            Operation call = context.withClient(FiredTimer.CLIENT).withIndex(-1 - index);
+            Operation call = context.withClient(FiredTimer.CLIENT).nested(-1 - index);
             Function<Bytes, Input.Result> deliver = payload -> transactions.run(index, timer, state -> {
                 long repeatMillis = call.timeMillis() + ServiceTimers.REPEAT_MILLIS_MIN;
                 StateWithTimers own = new StateWithTimers(state, repeatMillis, timer.payer(), () -> {});
@@ -72,6 +73,10 @@ public final class DueTimers {
             }
             Bytes operation = new FiredTimer(timer.service(), timer.name(), timer.content()).encode();
             fired.add(new Input.TimerResult(timer.timeMillis(), operation, result));
+            if (result.outcome() != Outcome.EXECUTED && LimitExceededException.isText(result.content())) {
+                // The next timers probably have the same bug, and together they would pause the cluster.
+                break;
+            }
         }
         return fired;
     }

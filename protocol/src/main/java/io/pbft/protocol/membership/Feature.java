@@ -49,10 +49,7 @@ public enum Feature {
     /** Services set their own timers, and all timers fire at the start of a batch, also in an idle cluster. */
     SERVICE_TIMERS(Release.V0_6),
 
-    /** Pinned jars can draw random values from an operation. Before the activation, that fails as in release 0.5.0. */
-    OPERATION_RANDOM(Release.V0_6),
-
-    /** The activation of a pinned jar records limits for its work. Jars that were activated earlier have none. */
+    /** The activation of a pinned jar records limits for its work. Only such a jar can use the API of release 0.6.0. */
     WORK_LIMITS(Release.V0_6);
 
     private final Release release;

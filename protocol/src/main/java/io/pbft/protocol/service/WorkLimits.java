@@ -8,17 +8,21 @@ import org.jetbrains.annotations.ApiStatus;
  * The most work that one operation, query or timer of a pinned jar may do. The jar's activation records these limits, and a
  * call that exceeds one fails on every replica.
  *
- * @param steps roughly the number of bytecode instructions. An access to the state counts as many steps
- * @param depth the number of the jar's methods that may be on the stack together
+ * @param steps a call or a loop iteration is about one step, and an access to the state is several hundred
+ * @param depth the number of the jar's methods that may be on the stack together. A large method or a callback counts as several
  */
 public record WorkLimits(long steps, int depth) {
     /** The limits of an activation that chooses none. They are part of feature level 4, so they must not change. */
-    public static final WorkLimits DEFAULT = new WorkLimits(20_000_000, 256);
+    public static final WorkLimits DEFAULT = new WorkLimits(10_000_000, 500);
 
-    private static final long STEPS_MIN = 10_000;
+    /** Leaves room for the bookkeeping of timers, which a layer inside the jar does in every operation. */
+    private static final long STEPS_MIN = 1_000_000;
+
     private static final long STEPS_MAX = 10_000_000_000L;
     private static final int DEPTH_MIN = 16;
-    private static final int DEPTH_MAX = 512;
+
+    /** Fits into half of a thread's default stack of 1 MiB. */
+    private static final int DEPTH_MAX = 1_500;
 
     /** @throws IllegalArgumentException if a limit is out of range */
     public WorkLimits {
@@ -30,6 +34,11 @@ public record WorkLimits(long steps, int depth) {
             throw new IllegalArgumentException(
                     "the depth limit must be " + DEPTH_MIN + " to " + DEPTH_MAX + ", found " + depth);
         }
+    }
+
+    /** Returns a phrase such as "10000000 steps and 500 nested calls". */
+    public String describe() {
+        return steps + " steps and " + depth + " nested calls";
     }
 
     /** Internal. Appends the wire encoding. */

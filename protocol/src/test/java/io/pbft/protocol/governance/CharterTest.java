@@ -23,6 +23,7 @@ import io.pbft.protocol.membership.Change.Approval;
 import io.pbft.protocol.membership.ClusterIds;
 import io.pbft.protocol.membership.JarChange;
 import io.pbft.protocol.service.JarVersion;
+import io.pbft.protocol.service.WorkLimits;
 import io.pbft.protocol.wire.WireWriter;
 import java.nio.charset.StandardCharsets;
 import java.util.List;
@@ -169,6 +170,24 @@ class CharterTest {
         assertThat(signed.isSigned(genesis.clusterId(), SCHEME)).isTrue();
         Action.ChangeJar other = new Action.ChangeJar(new JarVersion("bank", 2, genesis.clusterId()), Digest.ZERO);
         assertThat(new JarChange.Approved(new JarChange(other, EXPIRY), signed.approvals())
+                        .isSigned(genesis.clusterId(), SCHEME))
+                .isFalse();
+    }
+
+    @Test
+    void chosenLimitsHaveTheirOwnCodeAndAreSigned() {
+        Action.ChangeJar plain = new Action.ChangeJar(new JarVersion("bank", 2, genesis.clusterId()), Digest.ZERO);
+        Action.ChangeJar action = plain.withLimits(new WorkLimits(0x1000000, 0x20));
+        Proposal proposal = new Proposal(Digest.ZERO, Digest.ZERO, -1, EXPIRY, List.of(action));
+        assertThat(Proposal.decode(proposal.encode())).isEqualTo(proposal);
+        assertThat(proposal.encode().toHex())
+                .contains("00000019" + "0000000462616e6b")
+                .endsWith("0000000001000000" + "00000020");
+
+        JarChange.Approved signed = new JarChange(action, EXPIRY).approve(genesis.clusterId(), List.of(signer("a")));
+        AdminOperation operation = new AdminOperation.ChangeJar(signed);
+        assertThat(AdminOperation.decode(operation.encode())).isEqualTo(operation);
+        assertThat(new JarChange.Approved(new JarChange(plain, EXPIRY), signed.approvals())
                         .isSigned(genesis.clusterId(), SCHEME))
                 .isFalse();
     }

@@ -28,10 +28,12 @@ final class DivergenceDetector {
         addFinding(String.valueOf(error.getMessage()));
     }
 
-    /** Reports an operation that failed only because its result was too large. */
-    void reportOversizedResult(Operation operation, Outcome outcome) {
+    /** Reports an operation that failed because of its work or the size of its result. */
+    void reportExceededLimit(Operation operation, Outcome outcome) {
+        String reason = outcome.failure().orElse("");
         addFinding("the operation " + Outcome.abbreviate(operation.payload()) + " of client " + operation.client()
-                + " cannot be answered: " + outcome.failure().orElse("") + "; give long answers in parts");
+                + " cannot be answered: " + reason
+                + (reason.startsWith("a result") ? "; give long answers in parts" : ""));
     }
 
     /** Reports a read that {@code apply} rejects. Reads reach {@code apply} if replicas return different results. */

@@ -5,9 +5,13 @@ import io.pbft.checkpoint.StateView;
 import io.pbft.crypto.Bytes;
 import io.pbft.protocol.Limits;
 import io.pbft.protocol.MachineErrors;
+import io.pbft.protocol.service.WorkLimits;
 import io.pbft.replica.Operation;
 import io.pbft.replica.StateMachine;
 import io.pbft.replica.VersionedService;
+import io.pbft.replica.limits.LimitExceededException;
+import io.pbft.replica.limits.MeteredState;
+import io.pbft.replica.limits.WorkMeter;
 import io.pbft.replica.service.ServiceProvider;
 import io.pbft.replica.service.Services;
 import io.pbft.replica.timer.StateWithTimers;
@@ -24,14 +28,14 @@ import java.util.function.Function;
  * @param failure the failure text that the client receives, or empty on success
  * @param writes the new value of each changed key; empty for a failure
  * @param events the key and body of each emitted event, in order; none for a failure
- * @param resultTooLarge whether the operation failed because its result exceeds the size limit
+ * @param exceedsLimit whether the operation failed because of its work or the size of its result
  */
 record Outcome(
         Bytes result,
         Optional<String> failure,
         SortedMap<Bytes, Optional<Bytes>> writes,
         List<StateView.Entry> events,
-        boolean resultTooLarge) {
+        boolean exceedsLimit) {
     /** Keeps the failure text short enough that a replica does not truncate it. */
     private static final int FAILURE_CHARS_MAX = 200;
 
@@ -78,10 +82,14 @@ record Outcome(
 
     /** Runs the migration of a pinned jar on the keys of its service. */
     static Outcome ofMigration(ServiceProvider provider, Operation operation, State state) {
-        return of(operation, state, overlay -> {
-            Services.migration(provider.name(), provider::migrate).accept(overlay);
-            return Bytes.EMPTY;
-        });
+        return of(
+                operation,
+                state,
+                overlay -> WorkMeter.runMigration(WorkLimits.DEFAULT, () -> {
+                    Services.migration(provider.name(), own -> provider.migrate(MeteredState.of(own)))
+                            .accept(overlay);
+                    return Bytes.EMPTY;
+                }));
     }
 
     /** Includes the entries of timers, so that a change of a timer is buffered and compared like any other write. */
@@ -125,7 +133,12 @@ record Outcome(
         } catch (VirtualMachineError wrapped) {
             throw new Halting(operation, wrapped);
         }
-        return new Outcome(Bytes.EMPTY, Optional.of(failureText(e)), new TreeMap<>(), List.of(), e instanceof TooLong);
+        return new Outcome(
+                Bytes.EMPTY,
+                Optional.of(failureText(e)),
+                new TreeMap<>(),
+                List.of(),
+                e instanceof TooLong || e instanceof LimitExceededException);
     }
 
     /** Fails an operation whose result is too large, and so discards its writes as a replica would. */

@@ -204,7 +204,7 @@ final class UserApplication implements Application {
             if (correct) {
                 divergences.compareWithFirstOutcome(wrapped.payload(), operation, outcome, replicaName);
             }
-            reportIfOversized(wrapped, operation, outcome);
+            reportIfOverLimit(wrapped, operation, outcome);
             outcome.applyWritesTo(state);
             return outcome.resultOrThrow();
         }
@@ -239,7 +239,7 @@ final class UserApplication implements Application {
             int version = versionThatRan(operation, Optional.empty());
             Outcome trial = inUnusualLocale(() -> Outcome.ofQuery(newInstance(version), operation, state));
             divergences.compare(operation, outcome, replicaName, trial, "a new instance elsewhere");
-            reportIfOversized(wrapped, operation, outcome);
+            reportIfOverLimit(wrapped, operation, outcome);
             if (correct && outcome.failure().isEmpty() && isRead(wrapped.payload())) {
                 divergences.reportRejectedRead(
                         operation, Outcome.ofApply(newInstance(version), operation, new BufferedState(state)));
@@ -247,9 +247,9 @@ final class UserApplication implements Application {
             return outcome.resultOrThrow();
         }
 
-        private void reportIfOversized(Operation wrapped, Operation operation, Outcome outcome) {
-            if (outcome.resultTooLarge() && userPayload(wrapped.payload()).isPresent()) {
-                divergences.reportOversizedResult(operation, outcome);
+        private void reportIfOverLimit(Operation wrapped, Operation operation, Outcome outcome) {
+            if (outcome.exceedsLimit() && userPayload(wrapped.payload()).isPresent()) {
+                divergences.reportExceededLimit(operation, outcome);
             }
         }
     }

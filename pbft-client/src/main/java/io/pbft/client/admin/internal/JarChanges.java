@@ -5,12 +5,14 @@ import io.pbft.client.admin.AdminException.Reason;
 import io.pbft.crypto.Digest;
 import io.pbft.protocol.ClusterConfig;
 import io.pbft.protocol.governance.Action;
+import io.pbft.protocol.membership.Feature;
 import io.pbft.protocol.membership.FeatureLevel;
 import io.pbft.protocol.membership.JarChange;
 import io.pbft.protocol.membership.ReplicaSummary;
 import io.pbft.protocol.membership.ServiceReport;
 import io.pbft.protocol.membership.ServiceReport.Entry;
 import io.pbft.protocol.service.JarVersion;
+import io.pbft.protocol.service.WorkLimits;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -56,6 +58,22 @@ public final class JarChanges {
                             + (active.get().version() + 1));
         }
         return change(jar, active);
+    }
+
+    public Action.ChangeJar activation(JarVersion jar, WorkLimits limits) {
+        requireLimitsActive(jar);
+        return activation(jar).withLimits(limits);
+    }
+
+    /** Replicas of release 0.5.0 cannot decode limits. */
+    void requireLimitsActive(JarVersion jar) {
+        if (featureLevel() < Feature.WORK_LIMITS.release().generation()) {
+            throw new AdminException(
+                    Reason.INVALID_REQUEST,
+                    "cannot activate " + jar.describe() + ", because it has its own work limits or uses API of release"
+                            + " 0.6.0, and the cluster lacks feature level 4. Upgrade all replicas, and run"
+                            + " 'pbft upgrade activate --service pbft-features=4' first");
+        }
     }
 
     public Action.ChangeJar retirement(String service) {

@@ -196,7 +196,9 @@ public final class Proposals {
     /** Checks that the proposal would not stall the cluster. */
     private void requireSafe(ClusterConfig active, Proposal proposal) {
         if (proposal.actions().get(0) instanceof Action.ChangeJar change) {
-            new JarChanges(connection).requireReady(change.next());
+            JarChanges changes = new JarChanges(connection);
+            changes.requireReady(change.next());
+            change.limits().ifPresent(limits -> changes.requireLimitsActive(change.next()));
         }
         if (proposal.actions().get(0) instanceof Action.ActivateService activate) {
             new ServiceActivation(connection, activate.service())

@@ -1,0 +1,40 @@
+package io.pbft.cli.service;
+
+import io.pbft.cli.support.CliException;
+import io.pbft.protocol.service.WorkLimits;
+import io.pbft.replica.service.PinnedJar;
+import java.util.Optional;
+import picocli.CommandLine.Option;
+
+/** The options that replace the default work limits of a jar's activation. */
+public final class WorkLimitOptions {
+    @Option(
+            names = "--max-steps",
+            paramLabel = "N",
+            description =
+                    "Fail an operation of the pinned jar after N steps (default: 10000000). A much higher limit lets an"
+                            + " endless loop cause view changes.")
+    private Optional<Long> steps = Optional.empty();
+
+    @Option(
+            names = "--max-depth",
+            paramLabel = "N",
+            description = "Fail an operation of the pinned jar beyond N nested calls (default: 500).")
+    private Optional<Integer> depth = Optional.empty();
+
+    /**
+     * Returns the limits that the activation must name. A jar that uses API of release 0.6.0 names even the defaults, so that a
+     * cluster below feature level 4 rejects it.
+     */
+    public Optional<WorkLimits> forJar(PinnedJar jar) {
+        if (steps.isEmpty() && depth.isEmpty() && jar.firstUseOfNewApi().isEmpty()) {
+            return Optional.empty();
+        }
+        try {
+            return Optional.of(
+                    new WorkLimits(steps.orElse(WorkLimits.DEFAULT.steps()), depth.orElse(WorkLimits.DEFAULT.depth())));
+        } catch (IllegalArgumentException e) {
+            throw CliException.usage("--max-steps, --max-depth: " + e.getMessage(), e);
+        }
+    }
+}

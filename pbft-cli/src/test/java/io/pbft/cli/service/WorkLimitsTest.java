@@ -1,0 +1,218 @@
+package io.pbft.cli.service;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.pbft.checkpoint.store.MemoryStateStore;
+import io.pbft.cli.CommandRun;
+import io.pbft.crypto.Bytes;
+import io.pbft.crypto.Digest;
+import io.pbft.protocol.membership.ClusterIds;
+import io.pbft.protocol.service.Bundle;
+import io.pbft.protocol.service.Service;
+import io.pbft.protocol.service.Timer;
+import io.pbft.protocol.service.WorkLimits;
+import io.pbft.replica.ActivationTrial;
+import io.pbft.replica.ActivationTrial.Call;
+import io.pbft.replica.kv.KvStateMachine;
+import io.pbft.replica.service.JarStore;
+import io.pbft.replica.service.PinnedJar;
+import io.pbft.replica.service.Services;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.List;
+import java.util.Optional;
+import java.util.stream.IntStream;
+import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
+
+/** Runs a real jar with the replica's code for operations. */
+class WorkLimitsTest {
+    private static final String EXCEEDED = "the service exceeded its limit of ";
+    private static final Digest LEVEL_3 = Digest.ZERO;
+    private static final Digest LEVEL_4 = ClusterIds.withGeneration(Digest.ZERO);
+
+    private static Path file;
+    private static PinnedJar first;
+    private static PinnedJar second;
+
+    @BeforeAll
+    static void writeJars(@TempDir Path temp) throws IOException {
+        file = TestJars.withNestedClasses(temp, Runaway.class, 1);
+        first = PinnedJar.read(file);
+        second = PinnedJar.read(TestJars.withNestedClasses(temp, Runaway.class, 2));
+    }
+
+    private static ActivationTrial newReplica(Digest clusterId) {
+        return new ActivationTrial(
+                clusterId,
+                List.of(),
+                List.of(),
+                new MemoryStateStore(new MemoryStateStore.Disk()),
+                Services.of(new KvStateMachine())
+                        .withJars(JarStore.of().add(first).add(second)));
+    }
+
+    private static ActivationTrial activated(Digest clusterId, Optional<WorkLimits> limits) {
+        ActivationTrial replica = newReplica(clusterId);
+        assertThat(replica.activate(first.version(), limits).failure()).isEmpty();
+        return replica;
+    }
+
+    private static ActivationTrial withDefaults() {
+        return activated(LEVEL_4, Optional.empty());
+    }
+
+    private static Bytes request(String text) {
+        return Service.prefix("echo").concat(Bytes.utf8(text));
+    }
+
+    private static String text(Call call) {
+        return call.result().content().toUtf8();
+    }
+
+    @ParameterizedTest
+    @ValueSource(
+            strings = {
+                "loop",
+                "recursion",
+                "streamRecursion",
+                "fibonacci",
+                "stream",
+                "swallow",
+                "finally",
+                "message",
+                "array",
+                "reads",
+                "scans",
+                "concat",
+                "append",
+                "format",
+                "json",
+                "retry",
+                "poll",
+                "timers",
+                "smallWrites",
+                "largeWrites"
+            })
+    void bugCostsOneFailedOperation(String bug) {
+        ActivationTrial replica = withDefaults();
+        assertThat(text(replica.apply(request(bug))))
+                .isEqualTo(EXCEEDED + "10000000 steps or 500 nested calls. Look for an endless loop or recursion, or do"
+                        + " less in one operation");
+        assertThat(text(replica.apply(request("keys")))).isEqualTo("[keys]");
+    }
+
+    @Test
+    void queryAndMigrationHaveLimitsToo() {
+        ActivationTrial replica = withDefaults();
+        Call query = replica.query(request("loop"));
+        assertThat(text(query)).startsWith(EXCEEDED);
+        assertThat(query.failure().orElseThrow()).cause().hasMessageContaining("Runaway.sum(Runaway.java:");
+        assertThat(replica.activate(second.version(), Optional.empty()).failure())
+                .isEmpty();
+
+        replica = withDefaults();
+        replica.apply(request("loop in the migration"));
+        assertThat(text(replica.activate(second.version(), Optional.empty()))).startsWith(EXCEEDED + "100000000 steps");
+        assertThat(replica.activeJar("echo")).contains(first.version());
+        assertThat(text(replica.query(request("keys")))).doesNotContain("migrated");
+    }
+
+    @Test
+    void outcomeAtTheExactLimitDependsNeitherOnCachesNorOnTheNumberOfCallbacks() {
+        long steps = withDefaults().apply(request("heavy 1")).usage().steps();
+        System.out.println("The heavy operation has " + steps + " steps on Java " + Runtime.version());
+        for (String cold : List.of("heavy 1", "heavy 7")) {
+            ActivationTrial enough = activated(LEVEL_4, Optional.of(new WorkLimits(steps, 500)));
+            ActivationTrial lacksOne = activated(LEVEL_4, Optional.of(new WorkLimits(steps - 1, 500)));
+            for (String operation : List.of(cold, "heavy 1", "heavy 7")) {
+                assertThat(text(enough.apply(request(operation)))).isEqualTo("ok");
+                assertThat(text(lacksOne.apply(request(operation)))).startsWith(EXCEEDED);
+            }
+        }
+    }
+
+    @Test
+    void endlessInitializerFailsItsFirstAndLaterUsesAlike() {
+        ActivationTrial replica = withDefaults();
+        assertThat(text(replica.apply(request("initializer"))))
+                .contains("threw an Error")
+                .isEqualTo(text(replica.apply(request("initializer"))));
+        assertThat(text(replica.apply(request("loop")))).startsWith(EXCEEDED);
+    }
+
+    @Test
+    void partsOfABundleShareOneLimit() {
+        ActivationTrial replica = withDefaults();
+        Bytes half = request("half");
+        assertThat(replica.apply(Bundle.of(List.of(half, request("nothing")))).failure())
+                .isEmpty();
+        assertThat(text(replica.apply(Bundle.of(List.of(half, half))))).startsWith(EXCEEDED);
+        assertThat(text(replica.query(Bundle.of(List.of(half, half))))).startsWith(EXCEEDED);
+    }
+
+    @Test
+    void timerThatExceedsItsLimitFailsAlone() {
+        ActivationTrial replica = withDefaults();
+        Timer timer = new Timer.Set("t", Duration.ofMillis(1), Bytes.utf8("smallWrites"));
+        assertThat(replica.apply(Service.prefix("echo").concat(Timer.SERVICE.encode(timer)))
+                        .failure())
+                .isEmpty();
+        Call next = replica.apply(request("half"));
+        assertThat(text(next)).isEqualTo("ok");
+        assertThat(next.usage().steps()).isGreaterThan(WorkLimits.DEFAULT.steps());
+        assertThat(text(replica.query(request("keys")))).startsWith("[half").doesNotContain("key0");
+    }
+
+    @Test
+    void batchFiresNoFurtherTimerAfterOneExceedsItsLimit() {
+        ActivationTrial replica = withDefaults();
+        replica.apply(request("two looping timers"));
+        assertThat(text(replica.apply(request("failed timers")))).isEqualTo("FAILED WAITING");
+        assertThat(text(replica.apply(request("failed timers")))).isEqualTo("FAILED FAILED");
+    }
+
+    @Test
+    void longScanReturnsEachKeyOnce() {
+        ActivationTrial replica = withDefaults();
+        List<String> keys =
+                IntStream.range(100, 228).mapToObj(Integer::toString).toList();
+        keys.forEach(key -> replica.apply(request(key)));
+        assertThat(text(replica.query(request("keys")))).isEqualTo(keys.toString());
+    }
+
+    @Test
+    void jarOfAnEarlierActivationHasNeitherLimitsNorNewApiEvenAtLevel4() {
+        ActivationTrial replica = activated(LEVEL_3, Optional.empty());
+        assertThat(replica.activate("pbft-features", 3, 4).failure()).isEmpty();
+        Bytes half = request("half");
+        assertThat(replica.apply(Bundle.of(List.of(half, half, half))).failure())
+                .isEmpty();
+        List<String> uses = List.of("newMethod", "newReference", "newType");
+        assertThat(uses.stream().map(use -> text(replica.apply(request(use)))))
+                .containsExactly("NoSuchMethodError", "NoSuchMethodError", "NoClassDefFoundError");
+
+        replica.activate(second.version(), Optional.empty());
+        assertThat(uses.stream().map(use -> text(replica.apply(request(use))))).containsOnly("ok");
+    }
+
+    @Test
+    void activationOfAJarWithNewApiNamesLimitsAndSoFailsBelowLevel4() {
+        assertThat(first.firstUseOfNewApi()).isPresent();
+        Optional<WorkLimits> limits = new WorkLimitOptions().forJar(first);
+        assertThat(text(newReplica(LEVEL_3).activate(first.version(), limits))).contains("need feature level 4");
+    }
+
+    @Test
+    @Tag("slow")
+    void simulatorReportsASampleThatExceedsALimit() {
+        CommandRun run = CommandRun.of("sim", "--service", file);
+        assertThat(run.exit()).as(run.toString()).isEqualTo(1);
+        assertThat(run.out()).contains("cannot be answered: " + EXCEEDED);
+    }
+}

@@ -1,0 +1,102 @@
+package io.pbft.replica.limits;
+
+import io.pbft.crypto.Bytes;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * One invocation of a jar's method. The {@link Instrumenter} stores it in a local variable, and inserts the calls of these
+ * methods. An exception skips {@link #exit}, so each {@link #call} restores the meter's view of the stack.
+ */
+public final class MeteredFrame {
+    /** A method that counts like its caller, or as variable if a library calls it. */
+    static final int ORDINARY = 0;
+
+    /** A method that receives an operation or the state. It is no callback if a layer calls it. */
+    static final int HANDLER = 1;
+
+    /** A method whose work may depend on the replica. */
+    static final int VARIABLE = 2;
+
+    // A callee is in the jar, in a library, or a state machine, which may be a layer around a handler.
+    static final int JAR = 0;
+    static final int LIBRARY = 1;
+    static final int LAYER = 2;
+
+    /** The steps and the depth for the library's frames between a call and its callback. */
+    private static final int CALLBACK_COST = 8;
+
+    private final WorkMeter meter;
+    private final int depth;
+    private final boolean isVariable;
+    private final int callerDepth;
+    private final boolean callerIsVariable;
+    private final int callerCallee;
+
+    private MeteredFrame(WorkMeter meter, int depth, boolean isVariable) {
+        this.meter = meter;
+        this.depth = depth;
+        this.isVariable = isVariable;
+        callerDepth = meter.depth;
+        callerIsVariable = meter.isVariable;
+        callerCallee = meter.callee;
+    }
+
+    /** @param size the depth that this method adds */
+    public static MeteredFrame enter(int steps, int size, int kind) {
+        WorkMeter meter = WorkMeter.current();
+        boolean isCallback = meter.callee == LIBRARY || (meter.callee == LAYER && kind != HANDLER);
+        int extra = meter.callee == JAR ? 0 : CALLBACK_COST;
+        MeteredFrame frame =
+                new MeteredFrame(meter, meter.depth + size + extra, meter.isVariable || isCallback || kind == VARIABLE);
+        meter.reach(frame.depth);
+        meter.charge(steps + extra, frame.isVariable);
+        call(0, JAR, frame);
+        return frame;
+    }
+
+    public static void exit(MeteredFrame frame) {
+        frame.meter.depth = frame.callerDepth;
+        frame.meter.isVariable = frame.callerIsVariable;
+        frame.meter.callee = frame.callerCallee;
+    }
+
+    public static MeteredFrame enterInitializer(int steps, int size, int kind) {
+        WorkMeter.beginInitializer();
+        return enter(steps, size, kind);
+    }
+
+    public static void exitInitializer(MeteredFrame frame) {
+        frame.meter.endInitializer();
+    }
+
+    /** Precedes a call. It never throws, so a {@code finally} block can still release a lock. */
+    public static void call(int steps, int callee, MeteredFrame frame) {
+        frame.meter.add(steps, frame.isVariable);
+        frame.meter.depth = frame.depth;
+        frame.meter.isVariable = frame.isVariable;
+        frame.meter.callee = callee;
+    }
+
+    /** Precedes a backward jump. */
+    public static void loop(int steps, MeteredFrame frame) {
+        frame.meter.charge(steps, frame.isVariable);
+    }
+
+    /** Precedes the allocation of an array. */
+    public static void allocate(int length, int elementBytes, MeteredFrame frame) {
+        frame.meter.charge(Math.max(0, (long) length * elementBytes / WorkMeter.BYTES_PER_STEP), true);
+    }
+
+    /** Charges for the given number of copies of a string or of bytes. */
+    public static void copy(@Nullable Object value, int copies, MeteredFrame frame) {
+        if (value instanceof String text) {
+            allocate(text.length(), copies * Character.BYTES, frame);
+        } else if (value instanceof StringBuilder text) {
+            allocate(text.length(), copies * Character.BYTES, frame);
+        } else if (value instanceof Bytes bytes) {
+            allocate(bytes.size(), copies, frame);
+        } else if (value instanceof byte[] bytes) {
+            allocate(bytes.length, copies, frame);
+        }
+    }
+}
