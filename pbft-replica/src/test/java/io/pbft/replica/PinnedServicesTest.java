@@ -195,9 +195,9 @@ class PinnedServicesTest {
     /** Stores each operation as a row, and returns the rows in the order of its index. */
     private record Words(Index<Word> index, Tables tables, Table<String, Word> table)
             implements ServiceProvider, StateMachine {
-        static PinnedJar jar(int version, Index<Word> index, boolean listed) {
-            Table<String, Word> table = Table.of("words", Word.class, String.class, Word::text, index);
-            return PinnedJar.of("log", version, () -> new Words(index, listed ? Tables.of(table) : Tables.of(), table));
+        static PinnedJar jar(int version, Index<Word> index, String name) {
+            Table<String, Word> table = Table.of(name, Word.class, String.class, Word::text, index);
+            return PinnedJar.of("log", version, () -> new Words(index, Tables.of(table), table));
         }
 
         @Override
@@ -227,9 +227,9 @@ class PinnedServicesTest {
     void activationBuildsANewIndexAndRefusesAnUnlistedTable() {
         Index<Word> byLength =
                 Index.of("length", Integer.class, word -> word.text().length());
-        PinnedJar initial = Words.jar(1, Index.of("text", String.class, Word::text), true);
-        PinnedJar indexed = Words.jar(2, byLength, true);
-        PinnedJar unlisted = Words.jar(3, byLength, false);
+        PinnedJar initial = Words.jar(1, Index.of("text", String.class, Word::text), "words");
+        PinnedJar indexed = Words.jar(2, byLength, "words");
+        PinnedJar unlisted = Words.jar(3, byLength, "renamed");
         machine = hosting(JarStore.of().add(initial).add(indexed).add(unlisted));
         run(activateRelease(FeatureLevel.SERVICE, 3, 4), change(initial.version(), Digest.ZERO));
 

@@ -16,7 +16,8 @@ record OperationFilter(Optional<Integer> client, Optional<Bytes> key, Optional<B
                     client,
                     key.filter(text -> table.isEmpty()).map(ArgumentBytes::toBytes),
                     prefix.map(ArgumentBytes::toBytes),
-                    table.map(name -> new RowName(name, key.orElse("[]"))));
+                    table.map(name -> new RowName(
+                            name, ArgumentBytes.toBytes(key.orElse("[]")).toUtf8())));
         } catch (IllegalArgumentException e) {
             throw CliException.usage("invalid --table or --key: " + e.getMessage(), e);
         }

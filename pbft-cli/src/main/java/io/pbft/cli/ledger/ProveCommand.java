@@ -54,6 +54,8 @@ import picocli.CommandLine.Spec;
             "  pbft ledger prove http://127.0.0.1:8080 --key greeting --out greeting.proof"
         })
 final class ProveCommand implements Callable<Integer> {
+    private static final int ROW_ATTEMPTS_MAX = 10;
+
     @Spec
     private CommandSpec spec;
 
@@ -158,23 +160,35 @@ final class ProveCommand implements Callable<Integer> {
     }
 
     private LedgerProof proveKey(LedgerSource source, String text) {
-        String name = service.orElse("");
-        Bytes key;
-        Bytes stored;
         try {
-            Bytes given = encoding.decode(text);
-            key = table.map(rows -> new RowName(rows, given.toUtf8()))
-                    .map(row -> row.storedKey(
-                            fetchProof(source, row.layoutKey()).path().value()))
-                    .orElse(given);
-            stored = ProvenKey.storedKey(name, key);
-            CliException.checkRange(
-                    "the size of --key", key.size(), 1, Limits.KEY_BYTES_MAX - stored.size() + key.size());
+            Bytes key = encoding.decode(text);
+            return table.isPresent() ? proveRow(source, new RowName(table.get(), key.toUtf8())) : proveKey(source, key);
         } catch (IllegalArgumentException e) {
             String options = table.isPresent() ? "--table, --key" : "--key";
             throw CliException.usage(
                     "invalid " + options + " or --service: " + TerminalText.escapeLine("" + e.getMessage()), e);
         }
+    }
+
+    /**
+     * A forged layout would yield a valid proof that the wrong key is absent. Both proofs must therefore have the same state, so
+     * that the verification of the row's head covers the layout. The observer's head may advance between two requests.
+     */
+    private LedgerProof proveRow(LedgerSource source, RowName row) {
+        for (int attempt = 0; attempt < ROW_ATTEMPTS_MAX; attempt++) {
+            LedgerProof.Key layout = fetchProof(source, row.layoutKey());
+            LedgerProof.Key proof = proveKey(source, row.storedKey(layout.path().value()));
+            if (proof.head().state().equals(layout.head().state())) {
+                return proof;
+            }
+        }
+        throw CliException.failed(source + " did not prove the row and the layout of its table for the same state."
+                + " Wait until that observer has caught up, or try a different one");
+    }
+
+    private LedgerProof.Key proveKey(LedgerSource source, Bytes key) {
+        Bytes stored = ProvenKey.storedKey(service.orElse(""), key);
+        CliException.checkRange("the size of --key", key.size(), 1, Limits.KEY_BYTES_MAX - stored.size() + key.size());
         LedgerProof.Key proof = fetchProof(source, key);
         if (service.isEmpty() && proof.path().value().isEmpty()) {
             requireAbsentElsewhere(key, fetch(source, keyQuery(key)));

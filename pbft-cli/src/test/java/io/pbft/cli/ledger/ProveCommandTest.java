@@ -32,6 +32,9 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Optional;
+import java.util.Queue;
+import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.function.UnaryOperator;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
@@ -46,6 +49,9 @@ class ProveCommandTest {
     private Path genesis;
     private Path proof;
     private ExampleLedger ledger;
+
+    /** The states from which the observer answers its next requests, before it uses the real one. */
+    private final Queue<CertifiedState> otherStates = new ConcurrentLinkedQueue<>();
 
     @BeforeEach
     void createLedger() throws IOException {
@@ -188,6 +194,22 @@ class ProveCommandTest {
         assertThat(verify(genesis).out()).contains("\"alice\" is absent. This covers only the unnamed service");
     }
 
+    @Test
+    void rowIsProvedOnlyWithTheLayoutOfTheSameState() throws IOException {
+        ledger.put("_table#t#", "text", "t#7#", "{}").checkpoint(20);
+        ExampleLedger other = new ExampleLedger().put("_table#t#", "integer").checkpoint(5);
+        CertifiedState forged = new CertifiedState(other.head, other.store);
+        for (int i = 0; i < 100; i++) {
+            otherStates.addAll(List.of(forged, new CertifiedState(ledger.head, ledger.store)));
+        }
+        Object[] options = {"--service", "", "--table", "t", "--key", "7"};
+        assertFails(proveWithObserver(key -> key, options), Exit.NEGATIVE_RESULT, "for the same state");
+
+        otherStates.clear();
+        otherStates.add(forged);
+        assertThat(proveWithObserver(key -> key, options).out()).contains("\"t#7#\" is present");
+    }
+
     private FrontEndRequests frontEnds() {
         Services machine = Services.of(new KvStateMachine())
                 .with("etcd", new EtcdMachine())
@@ -288,7 +310,9 @@ class ProveCommandTest {
         observer.createContext("/", exchange -> {
             String[] query = exchange.getRequestURI().getQuery().split("[=&]", -1);
             KeyLookup found = KeyLookup.of(
-                    new CertifiedState(ledger.head, ledger.store), query[3], provenKey.apply(Bytes.fromHex(query[1])));
+                    Optional.ofNullable(otherStates.poll()).orElse(new CertifiedState(ledger.head, ledger.store)),
+                    query[3],
+                    provenKey.apply(Bytes.fromHex(query[1])));
             byte[] response = exchange.getRequestURI().getPath().equals("/key")
                     ? Bytes.utf8(found.toJson().toString()).toByteArray()
                     : encode(found.proof());

@@ -108,7 +108,7 @@ public class TableAuditTest {
             for (int id = 0; id < 4; id++) {
                 replicas.add(ReplicaServer.fromDirectory(dir, id, machine(jar, genesis)));
             }
-            client.call(Service.prefix("bank").concat(Bytes.utf8("we")));
+            client.call(Service.prefix("bank").concat(Bytes.utf8("-we")));
             long last = client.call(Service.prefix("bank").concat(Bytes.utf8("we st")))
                     .seq();
             Eventually.holds(
@@ -135,7 +135,7 @@ public class TableAuditTest {
         }
 
         assertThat(changes(ledger, jar, "--table=payments")).hasSize(2);
-        assertThat(changes(ledger, jar, "--table=payments", "--key=we")).hasSize(1);
+        assertThat(changes(ledger, jar, "--table=payments", "--key", "-we")).hasSize(1);
         assertThat(changes(ledger, jar, "--table=payments", "--key=[\"we st\",-7]"))
                 .singleElement()
                 .asString()

@@ -23,7 +23,7 @@ public final class Index<V> {
     /**
      * Declares an index for {@link Table#of}, whose rules for names and keys apply.
      *
-     * @param name identifies the stored entries. Use a new name if a later version changes {@code keyOf} for existing rows
+     * @param name identifies the stored entries; see {@link Table#withDeferredIndexBuilds} before you change {@code keyOf}
      * @param keyOf depends only on the row, and returns null to omit the row from the index
      */
     public static <K, V> Index<V> of(String name, Class<K> keyType, Function<V, @Nullable K> keyOf) {

@@ -3,9 +3,9 @@ package io.pbft.replica.table;
 import io.pbft.checkpoint.State;
 import io.pbft.checkpoint.StateView.Entry;
 import io.pbft.crypto.Bytes;
-import io.pbft.replica.table.Table.SizedRow;
+import java.util.HashMap;
+import java.util.Map;
 import java.util.Optional;
-import java.util.function.ToIntFunction;
 
 /**
  * Brings the stored indexes of a table in line with its declaration. A build first deletes the old entries of its index, and
@@ -13,10 +13,8 @@ import java.util.function.ToIntFunction;
  * that a write adds is correct, and the second phase restores any that the first has deleted.
  */
 final class IndexBuilder<V> {
-    /** An activation checks only the first rows of a table and of each index, so that its cost does not grow with them. */
+    /** The rows that an activation checks in a table that has no index or defers its builds. */
     private static final int SAMPLE_ROWS = 256;
-
-    private static final int SAMPLE_BYTES = 256 << 10;
 
     private final Table<?, V> table;
     private final Layout layout;
@@ -28,41 +26,39 @@ final class IndexBuilder<V> {
         this.state = state;
     }
 
-    /** Functions cannot be compared, so a changed one is detected by applying it to stored rows. */
+    /** Functions cannot be compared, so a changed one is detected by applying it to the stored rows. */
     void activate() {
         if (state.scan(layout.rows(), Bytes.EMPTY, 1).isEmpty()) {
             layout.drop(state);
         }
         layout.store(state, layout.check(state));
-        sample(layout.rows(), stored -> {
-            V row = table.decode(stored.key(), stored.value()).row();
+        // An index stays in this map, with its number of entries, while it has the entry of every row so far.
+        Map<Index<V>, Integer> matching = new HashMap<>();
+        table.indexes.forEach(index -> matching.put(index, 0));
+        boolean samples = table.defersBuilds || table.indexes.isEmpty();
+        Scan rows = new Scan(state, layout.rows(), Bytes.EMPTY);
+        for (int read = 0; (!samples || read < SAMPLE_ROWS) && rows.hasNext(); read++) {
+            Entry stored = rows.next();
+            V row = table.decode(stored.key(), stored.value());
             for (Index<V> index : table.indexes) {
                 table.entry(index, stored.key(), row)
-                        .filter(entry -> state.get(entry).isEmpty())
-                        .ifPresent(missing -> layout.startBuild(state, index.name));
+                        .ifPresent(entry -> matching.computeIfPresent(
+                                index, (same, count) -> state.get(entry).isPresent() ? count + 1 : null));
             }
-            return stored.value().size();
-        });
+        }
         for (Index<V> index : table.indexes) {
-            sample(layout.entriesOf(index.name), entry -> {
-                Optional<SizedRow<V>> row = table.follow(state, index, entry.key());
-                if (row.isEmpty()) {
-                    layout.startBuild(state, index.name);
-                }
-                return row.map(SizedRow::bytes).orElse(SAMPLE_BYTES);
-            });
+            Integer count = matching.get(index);
+            if (count == null || (!rows.hasNext() && hasMoreEntries(index, count))) {
+                layout.startBuild(state, index.name);
+            }
         }
         if (!table.defersBuilds) {
             build(Integer.MAX_VALUE);
         }
     }
 
-    /** Checks the first entries with a prefix. The check returns the size of the row that it has read. */
-    private void sample(Bytes prefix, ToIntFunction<Entry> check) {
-        Scan scan = new Scan(state, prefix, prefix);
-        for (int rows = 0, bytes = 0; rows < SAMPLE_ROWS && bytes < SAMPLE_BYTES && scan.hasNext(); rows++) {
-            bytes += check.applyAsInt(scan.next());
-        }
+    private boolean hasMoreEntries(Index<V> index, int count) {
+        return state.scan(layout.entriesOf(index.name), Bytes.EMPTY, count + 1).size() > count;
     }
 
     boolean build(int entriesMax) {
@@ -94,7 +90,7 @@ final class IndexBuilder<V> {
                     state.put(build.key(), stored.key());
                     return false;
                 }
-                V row = table.decode(stored.key(), stored.value()).row();
+                V row = table.decode(stored.key(), stored.value());
                 table.entry(declared.get(), stored.key(), row).ifPresent(entry -> state.put(entry, Bytes.EMPTY));
             }
             state.delete(build.key());

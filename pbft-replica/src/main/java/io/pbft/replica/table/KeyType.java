@@ -62,10 +62,10 @@ record KeyType(List<PartType> parts) {
         List<Object> values = flatten(leading);
         StringBuilder text = new StringBuilder();
         for (int i = 0; i < values.size(); i++) {
-            Class<?> type = values.get(i).getClass();
-            if (i == parts.size() || !parts.get(i).accepts(type)) {
-                throw new IllegalArgumentException("a value of the type " + type.getSimpleName() + " cannot be part "
-                        + (i + 1) + " of a key with the parts [" + this + "]");
+            if (i == parts.size() || !parts.get(i).accepts(values.get(i).getClass())) {
+                // The name of the value's class may differ between JDKs.
+                throw new IllegalArgumentException(
+                        "the value for part " + (i + 1) + " does not fit a key with the parts [" + this + "]");
             }
             text.append(parts.get(i).encode(values.get(i)));
         }

@@ -4,7 +4,6 @@ import io.pbft.checkpoint.StateView;
 import io.pbft.checkpoint.StateView.Entry;
 import io.pbft.crypto.Bytes;
 import io.pbft.protocol.service.Page;
-import io.pbft.replica.table.Table.SizedRow;
 import java.util.ArrayList;
 import java.util.Base64;
 import java.util.List;
@@ -112,25 +111,38 @@ public final class Range<V> {
             if (suffix.compareTo(end) >= 0) {
                 break;
             }
-            SizedRow<V> found = rows.size() < limit ? rowOf(view, entry) : null;
-            if (found == null || (bytes + found.bytes() > bytesMax && !rows.isEmpty())) {
+            Entry stored = rows.size() < limit ? rowOf(view, entry) : null;
+            if (stored == null || (bytes + stored.value().size() > bytesMax && !rows.isEmpty())) {
                 String next = Base64.getUrlEncoder().withoutPadding().encodeToString(position.toByteArray());
                 return new Page<>(rows, Optional.of(next));
             }
-            rows.add(found.row());
-            bytes += found.bytes();
+            V row = table.decode(stored.key(), stored.value());
+            if (index != null && !table.entry(index, stored.key(), row).equals(Optional.of(entry.key()))) {
+                throw outdated(index);
+            }
+            rows.add(row);
+            bytes += stored.value().size();
             position = Scan.after(suffix);
         }
         return new Page<>(rows, Optional.empty());
     }
 
-    private SizedRow<V> rowOf(StateView view, Entry entry) {
+    /** Returns the stored row that an entry of this range contains or refers to. */
+    private Entry rowOf(StateView view, Entry entry) {
         Index<V> used = index;
         if (used == null) {
-            return table.decode(entry.key(), entry.value());
+            return entry;
         }
-        return table.follow(view, used, entry.key())
-                .orElseThrow(() -> new IllegalStateException("the index " + used.name + " of the table "
-                        + table.layout.table + " was built with a different key. Rename the index to rebuild it"));
+        String parts = entry.key()
+                .view(table.layout.entriesOf(used.name).size(), entry.key().size())
+                .toUtf8();
+        String[] split = parts.split(PartType.END, used.keyType.parts().size() + 1);
+        Bytes key = table.layout.rows().concat(Bytes.utf8(split[split.length - 1]));
+        return new Entry(key, view.get(key).orElseThrow(() -> outdated(used)));
+    }
+
+    private IllegalStateException outdated(Index<V> used) {
+        return new IllegalStateException("the index " + used.name + " of the table " + table.layout.table
+                + " was built with a different key. Rename the index to rebuild it");
     }
 }

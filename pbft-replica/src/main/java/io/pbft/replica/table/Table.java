@@ -40,7 +40,6 @@ public final class Table<K, V> {
     private final Format<V> format;
     private final KeyType keyType;
     private final Function<V, K> keyOf;
-    private final boolean emitsEvents;
 
     private Table(String name, Class<V> rowType, Class<K> keyClass, Function<V, K> keyOf, List<Index<V>> indexes) {
         this.format = Format.exactJson(rowType);
@@ -48,17 +47,15 @@ public final class Table<K, V> {
         this.keyOf = keyOf;
         this.indexes = indexes;
         this.layout = new Layout(name, keyType, indexes);
-        this.emitsEvents = false;
         this.defersBuilds = false;
     }
 
-    private Table(Table<K, V> table, boolean emitsEvents, boolean defersBuilds) {
+    private Table(Table<K, V> table, boolean defersBuilds) {
         this.format = table.format;
         this.keyType = table.keyType;
         this.keyOf = table.keyOf;
         this.indexes = table.indexes;
         this.layout = table.layout;
-        this.emitsEvents = emitsEvents;
         this.defersBuilds = defersBuilds;
     }
 
@@ -78,14 +75,12 @@ public final class Table<K, V> {
         return new Table<>(name, rowType, keyType, keyOf, List.of(indexes));
     }
 
-    /** Returns a copy whose writes emit the event {@code {"deleted":false,"row":{...}}} under the row's stored key. */
-    public Table<K, V> withEvents() {
-        return new Table<>(this, true, defersBuilds);
-    }
-
-    /** Returns a copy for a table that is too large to index in an activation. The service calls {@link #buildIndexes}. */
+    /**
+     * Returns a copy for a table that is too large to check or index in an activation. The service calls {@link #buildIndexes}.
+     * An activation then checks only the first rows, so rename an index whenever you change its function.
+     */
     public Table<K, V> withDeferredIndexBuilds() {
-        return new Table<>(this, emitsEvents, true);
+        return new Table<>(this, true);
     }
 
     public Optional<V> get(StateView view, K key) {
@@ -132,7 +127,7 @@ public final class Table<K, V> {
     /** Deletes a row, and returns it if it existed. */
     public Optional<V> delete(State state, K key) {
         Optional<V> row = get(state, key);
-        row.ifPresent(found -> write(state, storedKey(key), Optional.empty(), format.encode(found)));
+        row.ifPresent(found -> write(state, storedKey(key), Optional.empty(), Bytes.EMPTY));
         return row;
     }
 
@@ -160,8 +155,10 @@ public final class Table<K, V> {
         return new IndexBuilder<>(this, state).build(entriesMax);
     }
 
-    /** Deletes all rows and indexes without events, in the migration of a version that no longer has this table. */
+    /** Deletes all rows and indexes in a migration. It fails unless this declaration can read every row. */
     public void drop(State state) {
+        // A migration that has copied the rows into a table with the same name would otherwise lose them.
+        new Scan(state, layout.rows(), Bytes.EMPTY).forEachRemaining(stored -> decode(stored.key(), stored.value()));
         layout.drop(state);
     }
 
@@ -177,10 +174,6 @@ public final class Table<K, V> {
         removed.forEach(state::get);
         added.forEach(state::get);
         layout.store(state, stored);
-        if (emitsEvents) {
-            Bytes start = Bytes.utf8("{\"deleted\":" + row.isEmpty() + ",\"row\":");
-            state.emit(key, start.concat(json).concat(Bytes.utf8("}")));
-        }
         row.ifPresentOrElse(present -> state.put(key, json), () -> state.delete(key));
         removed.forEach(state::delete);
         added.forEach(entry -> state.put(entry, Bytes.EMPTY));
@@ -194,31 +187,25 @@ public final class Table<K, V> {
 
     /** Returns the key of a row's entry in an index, unless the index omits the row. */
     Optional<Bytes> entry(Index<V> index, Bytes key, V row) {
-        return Optional.<Object>ofNullable(index.keyOf.apply(row))
-                .map(indexKey -> layout.entriesOf(index.name)
-                        .concat(index.keyType.encode(indexKey))
-                        .concat(key.view(layout.rows().size(), key.size())));
-    }
-
-    /** A row with the size of its JSON. */
-    record SizedRow<V>(V row, int bytes) {}
-
-    /** Returns the row of an index entry, or nothing if the index as it is now declared would not have that entry. */
-    Optional<SizedRow<V>> follow(StateView view, Index<V> index, Bytes entry) {
-        String parts =
-                entry.view(layout.entriesOf(index.name).size(), entry.size()).toUtf8();
-        String[] split = parts.split(PartType.END, index.keyType.parts().size() + 1);
-        Bytes key = layout.rows().concat(Bytes.utf8(split[split.length - 1]));
-        return view.get(key)
-                .map(value -> decode(key, value))
-                .filter(found -> entry(index, key, found.row()).equals(Optional.of(entry)));
+        Object indexKey = index.keyOf.apply(row);
+        if (indexKey == null) {
+            return Optional.empty();
+        }
+        try {
+            Bytes parts =
+                    index.keyType.encode(indexKey).concat(key.view(layout.rows().size(), key.size()));
+            return Optional.of(layout.entriesOf(index.name).concat(parts));
+        } catch (IllegalArgumentException e) {
+            throw new IllegalArgumentException(
+                    e.getMessage() + ", so the index " + index.name + " cannot contain the row " + key.toUtf8(), e);
+        }
     }
 
     private Optional<V> read(StateView view, Bytes key) {
-        return view.get(key).map(value -> decode(key, value).row());
+        return view.get(key).map(value -> decode(key, value));
     }
 
-    SizedRow<V> decode(Bytes key, Bytes value) {
+    V decode(Bytes key, Bytes value) {
         V row;
         try {
             row = format.decode(value);
@@ -231,7 +218,7 @@ public final class Table<K, V> {
         if (!storedKey(keyOf.apply(row)).equals(key)) {
             throw layout.keyChanged();
         }
-        return new SizedRow<>(row, value.size());
+        return row;
     }
 
     private Bytes storedKey(K key) {

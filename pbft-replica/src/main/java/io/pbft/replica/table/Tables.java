@@ -24,10 +24,14 @@ public final class Tables {
     /**
      * Checks the stored tables against this version, builds new and changed indexes, and deletes removed ones. The activation
      * of a pinned jar calls this method after the provider's own migration. With {@code Releases}, call it in each migration.
+     * It does nothing if there are no tables, because the clients of such a service may have chosen any keys.
      *
      * @throws IllegalStateException if this version has changed a key, cannot read the rows, or omits a table that has rows
      */
     public void migrate(State state) {
+        if (tables.isEmpty()) {
+            return;
+        }
         new Scan(state, Layout.path(Layout.LAYOUTS), Bytes.EMPTY).forEachRemaining(stored -> {
             String name = Layout.lastName(stored.key());
             if (!names.contains(name)

@@ -137,13 +137,14 @@ class KeyEncodingTest {
                 .hasMessageContaining("null");
         assertThatThrownBy(() -> encode(1.5)).hasMessageContaining("cannot contain the type Double");
         assertThatThrownBy(() -> KeyType.of(Chain.class)).hasMessageContaining("cannot contain the type Chain");
-        assertThatThrownBy(() -> ROWS.rows("a", "7")).hasMessageContaining("String cannot be part 2");
-        assertThatThrownBy(() -> ROWS.rows(KEY).from(1)).hasMessageContaining("Integer cannot be part 1");
+        assertThatThrownBy(() -> ROWS.rows("a", "7")).hasMessageContaining("part 2");
+        assertThatThrownBy(() -> ROWS.rows(KEY).from(1)).hasMessageContaining("part 1");
         assertThatThrownBy(() -> Table.of("_index", Row.class, Key.class, Row::key))
                 .hasMessageContaining("a letter");
         assertThatThrownBy(() -> Table.of("a", Row.class, Key.class, Row::key, BY_DAY, BY_DAY))
                 .hasMessageContaining("same name");
-        assertThatThrownBy(() -> Tables.of(ROWS, ROWS.withEvents())).hasMessageContaining("same name");
+        assertThatThrownBy(() -> Tables.of(ROWS, ROWS.withDeferredIndexBuilds()))
+                .hasMessageContaining("same name");
     }
 
     @Test

@@ -7,7 +7,6 @@ import io.pbft.checkpoint.State;
 import io.pbft.checkpoint.StateView;
 import io.pbft.checkpoint.store.MemoryStateStore;
 import io.pbft.checkpoint.testing.AccessCounter;
-import io.pbft.checkpoint.testing.ForwardingState;
 import io.pbft.crypto.Bytes;
 import io.pbft.protocol.Rights;
 import io.pbft.protocol.service.Format;
@@ -121,12 +120,6 @@ class TableTest {
     void failedWritesChangeNothing() {
         Id id = PAYMENTS.insert(state, payment("west", 1)).id();
         List<StateView.Entry> before = entries();
-        State noEvents = new ForwardingState(state) {
-            @Override
-            public void emit(Bytes key, Bytes body) {
-                throw new IllegalStateException("too many events");
-            }
-        };
 
         assertThatThrownBy(() -> PAYMENTS.insert(state, new Payment(id, "eve", 2)))
                 .hasMessage("[ALREADY_EXISTS] the row payments#west#0000000000000000001# already exists");
@@ -138,7 +131,6 @@ class TableTest {
                 .hasMessageContaining("at most 1024 bytes, not 1025");
         assertThatThrownBy(() -> PAYMENTS.put(state, new Payment(id, "x".repeat(Table.ROW_BYTES_MAX), -1)))
                 .hasMessageContaining("at most 131072 bytes");
-        assertThatThrownBy(() -> PAYMENTS.withEvents().delete(noEvents, id)).hasMessage("too many events");
         assertThatThrownBy(() -> restricted(own -> PAYMENTS.delete(own, id), "payments#", "_table#"))
                 .hasMessageContaining("may not use");
         assertThat(entries()).isEqualTo(before);
@@ -179,27 +171,6 @@ class TableTest {
                 own -> PAYMENTS.rowsBy(BY_PAYEE, "bob").list(own));
         forbidden.forEach(
                 work -> assertThatThrownBy(() -> restricted(work, west, "_")).hasMessageContaining("may not use"));
-    }
-
-    @Test
-    void eventsCarryTheRowUnderItsKey() {
-        List<String> events = new ArrayList<>();
-        State watched = new ForwardingState(state) {
-            @Override
-            public void emit(Bytes key, Bytes body) {
-                events.add(key.toUtf8() + " " + body.toUtf8());
-            }
-        };
-        PAYMENTS.put(watched, payment("silent", 1));
-        PAYMENTS.withEvents().put(watched, payment("west", 1));
-        PAYMENTS.withEvents().delete(watched, new Id("west", 1));
-        PAYMENTS.withEvents().delete(watched, new Id("west", 1));
-
-        String row = ",\"row\":{\"id\":{\"bank\":\"west\",\"number\":1},\"payee\":\"bob\",\"amount\":1}}";
-        assertThat(events)
-                .containsExactly(
-                        "payments#west#0000000000000000001# {\"deleted\":false" + row,
-                        "payments#west#0000000000000000001# {\"deleted\":true" + row);
     }
 
     @Test

@@ -7,6 +7,7 @@ import io.pbft.checkpoint.State;
 import io.pbft.checkpoint.store.MemoryStateStore;
 import io.pbft.checkpoint.testing.AccessCounter;
 import io.pbft.crypto.Bytes;
+import java.util.List;
 import java.util.Optional;
 import java.util.function.Function;
 import java.util.stream.IntStream;
@@ -36,6 +37,8 @@ class TableUpgradeTest {
     private static final Index<Account> BY_STATUS = Index.of("status", Status.class, Account::status);
     private static final Index<Account> BY_OWNER = Index.of("owner", Integer.class, Account::owner);
     private static final Table<Integer, Account> FIRST = with(BY_STATUS);
+    private static final Table<Integer, Account> PLAIN =
+            Table.of("accounts", Account.class, Integer.class, Account::id);
 
     private final State state = new MemoryStateStore(new MemoryStateStore.Disk()).state();
 
@@ -57,23 +60,20 @@ class TableUpgradeTest {
         Tables.of(later).migrate(counter.wrap(state));
 
         assertThat(counter.deletedKeys).isEmpty();
-        assertThat(counter.entriesScanned).isLessThan(ROWS);
         assertThat(later.rowsBy(index, LaterStatus.OPEN).list(state))
                 .hasSize(ROWS)
                 .startsWith(new LaterAccount(0, 0, LaterStatus.OPEN, Optional.empty()));
     }
 
     @Test
-    void checkOfLargeRowsIsBoundedInBytes() {
-        Index<IncompatibleAccount> index = Index.of("owner", Integer.class, IncompatibleAccount::owner);
-        Table<Integer, IncompatibleAccount> large =
-                Table.of("large", IncompatibleAccount.class, Integer.class, IncompatibleAccount::id, index);
-        IntStream.range(0, 40)
-                .forEach(id -> large.put(state, new IncompatibleAccount(id, 0, Status.OPEN, "x".repeat(100_000))));
-        AccessCounter counter = new AccessCounter();
-        Tables.of(FIRST, large).migrate(counter.wrap(state));
+    void checkIsBoundedWithDeferredBuildsOrWithoutIndexes() {
+        for (Table<Integer, Account> table : List.of(FIRST.withDeferredIndexBuilds(), PLAIN)) {
+            table.buildIndexes(state, ROWS + 1);
+            AccessCounter counter = new AccessCounter();
+            Tables.of(table).migrate(counter.wrap(state));
 
-        assertThat(counter.bytesAccessed).isLessThan(1_500_000);
+            assertThat(counter.entriesAccessed).isLessThan(ROWS);
+        }
     }
 
     @Test
@@ -123,6 +123,40 @@ class TableUpgradeTest {
     }
 
     @Test
+    void functionThatChangesOnlyForTheLastRowIsDetected() {
+        assertThat(rowsAfterChangeTo(account -> account.id() == ROWS - 1 ? null : account.status()))
+                .isEqualTo(ROWS - 1);
+        assertThat(rowsAfterChangeTo(Account::status)).isEqualTo(ROWS);
+    }
+
+    @Test
+    void rowThatDoesNotFitIntoANewIndexIsNamed() {
+        Index<Account> index = Index.of("note", String.class, account -> account.id() == 700 ? "x".repeat(2_000) : "");
+
+        assertThatThrownBy(() -> Tables.of(with(index)).migrate(state))
+                .hasMessageContainingAll("the index note", "at most 1024 bytes", "accounts#0000000000000000700#");
+    }
+
+    @Test
+    void clientsKeysCannotBlockAServiceWithoutTables() {
+        state.put(Bytes.utf8("_table#x#"), Bytes.utf8("text"));
+        state.put(Bytes.utf8("x#y#"), Bytes.EMPTY);
+        AccessCounter counter = new AccessCounter();
+        Tables.of().migrate(counter.wrap(state));
+
+        assertThat(counter.entriesAccessed).isZero();
+    }
+
+    @Test
+    void dropFailsIfTheCopyHasTheSameName() {
+        Table<Integer, Account> later = Table.of("accounts", Account.class, Integer.class, row -> ROWS + row.id());
+        FIRST.rows().list(state).forEach(account -> later.insert(state, account));
+
+        assertThatThrownBy(() -> FIRST.drop(state)).hasMessageContaining("a table with a new name");
+        assertThat(later.get(state, ROWS)).isPresent();
+    }
+
+    @Test
     void changedKeyRowOrNameIsRefused() {
         Table<String, Account> otherType =
                 Table.of("accounts", Account.class, String.class, account -> "" + account.id());
@@ -136,7 +170,9 @@ class TableUpgradeTest {
         assertThatThrownBy(() -> Tables.of(otherType).migrate(state)).hasMessageContaining("different key");
         assertThatThrownBy(() -> Tables.of(otherFunction).migrate(state)).hasMessageContaining("different key");
         assertThatThrownBy(() -> Tables.of(otherRow).migrate(state)).hasMessageContaining("only optional components");
-        assertThatThrownBy(() -> Tables.of().migrate(state)).hasMessageContaining("the new version omits it");
+        assertThatThrownBy(() -> Tables.of(Table.of("renamed", Account.class, Integer.class, Account::id))
+                        .migrate(state))
+                .hasMessageContaining("the new version omits it");
     }
 
     @Test
