@@ -18,6 +18,7 @@ module io.pbft.protocol {
     exports io.pbft.protocol.message;
     exports io.pbft.protocol.message.client;
     exports io.pbft.protocol.proof;
+    exports io.pbft.protocol.repair;
     exports io.pbft.protocol.validation;
     exports io.pbft.protocol.wire;
 }

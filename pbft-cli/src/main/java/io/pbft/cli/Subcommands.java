@@ -30,6 +30,7 @@ import io.pbft.cli.gateway.GatewayCommand;
 import io.pbft.cli.governance.GenesisCommand;
 import io.pbft.cli.governance.OrgCommand;
 import io.pbft.cli.governance.ProposalCommand;
+import io.pbft.cli.governance.RepairCommand;
 import io.pbft.cli.guest.GuestCommand;
 import io.pbft.cli.kv.CasCommand;
 import io.pbft.cli.kv.DeleteCommand;
@@ -74,6 +75,7 @@ final class Subcommands {
             OrgCommand.class,
             GenesisCommand.class,
             ProposalCommand.class,
+            RepairCommand.class,
             UpgradeCommand.class,
             PutCommand.class,
             GetCommand.class,

@@ -151,6 +151,13 @@ final class ActiveSettings {
         return Optional.empty();
     }
 
+    /** Retires the pinned jar of a service, if it has one. The activation of the next version ends the suspension. */
+    void suspend(String service) {
+        setJars(jars().stream()
+                .map(jar -> jar.service().equals(service) ? JarVersion.retired(service, jar.version()) : jar)
+                .toList());
+    }
+
     QuotaTable quotas() {
         return quotas;
     }

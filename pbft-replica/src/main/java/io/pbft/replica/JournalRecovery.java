@@ -103,7 +103,8 @@ public final class JournalRecovery {
                 store.durableRoot(),
                 system,
                 rejoining,
-                store.hasCheckpoint(last.seq()));
+                store.hasCheckpoint(last.seq()),
+                Optional.empty());
     }
 
     /**
@@ -127,7 +128,8 @@ public final class JournalRecovery {
                 store.durableRoot(),
                 knownSystemEntries(store),
                 rejoining,
-                store.hasCheckpoint(base.seq()));
+                store.hasCheckpoint(base.seq()),
+                Optional.empty());
     }
 
     private static List<StateView.Entry> knownSystemEntries(StateStore store) {

@@ -20,6 +20,7 @@ import io.pbft.protocol.membership.FeatureLevel;
 import io.pbft.protocol.membership.LayerChecks;
 import io.pbft.protocol.membership.ServiceChange;
 import io.pbft.protocol.membership.TimerCancellation;
+import io.pbft.protocol.repair.KeptState;
 import io.pbft.protocol.service.JarVersion;
 import io.pbft.protocol.service.WorkLimits;
 import io.pbft.replica.core.Effect;
@@ -148,6 +149,18 @@ final class OperationRunner {
     /** Reports the writes of each successful call, with its position in the batch. The positions of timers count down from -1. */
     void trackWrites(BiConsumer<Integer, List<StateWrite>> listener) {
         onWrites = listener;
+    }
+
+    /** Applies the changes of a repair to the state of its base, and stores the result as a checkpoint. */
+    void installKeptState(KeptState kept, Consumer<Input.StateInstalled> onDurable) {
+        kept.application()
+                .forEach((key, value) -> value.ifPresentOrElse(
+                        present -> store.state().put(key, present),
+                        () -> store.state().delete(key)));
+        store.takeCheckpoint(
+                kept.seq(),
+                kept.system(),
+                root -> onDurable.accept(new Input.StateInstalled(kept.seq(), root, store.systemEntries())));
     }
 
     /** Fires the due timers of a batch, and runs its operations. */

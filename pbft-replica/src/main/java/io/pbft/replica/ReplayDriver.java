@@ -9,6 +9,7 @@ import io.pbft.protocol.ledger.LedgerEntry;
 import io.pbft.protocol.membership.Registration;
 import io.pbft.protocol.message.Batch;
 import io.pbft.protocol.message.CheckpointCertificate;
+import io.pbft.protocol.repair.ApprovedRepair;
 import io.pbft.protocol.service.JarVersion;
 import io.pbft.replica.core.Config;
 import io.pbft.replica.core.Effect;
@@ -19,6 +20,7 @@ import io.pbft.replica.core.Input;
 import io.pbft.replica.core.Recovered;
 import io.pbft.replica.core.execution.Execution;
 import io.pbft.replica.core.execution.Replies;
+import io.pbft.replica.core.replicated.RepairRules;
 import io.pbft.replica.core.state.ReplicaState;
 import io.pbft.replica.service.MissingJarError;
 import java.util.ArrayList;
@@ -89,16 +91,25 @@ public final class ReplayDriver {
                     .forEach(caller -> callers.put(caller.id(), caller));
         }
         execution.replayNextBatch(digest, batch, effects);
-        for (Effect effect : effects.drain()) {
-            if (effect instanceof Effect.Execute call) {
-                Input.Executed executed = operationRunner.execute(call);
-                if (tracksDetails) {
-                    executed.timers().forEach(this::collectDetails);
-                }
-                execution.onExecuted(executed, effects);
-            }
-        }
         return applyEffects();
+    }
+
+    /** Executes the last sequence number of a repair, and returns its entry, or empty if its signers lack the authority. */
+    public Optional<LedgerEntry> recordRepair(ApprovedRepair approved) {
+        return execution.tryRecordRepair(approved, effects) ? applyEffects() : Optional.empty();
+    }
+
+    /**
+     * Replaces the durable checkpoint, which must be the base of the repair, with the kept state. Returns the reason if that
+     * is not allowed. Otherwise the caller must wait for the checkpoint, and then continue with a new driver.
+     */
+    public Optional<String> installKeptState(ApprovedRepair approved) {
+        Optional<String> problem = RepairRules.keptStateProblem(state.config, approved, store.systemEntries());
+        if (problem.isEmpty()) {
+            checkpointsInFlight++;
+            operationRunner.installKeptState(approved.repair().kept().orElseThrow(), stored -> checkpointsInFlight--);
+        }
+        return problem;
     }
 
     /** Collects the {@link #details} of each batch from now on. */
@@ -145,7 +156,17 @@ public final class ReplayDriver {
     private Optional<LedgerEntry> applyEffects() {
         Optional<LedgerEntry> entry = Optional.empty();
         for (Effect effect : effects.drain()) {
-            if (effect instanceof Effect.AppendLedger append) {
+            if (effect instanceof Effect.Execute call) {
+                Input.Executed executed = operationRunner.execute(call);
+                if (tracksDetails) {
+                    executed.timers().forEach(this::collectDetails);
+                }
+                execution.onExecuted(executed, effects);
+                Optional<LedgerEntry> ofBatch = applyEffects();
+                entry = ofBatch.isPresent() ? ofBatch : entry;
+            } else if (effect instanceof Effect.SuspendService suspend) {
+                settings.suspend(suspend.service());
+            } else if (effect instanceof Effect.AppendLedger append) {
                 entry = Optional.of(append.entry());
             } else if (tracksDetails && effect instanceof Effect.SendReplies replies) {
                 collectDetails(replies.replies());

@@ -402,6 +402,12 @@ public final class ReplicaDriver {
         } else if (effect instanceof Effect.InstallState e) {
             readThrottle.dropQueued();
             stateSync.startOrRetarget(e.checkpoint());
+        } else if (effect instanceof Effect.InstallKeptState e) {
+            dependencies.ledger().flushBeforeNextCheckpoint(dependencies.store());
+            operationRunner.installKeptState(e.kept(), this::onStateInstalled);
+        } else if (effect instanceof Effect.SuspendService e) {
+            settings.suspend(e.service());
+            dependencies.listener().onVersionsMayHaveChanged();
         } else if (effect instanceof Effect.PersistStableProof e) {
             journalStableCheckpoint(e.stable());
         } else if (effect instanceof Effect.TruncateJournal e) {

@@ -19,9 +19,15 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayDeque;
 import java.util.Iterator;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
 import java.util.NoSuchElementException;
 import java.util.Optional;
+import java.util.function.BiConsumer;
+import java.util.function.BiFunction;
 import java.util.function.Function;
+import org.jspecify.annotations.Nullable;
 import org.lmdbjava.LmdbException;
 import org.lmdbjava.Txn;
 
@@ -33,11 +39,18 @@ import org.lmdbjava.Txn;
 public final class StateSnapshot implements AutoCloseable {
     private final LmdbEnvironment env;
     private final Txn<ByteBuffer> txn;
+    private final Function<CheckpointId, Optional<TreeSource>> checkpoints;
     private final TreeSource source;
     private final TreeNode root;
     private boolean closed;
 
-    private StateSnapshot(LmdbEnvironment env, Txn<ByteBuffer> txn, TreeSource source, Digest root) {
+    private StateSnapshot(
+            LmdbEnvironment env,
+            Txn<ByteBuffer> txn,
+            Function<CheckpointId, Optional<TreeSource>> checkpoints,
+            TreeSource source,
+            Digest root) {
+        this.checkpoints = checkpoints;
         this.env = env;
         this.txn = txn;
         this.source = source;
@@ -65,8 +78,7 @@ public final class StateSnapshot implements AutoCloseable {
         try {
             Optional<Integer> format = StateTables.readFormatVersion(env);
             if (format.isPresent()) {
-                found = openIfPresent(
-                        env, checkpointFinder(env, format.get(), check, new CheckpointId(seq, root)), root);
+                found = openIfPresent(env, checkpointFinder(env, format.get(), check), new CheckpointId(seq, root));
             }
             return found;
         } catch (LmdbException e) {
@@ -79,27 +91,30 @@ public final class StateSnapshot implements AutoCloseable {
     }
 
     /** Opens the tables, which must precede the transaction, and returns a search for the checkpoint. */
-    private static Function<Txn<ByteBuffer>, Optional<TreeSource>> checkpointFinder(
-            LmdbEnvironment env, int format, StateFileCheck check, CheckpointId id) {
+    private static BiFunction<Txn<ByteBuffer>, CheckpointId, Optional<TreeSource>> checkpointFinder(
+            LmdbEnvironment env, int format, StateFileCheck check) {
         if (format == Format1State.FORMAT_VERSION) {
             Format1State old = new Format1State(env);
-            return txn -> old.checkpoints(txn).contains(id) ? Optional.of(old.treeSource(txn)) : Optional.empty();
+            return (txn, id) -> old.checkpoints(txn).contains(id) ? Optional.of(old.treeSource(txn)) : Optional.empty();
         }
         StateTables.Databases databases = StateTables.Databases.open(env);
         if (check.hasTree()) {
             check.verifyTree(databases);
         }
         StateTables tables = new StateTables(databases);
-        return txn -> Optional.ofNullable(tables.checkpoints(txn).find(id))
+        return (txn, id) -> Optional.ofNullable(tables.checkpoints(txn).find(id))
                 .map(version -> tables.tree(txn).asTreeSource(version.root()));
     }
 
     private static Optional<StateSnapshot> openIfPresent(
-            LmdbEnvironment env, Function<Txn<ByteBuffer>, Optional<TreeSource>> sources, Digest root) {
+            LmdbEnvironment env,
+            BiFunction<Txn<ByteBuffer>, CheckpointId, Optional<TreeSource>> sources,
+            CheckpointId id) {
         Txn<ByteBuffer> txn = env.read();
         Optional<StateSnapshot> found = Optional.empty();
         try {
-            found = sources.apply(txn).map(source -> new StateSnapshot(env, txn, source, root));
+            found = sources.apply(txn, id)
+                    .map(source -> new StateSnapshot(env, txn, other -> sources.apply(txn, other), source, id.root()));
             return found;
         } finally {
             if (found.isEmpty()) {
@@ -148,7 +163,7 @@ public final class StateSnapshot implements AutoCloseable {
             int step = StateTree.childIndex(hash, path.size());
             Child child = inner.child(step);
             path = StateTree.childPath(path, step);
-            node = child == null ? Leaf.EMPTY : loadNode(path, child.digest());
+            node = loadChild(path, child);
         }
         int index =
                 ((Leaf) node).entries().stream().map(LeafEntry::key).toList().indexOf(wanted);
@@ -163,7 +178,55 @@ public final class StateSnapshot implements AutoCloseable {
      * @throws io.pbft.checkpoint.StorageFailure from the iterator, if the state is corrupt
      */
     public Iterator<StateEntry> entries() {
-        return new EntryIterator();
+        return new EntryIterator(Bytes.EMPTY, root);
+    }
+
+    /**
+     * Reports the changes since an earlier checkpoint, and reads only the subtrees that differ. Returns false if the replica no
+     * longer has that checkpoint.
+     *
+     * @param change receives each entry that was added or changed with true, and each deleted entry with false
+     */
+    public boolean changesSince(long seq, Digest earlierRoot, BiConsumer<StateEntry, Boolean> change) {
+        if (seq == 0) {
+            entries().forEachRemaining(entry -> change.accept(entry, true));
+            return true;
+        }
+        Optional<StateSnapshot> earlier = checkpoints
+                .apply(new CheckpointId(seq, earlierRoot))
+                .map(tree -> new StateSnapshot(env, txn, checkpoints, tree, earlierRoot));
+        earlier.ifPresent(old -> compare(old, Bytes.EMPTY, old.root, root, change));
+        return earlier.isPresent();
+    }
+
+    private void compare(
+            StateSnapshot old, Bytes path, TreeNode before, TreeNode after, BiConsumer<StateEntry, Boolean> change) {
+        if (before instanceof Inner left && after instanceof Inner right) {
+            for (int i = 0; i < StateTree.FANOUT; i++) {
+                if (!digestOf(left.child(i)).equals(digestOf(right.child(i)))) {
+                    Bytes below = StateTree.childPath(path, i);
+                    compare(old, below, old.loadChild(below, left.child(i)), loadChild(below, right.child(i)), change);
+                }
+            }
+            return;
+        }
+        Map<List<Object>, StateEntry> removed = new LinkedHashMap<>();
+        old.new EntryIterator(path, before)
+                .forEachRemaining(entry -> removed.put(List.of(entry.system(), entry.key()), entry));
+        new EntryIterator(path, after).forEachRemaining(entry -> {
+            if (!entry.equals(removed.remove(List.of(entry.system(), entry.key())))) {
+                change.accept(entry, true);
+            }
+        });
+        removed.values().forEach(entry -> change.accept(entry, false));
+    }
+
+    private static Digest digestOf(@Nullable Child child) {
+        return child == null ? Digest.ZERO : child.digest();
+    }
+
+    private TreeNode loadChild(Bytes path, @Nullable Child child) {
+        return child == null ? Leaf.EMPTY : loadNode(path, child.digest());
     }
 
     /** Closes the snapshot. Idempotent. */
@@ -184,8 +247,8 @@ public final class StateSnapshot implements AutoCloseable {
         private final ArrayDeque<Subtree> unvisitedSubtrees = new ArrayDeque<>();
         private final ArrayDeque<StateEntry> leafEntries = new ArrayDeque<>();
 
-        EntryIterator() {
-            expandNode(Bytes.EMPTY, root);
+        EntryIterator(Bytes path, TreeNode node) {
+            expandNode(path, node);
         }
 
         private void expandNode(Bytes path, TreeNode node) {

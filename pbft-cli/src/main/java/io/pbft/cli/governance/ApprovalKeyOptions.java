@@ -41,17 +41,21 @@ public final class ApprovalKeyOptions {
 
     /** Prints the review and signs. */
     Approval approve(Signable signable, OrganizationDirectory own, PrintWriter err) {
+        return approve(signable, own.approvalKeyFile(), err);
+    }
+
+    Approval approve(Signable signable, Path keyFile, PrintWriter err) {
         byte[] payload = signable.reviewedPayload(err);
         if (agent.isPresent()) {
             return callAgent(() -> signWithAgent(agent.get(), payload, signable));
         }
-        if (!Files.exists(own.approvalKeyFile())) {
-            throw CliException.usage("cannot sign, because " + own.approvalKeyFile()
+        if (!Files.exists(keyFile)) {
+            throw CliException.usage("cannot sign, because " + keyFile
                     + " does not exist. Use --agent, or 'pbft proposal payload' for an external signer");
         }
-        Signer signer = new Ed25519().signer(KeyFiles.readPrivate(own.approvalKeyFile()));
+        Signer signer = new Ed25519().signer(KeyFiles.readPrivate(keyFile));
         if (!signable.signers().contains(signer.publicKey())) {
-            throw CliException.failed("cannot sign, because " + own.approvalKeyFile()
+            throw CliException.failed("cannot sign, because " + keyFile
                     + " is not a current approval key. After a rotation, use --agent or run 'pbft key install'");
         }
         return new Approval(signer.publicKey(), signer.sign(payload));

@@ -6,6 +6,7 @@ import io.pbft.cli.support.CliException;
 import io.pbft.cli.support.CommandGroup;
 import io.pbft.cli.support.Exit;
 import io.pbft.cli.support.Json;
+import io.pbft.client.ClientConfig;
 import io.pbft.client.admin.AdminClient;
 import io.pbft.client.admin.ProposalResult;
 import io.pbft.crypto.Signature;
@@ -47,7 +48,7 @@ public final class ProposalCommand extends CommandGroup {
         @Mixin
         private ClusterDirOption dir;
 
-        @Parameters(index = "0", paramLabel = "FILE", description = "The proposal, genesis or descriptor.")
+        @Parameters(index = "0", paramLabel = "FILE", description = "The proposal, repair, genesis or descriptor.")
         Path file;
 
         @Mixin
@@ -57,7 +58,14 @@ public final class ProposalCommand extends CommandGroup {
             return new OrganizationDirectory(dir.clusterDirectory());
         }
 
+        boolean isReviewedElsewhere() {
+            return false;
+        }
+
         Signable read() {
+            if (RepairReview.isRepair(file)) {
+                return RepairReview.signable(file, dir.clusterDirectory(), isReviewedElsewhere());
+            }
             return successor.isPresent()
                     ? successor.read(file, own())
                     : Signable.decode(file, TextBlock.read(file), own());
@@ -71,6 +79,11 @@ public final class ProposalCommand extends CommandGroup {
                 paramLabel = "HEX",
                 description = "Fail unless the proposal or genesis has this digest, from the first line of its review.")
         private Optional<String> digest = Optional.empty();
+
+        @Override
+        boolean isReviewedElsewhere() {
+            return digest.isPresent();
+        }
 
         Signable readReviewed() {
             // A proposer could search for two proposals with the same abbreviated digest.
@@ -105,7 +118,7 @@ public final class ProposalCommand extends CommandGroup {
         @Override
         public Integer call() {
             PrintWriter out = spec.commandLine().getOut();
-            if (approvalFiles == null && !successor.isPresent()) {
+            if (approvalFiles == null && !successor.isPresent() && !RepairReview.isRepair(file)) {
                 // A pipe can be read only once.
                 List<TextBlock> blocks = TextBlock.readAll(file);
                 if (blocks.get(0).kind() == TextBlock.Kind.APPROVAL) {
@@ -129,7 +142,7 @@ public final class ProposalCommand extends CommandGroup {
     @Command(
             name = "approve",
             description = {
-                "Sign a proposal with the approval key, and print the approval.",
+                "Sign a proposal or repair with the approval key, and print the approval.",
                 "Works offline, and repeats the description on standard error. Read it first with 'pbft"
                         + " proposal show', because an approval cannot be withdrawn."
             },
@@ -138,11 +151,22 @@ public final class ProposalCommand extends CommandGroup {
         @Mixin
         private ApprovalKeyOptions key;
 
+        @Option(
+                names = "--admin",
+                paramLabel = "FILE",
+                description = "Sign a repair of a cluster without a charter with this administrator's key (default:"
+                        + " D/admin-0/key.pem).")
+        private Optional<Path> adminKey = Optional.empty();
+
         @Override
         public Integer call() {
             Signable signable = readReviewed();
+            boolean isAdministered = !signable.charter().exists() && RepairReview.isRepair(file);
+            Path keyFile = isAdministered
+                    ? adminKey.orElse(own().directory().adminDirectory(0).resolve(ClientConfig.KEY_FILE))
+                    : own().approvalKeyFile();
             signable.result()
-                    .apply(key.approve(signable, own(), spec.commandLine().getErr()))
+                    .apply(key.approve(signable, keyFile, spec.commandLine().getErr()))
                     .print(spec);
             return Exit.OK;
         }

@@ -13,6 +13,7 @@ import java.io.InputStream;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.FileAlreadyExistsException;
 import java.nio.file.Path;
+import java.nio.file.attribute.FileAttribute;
 import java.util.List;
 import java.util.Locale;
 import java.util.function.Function;
@@ -168,9 +169,9 @@ record TextBlock(Kind kind, Bytes content) {
         }
     }
 
-    static void writeNew(Path file, byte[] bytes) {
+    static void writeNew(Path file, byte[] bytes, FileAttribute<?>... attributes) {
         try {
-            DurableFiles.create(file, bytes);
+            DurableFiles.create(file, bytes, attributes);
         } catch (FileAlreadyExistsException e) {
             throw CliException.usage(file + " already exists; choose a different file name", e);
         } catch (IOException e) {

@@ -52,7 +52,7 @@ final class ListedRange {
 
     private void listUntil(long end, OperationListing listing, PrintWriter out) {
         LedgerScan.forEach(reader, HeadFrames.tree(head), from, end, (record, body) -> {
-            body.operations(record).forEach(operation -> listing.add(out, record.index(), operation, Optional.empty()));
+            listing.add(out, record, body);
             if (out.checkError()) {
                 throw new CancellationException();
             }
@@ -95,6 +95,11 @@ final class ListedRange {
             if (record.index() >= from && record.index() < to) {
                 operations.forEach(
                         executed -> listing.add(out, record.index(), executed.operation(), Optional.of(executed)));
+            }
+        });
+        replay.observeRepairs((record, body) -> {
+            if (record.index() >= from && record.index() < to) {
+                listing.add(out, record, body);
             }
         });
         CheckpointCertificate last = firstHeadAfterRange();

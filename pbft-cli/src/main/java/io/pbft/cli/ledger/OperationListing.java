@@ -7,6 +7,7 @@ import io.pbft.cli.history.DecodedOperation;
 import io.pbft.cli.history.KeyChange;
 import io.pbft.cli.history.OperationDescriber;
 import io.pbft.cli.history.ReleasedOperationText;
+import io.pbft.cli.history.RepairText;
 import io.pbft.cli.support.Failures;
 import io.pbft.cli.support.Json;
 import io.pbft.cli.text.Literal;
@@ -14,6 +15,7 @@ import io.pbft.protocol.Administrators;
 import io.pbft.protocol.Outcome;
 import io.pbft.protocol.ReplyLeaf;
 import io.pbft.protocol.ledger.FiredTimer;
+import io.pbft.replica.ledger.IndexRecord;
 import io.pbft.replica.ledger.LedgerBody;
 import io.pbft.replica.ledger.replay.ExecutedOperation;
 import java.io.PrintWriter;
@@ -71,6 +73,19 @@ final class OperationListing {
             });
         }
         describer.learnNames(operation);
+    }
+
+    /** Prints an entry without results. A repair passes every filter, because it may affect any client or key. */
+    void add(PrintWriter out, IndexRecord record, LedgerBody body) {
+        body.operations(record).forEach(operation -> add(out, record.index(), operation, Optional.empty()));
+        body.repair().ifPresent(approved -> {
+            ObjectNode document = RepairText.toJson(record, approved);
+            if (format == Format.JSON) {
+                Json.print(out, document);
+            } else {
+                out.println(RepairText.line(record, approved));
+            }
+        });
     }
 
     private Optional<Line> select(LedgerBody.Operation operation, Optional<ExecutedOperation> replayed) {

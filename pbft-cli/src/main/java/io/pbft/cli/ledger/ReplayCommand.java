@@ -2,6 +2,7 @@ package io.pbft.cli.ledger;
 
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.pbft.checkpoint.io.Directories;
+import io.pbft.cli.history.RepairText;
 import io.pbft.cli.support.CliException;
 import io.pbft.cli.support.Exit;
 import io.pbft.cli.support.Json;
@@ -11,15 +12,19 @@ import io.pbft.crypto.NativeProvider;
 import io.pbft.crypto.SignatureScheme;
 import io.pbft.protocol.ClusterConfig;
 import io.pbft.protocol.message.CheckpointCertificate;
+import io.pbft.protocol.repair.ApprovedRepair;
 import io.pbft.replica.ledger.GenesisCheck;
 import io.pbft.replica.ledger.HeadFrames;
+import io.pbft.replica.ledger.IndexRecord;
 import io.pbft.replica.ledger.LedgerException;
 import io.pbft.replica.ledger.LedgerReader;
 import io.pbft.replica.ledger.LedgerSource;
 import io.pbft.replica.ledger.replay.LedgerReplay;
 import java.io.PrintWriter;
 import java.nio.file.Path;
+import java.util.LinkedHashMap;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.Callable;
 import picocli.CommandLine.Command;
@@ -129,6 +134,8 @@ final class ReplayCommand implements Callable<Integer> {
                         + " were pruned. Use a complete copy, or pass a later backup as --backup");
             }
             ProgressReporter progress = new ProgressReporter(spec.commandLine().getErr(), "replayed", 0);
+            Map<IndexRecord, ApprovedRepair> repairs = new LinkedHashMap<>();
+            replay.observeRepairs((record, body) -> body.repair().ifPresent(repair -> repairs.put(record, repair)));
             replay.advanceTo(head, record -> {
                 bodyBytes += record.length();
                 progress.report(record.index() + 1 - first, size - first, bodyBytes);
@@ -139,6 +146,8 @@ final class ReplayCommand implements Callable<Integer> {
                 document.put("replayedEntries", size - first)
                         .put("entries", size)
                         .setAll(origin.fields());
+                repairs.forEach(
+                        (record, repair) -> document.withArray("repairs").add(RepairText.toJson(record, repair)));
                 Json.print(
                         out,
                         document.put("seq", head.seq())
@@ -146,7 +155,12 @@ final class ReplayCommand implements Callable<Integer> {
                 return Exit.OK;
             }
             out.println("Replayed " + (size - first) + (size - first == 1 ? " entry" : " entries")
-                    + " after sequence number " + firstSeq + ". All outcomes match.");
+                    + " after sequence number " + firstSeq + ". All outcomes match"
+                    + (repairs.values().stream()
+                                    .anyMatch(each -> each.repair().kept().isPresent())
+                            ? ", but the kept state of a repair was not computed again."
+                            : "."));
+            repairs.forEach((record, repair) -> out.println(RepairText.line(record, repair)));
             out.println("Reproduced the certified state root " + head.state().toHex() + " at sequence number "
                     + head.seq() + ".");
             origin.lines().forEach(out::println);

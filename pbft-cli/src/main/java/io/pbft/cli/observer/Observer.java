@@ -3,6 +3,7 @@ package io.pbft.cli.observer;
 import com.fasterxml.jackson.databind.node.ArrayNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.pbft.cli.history.KeyLookup;
+import io.pbft.cli.history.RepairText;
 import io.pbft.cli.ledger.Conflicts;
 import io.pbft.cli.support.Json;
 import io.pbft.cli.text.TerminalText;
@@ -18,6 +19,10 @@ import io.pbft.replica.ledger.LedgerFollower;
 import io.pbft.replica.ledger.LedgerReader;
 import io.pbft.replica.ledger.LedgerSource;
 import io.pbft.replica.ledger.replay.LedgerReplay;
+import io.pbft.replica.server.DurableFile;
+import java.io.IOException;
+import java.io.UncheckedIOException;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Objects;
@@ -50,6 +55,7 @@ final class Observer implements AutoCloseable {
     private final Conflicts conflicts;
     private final LedgerReplay replay;
     private final KeyHistory history;
+    private final Path repairs;
     private final List<LedgerSource> otherCopies;
     private final Optional<VoterSources> voters;
     private final ExecutorService copierExecutor = Executors.newSingleThreadExecutor();
@@ -88,6 +94,9 @@ final class Observer implements AutoCloseable {
         this.follower = new LedgerFollower(directory, copier, new FollowerHost());
         this.replayedEntries = replay.nextEntry();
         replay.observe((record, operations) -> history.record(record.index(), operations));
+        this.repairs = data.resolve("replay").resolve("repairs");
+        replay.observeRepairs(
+                (record, body) -> body.repair().ifPresent(repair -> onRepair(RepairText.line(record, repair))));
         readConflicts();
     }
 
@@ -116,6 +125,23 @@ final class Observer implements AutoCloseable {
         public void onCorruption(RuntimeException cause) {
             corruptions.incrementAndGet();
             LOG.warn("Repairing corrupt data: {}", cause.getMessage());
+        }
+    }
+
+    private void onRepair(String line) {
+        LOG.warn("The cluster was repaired: {}", line);
+        // A restarted replay repeats some entries.
+        List<String> lines = Stream.concat(readRepairs().stream(), Stream.of(line))
+                .distinct()
+                .toList();
+        DurableFile.write(repairs, Bytes.utf8(String.join("\n", lines)).toByteArray());
+    }
+
+    private List<String> readRepairs() {
+        try {
+            return Files.exists(repairs) ? Files.readAllLines(repairs) : List.of();
+        } catch (IOException e) {
+            throw new UncheckedIOException(e);
         }
     }
 
@@ -277,6 +303,7 @@ final class Observer implements AutoCloseable {
                 .put("prunedEntries", directory.pruned())
                 .put("lagSeconds", TimeUnit.NANOSECONDS.toSeconds(follower.lagNanos()))
                 .put("corruptions", corruptions.get());
+        readRepairs().forEach(status.putArray("repairs")::add);
         conflictFiles(false).forEach(status.putArray("forks")::add);
         conflictFiles(true).forEach(status.putArray("retiredKeyConflicts")::add);
         follower.pollFailures().forEach(status.putArray("failingSources")::add);

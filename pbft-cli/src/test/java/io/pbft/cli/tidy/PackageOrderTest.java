@@ -16,7 +16,7 @@ class PackageOrderTest {
      * a plus sign joins may use each other.
      */
     private static final Map<String, String> ORDER = Map.of(
-            "io.pbft.protocol", "wire ledger kv service membership+governance message codec validation proof",
+            "io.pbft.protocol", "wire ledger kv service membership+governance message codec validation proof repair",
             "io.pbft.client", "core discovery runtime kv service admin",
             "io.pbft.zookeeper", "tree jute mirror core snapshot",
             "io.pbft.checkpoint", "io journal tree store lmdb nodelog format1 durable",

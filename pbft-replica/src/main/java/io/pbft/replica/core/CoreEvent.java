@@ -21,6 +21,8 @@ public enum CoreEvent {
     STATES_DIFFER,
     /** The replica is rolling back to the last stable checkpoint in order to re-execute the log from there. */
     WENT_BACK,
+    /** The replica has started with an accepted repair, has executed it, or cannot execute it. */
+    REPAIR,
     STATE_TRANSFER_STARTED,
     STATE_TRANSFER_FINISHED,
     /** A state transfer source sent data that does not match the certified state. The detail names the source. */

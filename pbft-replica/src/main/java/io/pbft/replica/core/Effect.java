@@ -18,6 +18,7 @@ import io.pbft.protocol.message.Message;
 import io.pbft.protocol.message.Proposal;
 import io.pbft.protocol.message.Signed;
 import io.pbft.protocol.message.client.Request;
+import io.pbft.protocol.repair.KeptState;
 import java.util.Collections;
 import java.util.List;
 import java.util.Map;
@@ -94,11 +95,17 @@ public sealed interface Effect {
      * Stores the ledger's entry that follows {@code before}, with the batch and the reply leaves that it commits to.
      * The entry must be durable before the next {@link TakeSnapshot} is. After a restart or a rollback, an entry may be
      * emitted again.
+     *
+     * @param repair the encoded repair that follows the batch in the body, which is empty in an ordinary entry
      */
-    record AppendLedger(LedgerFrontier before, LedgerEntry entry, Batch batch, List<ReplyLeaf> outcomes)
+    record AppendLedger(LedgerFrontier before, LedgerEntry entry, Batch batch, List<ReplyLeaf> outcomes, Bytes repair)
             implements Effect {
         public AppendLedger {
             outcomes = List.copyOf(outcomes);
+        }
+
+        public AppendLedger(LedgerFrontier before, LedgerEntry entry, Batch batch, List<ReplyLeaf> outcomes) {
+            this(before, entry, batch, outcomes, Bytes.EMPTY);
         }
 
         public long index() {
@@ -196,6 +203,12 @@ public sealed interface Effect {
      * Input.StateInstalled}. It supersedes any state transfer in progress.
      */
     record InstallState(CheckpointCertificate checkpoint) implements Effect {}
+
+    /** Applies the changes of a repair to its base, stores the checkpoint and responds with {@link Input.StateInstalled}. */
+    record InstallKeptState(KeptState kept) implements Effect {}
+
+    /** Retires the pinned jar of a service before the next {@link Execute}. It has no effect on any other name. */
+    record SuspendService(String service) implements Effect {}
 
     /**
      * Persists the proof of a stable checkpoint whose state is not yet durable on this replica. The proof must be

@@ -19,6 +19,7 @@ public enum IgnoreReason {
     REQUEST_ADMINISTRATORS_INACTIVE(
             "REQUEST of an administrator before there are any",
             "Administrator request arrived before administrators were activated"),
+    REPAIR_PENDING("repair pending", "Client message arrived before a quorum certified the accepted repair"),
     REQUEST_CONFLICT(
             "REQUEST that contradicts another one of its client",
             "Request conflicts with a different request from the same client"),

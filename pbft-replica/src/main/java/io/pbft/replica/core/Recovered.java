@@ -2,6 +2,7 @@ package io.pbft.replica.core;
 
 import io.pbft.checkpoint.StateView;
 import io.pbft.crypto.Digest;
+import io.pbft.protocol.Era;
 import io.pbft.protocol.message.Checkpoint;
 import io.pbft.protocol.message.CheckpointCertificate;
 import io.pbft.protocol.message.Commit;
@@ -11,6 +12,7 @@ import io.pbft.protocol.message.PreparedCertificate;
 import io.pbft.protocol.message.Proposal;
 import io.pbft.protocol.message.Signed;
 import io.pbft.protocol.message.ViewChange;
+import io.pbft.protocol.repair.RepairFile;
 import java.util.List;
 import java.util.Optional;
 
@@ -34,6 +36,7 @@ import java.util.Optional;
  * @param rejoining whether the disk was lost, in which case the replica votes only above every sequence number that it
  *     could have voted on before
  * @param holdsStable whether the state at {@link #lastStable} is also available for a rollback
+ * @param repair the repair that the replica has accepted, until a checkpoint at or after its end is stable
  */
 public record Recovered(
         CheckpointCertificate stable,
@@ -49,7 +52,8 @@ public record Recovered(
         Digest stateRoot,
         List<StateView.Entry> system,
         boolean rejoining,
-        boolean holdsStable) {
+        boolean holdsStable,
+        Optional<RepairFile> repair) {
     public Recovered {
         proposals = List.copyOf(proposals);
         prepared = List.copyOf(prepared);
@@ -100,7 +104,31 @@ public record Recovered(
                 stateRoot,
                 system,
                 rejoining,
-                false);
+                false,
+                Optional.empty());
+    }
+
+    /** Adds an accepted repair unless it has ended. A rejoining replica abstains beyond the end of any repair. */
+    public Recovered withRepair(RepairFile file, Era era) {
+        boolean pending = !rejoining
+                && file.repair().era() == era.number()
+                && lastStable(stable, newView).seq() < file.repair().resumeSeq();
+        return new Recovered(
+                stable,
+                newView,
+                viewChange,
+                proposals,
+                prepared,
+                prepares,
+                commits,
+                checkpoints,
+                reserved,
+                stateSeq,
+                stateRoot,
+                system,
+                rejoining,
+                holdsStable,
+                pending ? Optional.of(file) : Optional.empty());
     }
 
     /** Returns the contents of an empty disk in a new cluster. */
@@ -119,6 +147,7 @@ public record Recovered(
                 Digest.ZERO,
                 List.of(),
                 false,
-                true);
+                true,
+                Optional.empty());
     }
 }

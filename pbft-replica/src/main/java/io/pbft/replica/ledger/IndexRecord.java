@@ -20,7 +20,7 @@ public record IndexRecord(long index, LedgerEntry entry, long offset, int length
         if (offset > OFFSET_MAX) {
             throw in.malformed(MalformedMessage.Reason.OUT_OF_RANGE, "body offset", "at most " + OFFSET_MAX, offset);
         }
-        return new IndexRecord(index, entry, offset, in.u32("body length", LedgerBody.BYTES_MAX));
+        return new IndexRecord(index, entry, offset, in.u32("body length", LedgerBody.bytesMax(entry)));
     }
 
     void put(WireWriter out) {

@@ -44,8 +44,9 @@ final class LedgerAppender {
             // The state was rolled back before any checkpoint covered these entries.
             unwritten.clear();
         }
-        unwritten.add(
-                new Unwritten(entry.before(), entry.entry(), entry.batch(), LedgerBody.encodeLeaves(entry.outcomes())));
+        // The entry of a repair has no outcomes, so the repair takes their place.
+        Bytes leaves = entry.repair().isEmpty() ? LedgerBody.encodeLeaves(entry.outcomes()) : entry.repair();
+        unwritten.add(new Unwritten(entry.before(), entry.entry(), entry.batch(), leaves));
     }
 
     void flushBeforeNextCheckpoint(StateStore store) {

@@ -14,6 +14,8 @@ import io.pbft.protocol.ledger.FiredTimer;
 import io.pbft.protocol.ledger.LedgerEntry;
 import io.pbft.protocol.message.Batch;
 import io.pbft.protocol.message.client.Request;
+import io.pbft.protocol.repair.ApprovedRepair;
+import io.pbft.protocol.repair.Repair;
 import io.pbft.protocol.wire.WireReader;
 import io.pbft.protocol.wire.WireWriter;
 import java.util.ArrayList;
@@ -27,8 +29,9 @@ import java.util.Optional;
  * they are those of the entry.
  *
  * @param leaves the reply leaves, in the order of the entry's outcome root
+ * @param repair the repair that follows the null request in the entry of a repair. Its signatures are not verified
  */
-public record LedgerBody(Batch batch, List<ReplyLeaf> leaves) {
+public record LedgerBody(Batch batch, List<ReplyLeaf> leaves, Optional<ApprovedRepair> repair) {
     private static final int LEAF_BYTES = Integer.BYTES + 2 * Long.BYTES + 2 * Digest.SIZE + 1;
 
     static final int BYTES_MAX =
@@ -44,6 +47,15 @@ public record LedgerBody(Batch batch, List<ReplyLeaf> leaves) {
     private record Ordered(Bytes bytes, Optional<PublicKey> key) {}
 
     private record OperationId(int client, long epoch, long number, Digest digest) {}
+
+    public LedgerBody(Batch batch, List<ReplyLeaf> leaves) {
+        this(batch, leaves, Optional.empty());
+    }
+
+    /** Only an entry without outcomes can be a repair. */
+    static int bytesMax(LedgerEntry entry) {
+        return BYTES_MAX + (entry.outcomeCount() == 0 ? Repair.BYTES_MAX : 0);
+    }
 
     /** Returns the encoding in parts, so that a batch that is still in its frame is not copied. */
     static List<Bytes> encode(Batch batch, Bytes encodedLeaves) {
@@ -86,6 +98,8 @@ public record LedgerBody(Batch batch, List<ReplyLeaf> leaves) {
         try {
             WireReader in = WireReader.ofViews(stored);
             Batch batch = Batch.read(in);
+            boolean isRepair = batch.equals(Batch.NULL) && entry.outcomeCount() == 0 && in.remaining() > 0;
+            Optional<ApprovedRepair> repair = isRepair ? Optional.of(ApprovedRepair.read(in)) : Optional.empty();
             List<ReplyLeaf> leaves = new ArrayList<>();
             List<Digest> hashes = new ArrayList<>();
             for (int i = 0; i < entry.outcomeCount(); i++) {
@@ -97,7 +111,7 @@ public record LedgerBody(Batch batch, List<ReplyLeaf> leaves) {
             if (!MerkleTree.of(hashes).root().equals(entry.outcomeRoot())) {
                 throw record.invalidBody("the outcomes do not match the root in their entry");
             }
-            return new LedgerBody(batch, leaves);
+            return new LedgerBody(batch, leaves, repair);
         } catch (MalformedMessage e) {
             throw record.invalidBody("the body is malformed: " + e.getMessage());
         }

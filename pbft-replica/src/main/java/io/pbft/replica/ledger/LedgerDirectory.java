@@ -9,6 +9,7 @@ import io.pbft.protocol.ledger.LedgerHead;
 import io.pbft.protocol.message.CheckpointCertificate;
 import io.pbft.protocol.proof.EraProofChain;
 import io.pbft.protocol.proof.EraProofChain.ProofResponse;
+import io.pbft.protocol.repair.ApprovedRepair;
 import io.pbft.protocol.wire.WireReader;
 import io.pbft.protocol.wire.WireWriter;
 import java.util.ArrayList;
@@ -101,7 +102,13 @@ public final class LedgerDirectory implements AutoCloseable {
 
     /** Appends an executed batch without an fsync. */
     public void append(LedgerEntry entry, LedgerBody body) {
-        append(entry, LedgerBody.encode(body.batch(), LedgerBody.encodeLeaves(body.leaves())));
+        append(
+                entry,
+                LedgerBody.encode(
+                        body.batch(),
+                        body.repair()
+                                .map(ApprovedRepair::encode)
+                                .orElseGet(() -> LedgerBody.encodeLeaves(body.leaves()))));
     }
 
     synchronized void append(LedgerEntry entry, List<Bytes> body) {

@@ -335,7 +335,7 @@ public final class LedgerReader {
         for (int i = 0; i < records.size(); i++) {
             bytes += records.get(i).length();
             reads += startsRead(records, i) ? 1 : 0;
-            if (bytes > GROUP_BYTES_MAX || reads > GROUP_READS_MAX) {
+            if (i > 0 && (bytes > GROUP_BYTES_MAX || reads > GROUP_READS_MAX)) {
                 return records.subList(0, i);
             }
         }

@@ -3,7 +3,9 @@ package io.pbft.replica.ledger;
 import io.pbft.crypto.Bytes;
 import io.pbft.protocol.ledger.LedgerEntry;
 import io.pbft.protocol.ledger.LedgerHead;
+import io.pbft.protocol.repair.ApprovedRepair;
 import java.util.ArrayDeque;
+import java.util.ArrayList;
 import java.util.Deque;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
@@ -36,6 +38,29 @@ public final class LedgerScan {
      */
     public static void forEach(
             LedgerReader reader, LedgerHead trusted, long from, long to, BiConsumer<IndexRecord, LedgerBody> visitor) {
+        forEach(reader, trusted, from, to, entry -> true, visitor);
+    }
+
+    /** Returns the repairs from entry {@code from} on. It reads the index, but only the bodies of entries without outcomes. */
+    public static List<ApprovedRepair> repairs(LedgerReader reader, LedgerHead trusted, long from) {
+        List<ApprovedRepair> found = new ArrayList<>();
+        forEach(
+                reader,
+                trusted,
+                from,
+                trusted.size(),
+                entry -> entry.outcomeCount() == 0,
+                (record, body) -> body.repair().ifPresent(found::add));
+        return found;
+    }
+
+    private static void forEach(
+            LedgerReader reader,
+            LedgerHead trusted,
+            long from,
+            long to,
+            Predicate<LedgerEntry> wanted,
+            BiConsumer<IndexRecord, LedgerBody> visitor) {
         if (from >= to) {
             return;
         }
@@ -55,10 +80,17 @@ public final class LedgerScan {
             long start = end;
             end = Math.min(to, LedgerLayout.segmentEnd(start));
             next = reader.verifiedRecords(start, end, trusted);
-            scan.add(LedgerReader.await(current));
+            scan.add(select(current, wanted));
         }
-        scan.add(LedgerReader.await(next));
+        scan.add(select(next, wanted));
         scan.finish();
+    }
+
+    private static List<IndexRecord> select(
+            CompletableFuture<List<IndexRecord>> records, Predicate<LedgerEntry> wanted) {
+        return LedgerReader.await(records).stream()
+                .filter(record -> wanted.test(record.entry()))
+                .toList();
     }
 
     /**

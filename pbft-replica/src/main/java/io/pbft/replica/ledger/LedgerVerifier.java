@@ -344,6 +344,11 @@ public final class LedgerVerifier {
                     try {
                         LedgerBody body = LedgerBody.decode(records.get(i), bodies.get(i));
                         operations.add(body.operations(records.get(i)).size());
+                        if (body.repair()
+                                .filter(repair -> !repair.isSigned(genesis.clusterId(), scheme))
+                                .isPresent()) {
+                            throw records.get(i).invalidBody("the repair has an invalid signature");
+                        }
                         return IntStream.range(0, body.batch().requests().size())
                                 .mapToObj(position -> new BatchRequest(records.get(i), body.batch(), position));
                     } catch (LedgerException e) {

@@ -789,7 +789,8 @@ public final class CoreHarness {
                 entries(node.system),
                 rejoining,
                 node.snapshots.containsKey(
-                        Recovered.lastStable(node.stable, node.newView).seq()));
+                        Recovered.lastStable(node.stable, node.newView).seq()),
+                Optional.empty());
     }
 
     public long wallMillis() {

@@ -106,6 +106,7 @@ public final class CoverageProbes {
         Stream.of(NodeFault.Kind.values()).map(CoverageProbes::faultProbe).forEach(all::add);
         // The built-in workloads have no jars.
         all.remove(faultProbe(NodeFault.Kind.INSTALL_JARS));
+        all.remove(coreEventProbe(CoreEvent.REPAIR));
         Stream.of(Rejection.values()).map(CoverageProbes::rejectionProbe).forEach(all::add);
         return all;
     }

@@ -4,8 +4,10 @@ import io.pbft.checkpoint.StateView;
 import io.pbft.protocol.Link;
 import io.pbft.protocol.NodeId;
 import io.pbft.protocol.Sealer;
+import io.pbft.protocol.Verifier;
 import io.pbft.protocol.message.NewView;
 import io.pbft.protocol.message.Proposal;
+import io.pbft.replica.core.Recovered;
 import java.util.List;
 import java.util.SortedMap;
 
@@ -37,4 +39,7 @@ interface ProcessHost {
 
     /** Restores the approvals of the stored transition proofs from the system entries of a checkpoint. */
     void repairProofs(List<StateView.Entry> systemEntries);
+
+    /** Decides on an offered repair, and adds the pending one, as a server does at startup. */
+    Recovered withRepair(Recovered recovered, Verifier verifier);
 }

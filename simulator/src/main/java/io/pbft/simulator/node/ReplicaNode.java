@@ -3,10 +3,12 @@ package io.pbft.simulator.node;
 import io.pbft.checkpoint.StateView;
 import io.pbft.checkpoint.StorageFailure;
 import io.pbft.checkpoint.journal.JournalEntry;
+import io.pbft.checkpoint.store.StateStore;
 import io.pbft.crypto.PublicKey;
 import io.pbft.protocol.Link;
 import io.pbft.protocol.NodeId;
 import io.pbft.protocol.Sealer;
+import io.pbft.protocol.Verifier;
 import io.pbft.protocol.VerifierResult;
 import io.pbft.protocol.codec.Codec;
 import io.pbft.protocol.membership.AdminResult;
@@ -14,10 +16,13 @@ import io.pbft.protocol.message.Message;
 import io.pbft.protocol.message.NewView;
 import io.pbft.protocol.message.Outline;
 import io.pbft.protocol.message.Proposal;
+import io.pbft.protocol.repair.RepairFile;
 import io.pbft.replica.Outbox;
 import io.pbft.replica.core.Config;
 import io.pbft.replica.core.Input;
+import io.pbft.replica.core.Recovered;
 import io.pbft.replica.core.ReplicaReport;
+import io.pbft.replica.core.replicated.RepairRules;
 import io.pbft.replica.service.MissingJarError;
 import io.pbft.simulator.SimOptions;
 import io.pbft.simulator.check.CoverageProbes;
@@ -70,6 +75,8 @@ public final class ReplicaNode implements SimNetwork.Endpoint, ProcessHost {
     private InboundFilter inboundFilter = (from, message) -> true;
     private Runnable onTick = () -> {};
     private @Nullable SimProcess process;
+    private Optional<RepairFile> offeredRepair = Optional.empty();
+    private Optional<RepairFile> acceptedRepair = Optional.empty();
     private boolean byzantine;
     private boolean paused;
 
@@ -379,6 +386,33 @@ public final class ReplicaNode implements SimNetwork.Endpoint, ProcessHost {
         scheduleTick(
                 startCount,
                 world.keyedRandom().randomBetween(RandomDecisionKind.LATENCY, endpoint, -startCount, 0, period));
+    }
+
+    /** Offers a repair, on which the replica decides at its next start. */
+    public void offerRepair(RepairFile file) {
+        offeredRepair = Optional.of(file);
+    }
+
+    public Optional<RepairFile> acceptedRepair() {
+        return acceptedRepair;
+    }
+
+    @Override
+    public Recovered withRepair(Recovered recovered, Verifier verifier) {
+        acceptedRepair = offeredRepair
+                .filter(file -> file.approved().isSigned(world.clusterId(), world.scheme())
+                        && RepairRules.refusal(config(), recovered, verifier, file)
+                                .isEmpty())
+                .or(() -> acceptedRepair);
+        offeredRepair = Optional.empty();
+        return acceptedRepair
+                .map(file -> recovered.withRepair(file, config().era()))
+                .orElse(recovered);
+    }
+
+    /** Opens the durable state of a replica that is down. */
+    public StateStore openStoppedState() {
+        return stateDisk.open(diskHealth, this::onDiskFailure);
     }
 
     /** Returns the configuration for the next start. */

@@ -72,8 +72,10 @@ final class SimProcess {
         this.era = config.era().number();
         // The journal may contain requests from clients that are no longer authorized.
         Verifier journalVerifier = world.hasReplicatedRegistry() ? verifier.forLocalJournal() : verifier;
-        Recovered recovered = JournalRecovery.recover(
-                config, resources.journal(), resources.store(), journalVerifier, host.name(), rejoin);
+        Recovered recovered = host.withRepair(
+                JournalRecovery.recover(
+                        config, resources.journal(), resources.store(), journalVerifier, host.name(), rejoin),
+                journalVerifier);
         host.repairProofs(recovered.system());
         this.lostVoteDetector = new LostVoteDetector(host.index(), recovered);
         boolean isMember = config.era().members().has(host.index());

@@ -2,6 +2,7 @@ package io.pbft.simulator.planted;
 
 import io.pbft.simulator.CharterScenario;
 import io.pbft.simulator.LedgerBudgetScenario;
+import io.pbft.simulator.RepairScenario;
 import io.pbft.simulator.SimOptions;
 import io.pbft.simulator.SimResult;
 import io.pbft.simulator.Simulation;
@@ -32,6 +33,7 @@ public final class BugSearch implements LongFunction<String> {
     private final boolean rollout;
     private final boolean budget;
     private final boolean timers;
+    private final boolean repair;
     private final AttackPlan attack;
     private final Pattern aim;
 
@@ -41,7 +43,8 @@ public final class BugSearch implements LongFunction<String> {
      * @param options the command-line options that all runs share. If they include the word {@code exactly},
      *     no faults or parameters are generated. The word {@code charter} selects {@link CharterScenario}, {@code rollout}
      *     selects the service of {@link RolloutScenario}, {@code budget} selects {@link LedgerBudgetScenario},
-     *     {@code timers} selects the service of {@link TimerScenario}, and
+     *     {@code timers} selects the service of {@link TimerScenario},
+     *     {@code repair} selects {@link RepairScenario}, and
      *     {@code attack} runs the {@link AttackPlan} after it for ten minutes
      * @param aim a regular expression; runs whose command line does not match it are skipped
      */
@@ -53,6 +56,7 @@ public final class BugSearch implements LongFunction<String> {
         rollout = words.remove("rollout");
         budget = words.remove("budget");
         timers = words.remove("timers");
+        repair = words.remove("repair");
         int attackIndex = words.indexOf("attack");
         attack = attackIndex < 0 ? null : AttackPlan.parse(words.get(attackIndex + 1));
         base = SimOptions.parse(attack == null ? words : List.of());
@@ -72,6 +76,9 @@ public final class BugSearch implements LongFunction<String> {
         }
         if (budget) {
             return LedgerBudgetScenario.firstViolation(seed);
+        }
+        if (repair) {
+            return RepairScenario.firstViolation(seed);
         }
         if (charter) {
             return CharterScenario.firstViolation(seed);

@@ -47,6 +47,7 @@ class PlantedBugsTest {
         "left-out-for-all, robustness",
         "recovery-key-changes-parameters, access",
         "ledger-after-checkpoint, ledger",
+        "repair-hides-votes, repair",
         "immediate-query-with-quorum, linearizability",
     })
     @Tag("slow")

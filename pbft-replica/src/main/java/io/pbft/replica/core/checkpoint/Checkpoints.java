@@ -5,6 +5,7 @@ import io.pbft.protocol.Link;
 import io.pbft.protocol.message.Checkpoint;
 import io.pbft.protocol.message.CheckpointCertificate;
 import io.pbft.protocol.message.Signed;
+import io.pbft.protocol.repair.RepairFile;
 import io.pbft.replica.core.Concern;
 import io.pbft.replica.core.CoreEvent;
 import io.pbft.replica.core.Effect;
@@ -98,7 +99,7 @@ public final class Checkpoints {
      */
     private void signCheckpoint(long seq, Digest root, Effects out) {
         boolean early = seq == state.eraBoundary() && !boundary.maySign(root);
-        if (!state.isRejoining()
+        if ((!state.isRejoining() || state.isEndOfRepair(seq))
                 && !early
                 && DivergenceRecovery.mayHaveCheckpoint(state, seq)
                 && signedRoots.putIfAbsent(seq, root) == null) {
@@ -257,7 +258,9 @@ public final class Checkpoints {
 
     private void moveWindow(CheckpointCertificate certificate) {
         state.advanceLowWaterMark(certificate);
-        state.log.archive().dropUpTo(certificate.seq() - transferTrigger.retainedDecisionCount(), certificate.seq());
+        // A lagging replica must fetch a repaired state, because it would get stuck in the dropped decisions.
+        int retained = state.isEndOfRepair(certificate.seq()) ? 0 : transferTrigger.retainedDecisionCount();
+        state.log.archive().dropUpTo(certificate.seq() - retained, certificate.seq());
         state.localCheckpoints.discardBelow(certificate.seq());
         votes.dropUpTo(certificate.seq());
         signedRoots.headMap(certificate.seq(), true).clear();
@@ -287,6 +290,16 @@ public final class Checkpoints {
                 || target.seq() != installed.seq()
                 || (target.seq() > 0 && !target.state().equals(installed.root()))) {
             state.countIgnored(IgnoreReason.INSTALLED_STATE_OUTDATED);
+            if (state.isRepairing()
+                    && target != null
+                    && target.seq() == installed.seq()
+                    && target.proof().isEmpty()) {
+                state.reportEvent(
+                        out,
+                        CoreEvent.REPAIR,
+                        installed.seq(),
+                        "cannot execute the repair, because its changes do not lead to its kept state");
+            }
             return;
         }
         state.finishStateTransfer(installed.seq());
@@ -322,6 +335,10 @@ public final class Checkpoints {
         transferTrigger.onStatusInterval(idle, starved);
         boolean hasDiverged = votes.findDivergence(state.quorum.quorum(), Long.MAX_VALUE) != null;
         state.updateDivergence(hasDiverged, idle);
+        if (state.isRepairing()) {
+            // The repair must start from a certified state.
+            return;
+        }
         if (!transferTrigger.isReplacingState()
                 && divergenceRecovery.shouldRollBack(idle, peersLackLocalCheckpoint(), out)) {
             state.reportEvent(
@@ -390,7 +407,8 @@ public final class Checkpoints {
      * ignored until that checkpoint is stable.
      */
     public void setAwaitedCheckpoint(long seq) {
-        if (externallyAwaitedSeq <= state.lowWaterMark()) {
+        // While states differ, nothing becomes stable, and a repair needs a checkpoint of the last executed batch.
+        if (externallyAwaitedSeq <= state.lowWaterMark() || state.statesDiffer()) {
             externallyAwaitedSeq = seq;
         }
     }
@@ -439,6 +457,16 @@ public final class Checkpoints {
      */
     public void recover(Recovered recovered, Effects out) {
         CheckpointCertificate stableCertificate = Recovered.lastStable(state.stableCheckpoint(), recovered.newView());
+        RepairFile repair = state.pendingRepair();
+        if (repair != null) {
+            stableCertificate = repair.base().seq() > stableCertificate.seq() ? repair.base() : stableCertificate;
+            state.reportEvent(
+                    out,
+                    CoreEvent.REPAIR,
+                    state.rejoinBound(),
+                    "not voting until a quorum certifies that "
+                            + repair.repair().describe());
+        }
         if (stableCertificate.seq() > state.lowWaterMark()) {
             state.advanceLowWaterMark(stableCertificate);
             // The next NEW-VIEW replaces this one in the journal and may start from an earlier checkpoint.
@@ -459,7 +487,8 @@ public final class Checkpoints {
         boolean rootMismatch = state.lowWaterMark() > 0
                 && recovered.stateSeq() == state.lowWaterMark()
                 && !recovered.stateRoot().equals(state.stableCheckpoint().state());
-        if (state.lowWaterMark() > recovered.stateSeq() || rootMismatch) {
+        boolean precedesRepair = repair != null && recovered.stateSeq() > state.lowWaterMark();
+        if (state.lowWaterMark() > recovered.stateSeq() || rootMismatch || precedesRepair) {
             transferTrigger.requestTransfer(state.stableCheckpoint());
         }
         boundary.onStateLoaded(recovered.stateSeq(), recovered.stateRoot());

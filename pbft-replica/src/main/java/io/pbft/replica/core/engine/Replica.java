@@ -285,6 +285,12 @@ public final class Replica implements Core {
         if (message.from().isReplica() && state.config.era().number() > 0) {
             state.arrivals.onArrival(from, state.currentTick());
         }
+        if (state.isRepairing()
+                && (message.from().isClient() || type == MessageType.REQUEST || type == MessageType.SPREAD)) {
+            // Cached replies and events would reveal a state that a quorum may never certify.
+            state.countIgnored(IgnoreReason.REPAIR_PENDING);
+            return;
+        }
         switch (type) {
             case REQUEST -> onRequest(message, out);
             case PROPOSAL -> {

@@ -12,6 +12,7 @@ import io.pbft.protocol.membership.AdminResult;
 import io.pbft.protocol.message.Batch;
 import io.pbft.protocol.message.CommitCertificate;
 import io.pbft.protocol.message.client.Request;
+import io.pbft.protocol.repair.ApprovedRepair;
 import io.pbft.replica.core.CoreEvent;
 import io.pbft.replica.core.Effect;
 import io.pbft.replica.core.Effects;
@@ -19,6 +20,7 @@ import io.pbft.replica.core.ExecutionParameters;
 import io.pbft.replica.core.IgnoreReason;
 import io.pbft.replica.core.Input;
 import io.pbft.replica.core.InvariantViolation;
+import io.pbft.replica.core.NewViewPlan;
 import io.pbft.replica.core.ReplyTree;
 import io.pbft.replica.core.ResultBudget;
 import io.pbft.replica.core.replicated.AdminOutcome;
@@ -81,6 +83,7 @@ public final class Execution {
 
     private final WriteThrottle throttle;
     private final LedgerCommitment ledger;
+    private final RepairExecutor repairs;
 
     public Execution(ReplicaState state, Replies replies) {
         this.state = state;
@@ -88,6 +91,7 @@ public final class Execution {
         this.keyChanges = new ClientKeyChanges(state);
         this.throttle = new WriteThrottle(state);
         this.ledger = new LedgerCommitment(state);
+        this.repairs = new RepairExecutor(state, this);
     }
 
     public LedgerCommitment ledger() {
@@ -133,6 +137,9 @@ public final class Execution {
         if (runningBatch != null || state.isTransferringState()) {
             return;
         }
+        if (repairs.executeNext(out)) {
+            return;
+        }
         Slot slot = state.log.find(state.lastExecuted() + 1);
         if (slot == null) {
             return;
@@ -153,6 +160,19 @@ public final class Execution {
     public void replayNextBatch(Digest digest, Batch batch, Effects out) {
         keyChanges.publishIfChanged(out);
         startBatch(state.lastExecuted() + 1, digest, batch, out);
+    }
+
+    /** Starts the last sequence number of a repair, which records it. Returns false if its signers lack the authority. */
+    public boolean tryRecordRepair(ApprovedRepair approved, Effects out) {
+        if (!state.registry.isApproved(approved)) {
+            return false;
+        }
+        out.add(new Effect.SuspendService(approved.repair().service()));
+        if (state.parameters.hasLedger()) {
+            ledger.appendRepair(state.lastExecuted() + 1, approved, out);
+        }
+        replayNextBatch(NewViewPlan.NULL_DIGEST, Batch.NULL, out);
+        return true;
     }
 
     private void startBatch(long seq, Digest digest, Batch batch, Effects out) {
@@ -329,7 +349,9 @@ public final class Execution {
             // If a backup kept requests that the primary has dropped, it could stop reading from their client.
             state.queue.dropSettled(state.clientTable);
             takeSnapshot(done.seq(), changes, out);
-        } else if (state.statesDiffer() && DivergenceRecovery.isExtraCheckpoint(state, done.seq(), done.batch())) {
+        } else if (!state.isRepairing()
+                && state.statesDiffer()
+                && DivergenceRecovery.isExtraCheckpoint(state, done.seq(), done.batch())) {
             takeExtraSnapshot(out);
         }
     }
@@ -369,6 +391,9 @@ public final class Execution {
                     Stream.concat(timers.stream(), outcomes.stream()).toList());
             ledger.append(done.seq(), done.recordedDigest(), done.recorded(), all, out);
             tree = timers.isEmpty() ? Optional.of(all) : Optional.empty();
+        }
+        if (state.isRepairing()) {
+            return;
         }
         if (!outcomes.isEmpty()) {
             out.add(new Effect.SendReplies(state.view(), outcomes, tree));
@@ -458,6 +483,7 @@ public final class Execution {
             keyChanges.onRegistryReplaced(before);
         }
         state.localCheckpoints.resumeFrom(seq, root);
+        repairs.onStateLoaded(seq, root, system);
         state.queue.dropSettled(state.clientTable);
     }
 }

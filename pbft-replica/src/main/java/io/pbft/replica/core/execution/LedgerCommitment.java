@@ -3,16 +3,22 @@ package io.pbft.replica.core.execution;
 import io.pbft.checkpoint.StateView;
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Digest;
+import io.pbft.crypto.MerkleTree;
+import io.pbft.protocol.codec.Codec;
 import io.pbft.protocol.ledger.LedgerEntry;
 import io.pbft.protocol.ledger.LedgerFrontier;
 import io.pbft.protocol.ledger.LedgerHead;
 import io.pbft.protocol.message.Batch;
+import io.pbft.protocol.repair.ApprovedRepair;
+import io.pbft.protocol.repair.KeptState;
+import io.pbft.protocol.repair.RepairFile;
 import io.pbft.replica.core.Effect;
 import io.pbft.replica.core.Effects;
 import io.pbft.replica.core.InvariantViolation;
 import io.pbft.replica.core.ReplyTree;
 import io.pbft.replica.core.replicated.SystemEntry;
 import io.pbft.replica.core.state.ReplicaState;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -63,10 +69,40 @@ public final class LedgerCommitment {
                 digest,
                 outcomes.tree().root(),
                 outcomes.tree().size());
-        out.add(new Effect.AppendLedger(frontier, entry, batch, outcomes.leaves()));
-        frontier = frontier.append(entry.leafHash());
-        lastCoveringSeq = state.config.checkpointFrom(seq);
+        append(new Effect.AppendLedger(frontier, entry, batch, outcomes.leaves()), out);
+    }
+
+    private void append(Effect.AppendLedger effect, Effects out) {
+        out.add(effect);
+        frontier = frontier.append(effect.entry().leafHash());
+        lastCoveringSeq = state.config.checkpointFrom(effect.entry().seq());
         startWaiting();
+    }
+
+    /** Adds the entry of a repair, which is a null request followed by the repair and its approvals. */
+    void appendRepair(long seq, ApprovedRepair approved, Effects out) {
+        Bytes repair = approved.encode();
+        Digest digest = Digest.ofBoth(Bytes.wrap(Codec.encode(Batch.NULL)), repair);
+        LedgerEntry entry = new LedgerEntry(seq, state.agreedTimeMillis(), digest, MerkleTree.EMPTY_ROOT, 0);
+        append(new Effect.AppendLedger(frontier, entry, Batch.NULL, List.of(), repair), out);
+    }
+
+    /** Adds the entries that lead to a kept state. Returns false without changes if they lead elsewhere. */
+    boolean tryAppendKept(KeptState kept, List<RepairFile.KeptEntry> entries, Effects out) {
+        List<Effect.AppendLedger> effects = new ArrayList<>();
+        LedgerFrontier reached = frontier;
+        for (RepairFile.KeptEntry next : entries) {
+            LedgerEntry entry = next.entry();
+            effects.add(new Effect.AppendLedger(reached, entry, next.batch(), next.leaves()));
+            reached = reached.append(entry.leafHash());
+        }
+        Optional<Bytes> expected =
+                kept.system().getOrDefault(SystemEntry.LEDGER_FRONTIER.key(), Optional.of(frontier.encode()));
+        if (!expected.equals(Optional.of(reached.encode()))) {
+            return false;
+        }
+        effects.forEach(effect -> append(effect, out));
+        return true;
     }
 
     /** Adds the frontier to the system changes of the checkpoint at {@code seq}. */

@@ -6,6 +6,7 @@ import io.pbft.protocol.MalformedMessage;
 import io.pbft.protocol.governance.Charter;
 import io.pbft.protocol.membership.AdminOperation;
 import io.pbft.protocol.membership.AdminResult;
+import io.pbft.protocol.membership.Change.Approval;
 import io.pbft.protocol.membership.LearnerIds;
 import io.pbft.protocol.membership.Plan;
 import io.pbft.protocol.membership.RecoveryAgentIds;
@@ -184,6 +185,20 @@ final class AdminExecutor {
     /** A replica that joins under a charter need not know the threshold with which the cluster started. */
     int requiredApprovals() {
         return reconfiguration.charter().exists() ? reconfiguration.charter().threshold() : initialApprovals;
+    }
+
+    /** An approval no longer counts once the expulsion of its organization is decided. */
+    boolean approvesRepair(List<Approval> approvals) {
+        Charter charter = reconfiguration.charter();
+        if (!charter.exists()) {
+            return rules.isApproved(approvals);
+        }
+        Charter latest = reconfiguration.latestCharter();
+        long signers = approvals.stream()
+                .flatMap(approval -> charter.byApprovalKey(approval.signerKey()).stream())
+                .filter(signer -> latest.organization(signer.name()).isPresent())
+                .count();
+        return signers >= Math.min(charter.threshold(), latest.threshold());
     }
 
     /** See {@link Registry#admitToStateMachine}. */

@@ -158,7 +158,7 @@ final class AdminRules {
                 && serve.change().change().toVersion() == 0;
     }
 
-    private boolean isApproved(List<Change.Approval> approvals) {
+    boolean isApproved(List<Change.Approval> approvals) {
         return approvals.stream()
                         .map(approval -> registrations.ownerIdOf(approval.signerKey()))
                         .filter(id -> id != null && id >= Administrators.FIRST_ID)

@@ -17,6 +17,7 @@ import io.pbft.protocol.membership.Succession;
 import io.pbft.protocol.message.Batch;
 import io.pbft.protocol.message.Signed;
 import io.pbft.protocol.message.client.Request;
+import io.pbft.protocol.repair.ApprovedRepair;
 import io.pbft.replica.core.Config;
 import io.pbft.replica.core.GenesisRegistry;
 import io.pbft.replica.core.InvariantViolation;
@@ -139,6 +140,11 @@ public final class Registry {
      */
     public boolean acceptsAdminRequests(long lastExecuted) {
         return activation.acceptsAdminRequests(lastExecuted);
+    }
+
+    /** Returns whether the signers of a repair have the authority in this state. It does not verify the signatures. */
+    public boolean isApproved(ApprovedRepair repair) {
+        return hasAdministrators() && executor.approvesRepair(repair.approvals());
     }
 
     /** Returns the number of active clients. */

@@ -77,7 +77,7 @@ public final class DivergenceRecovery {
      * the window.
      */
     public static boolean mayHaveCheckpoint(ReplicaState state, long seq) {
-        return state.config.isCheckpoint(seq) || seq > proposalLimitSeq(state);
+        return state.config.isCheckpoint(seq) || seq > proposalLimitSeq(state) || state.isEndOfRepair(seq);
     }
 
     /**

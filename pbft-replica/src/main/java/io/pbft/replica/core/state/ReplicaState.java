@@ -13,6 +13,7 @@ import io.pbft.protocol.message.NewView;
 import io.pbft.protocol.message.PrePrepare;
 import io.pbft.protocol.message.Signed;
 import io.pbft.protocol.message.client.Request;
+import io.pbft.protocol.repair.RepairFile;
 import io.pbft.replica.core.Config;
 import io.pbft.replica.core.CoreEvent;
 import io.pbft.replica.core.Effect;
@@ -75,6 +76,8 @@ public final class ReplicaState {
     /** The range in which an earlier process may have sent votes that are not in the journal. */
     private final Reservation reservation;
 
+    private final @Nullable RepairFile repair;
+
     private ReplicaReport.Status status;
     private long statusChangedTick;
     private long view;
@@ -119,6 +122,12 @@ public final class ReplicaState {
         if (!lostDisk && status == ReplicaReport.Status.REJOINING) {
             // The journal is complete, so the replica can vote as soon as it has the state.
             this.rejoinBound = config.era().base().seq();
+        }
+        this.repair = recovered.repair().orElse(null);
+        if (repair != null) {
+            // A vote could commit a batch that the repair silently discards (rule: no votes during a repair).
+            this.status = ReplicaReport.Status.REJOINING;
+            this.rejoinBound = repair.repair().resumeSeq();
         }
         this.view = config.era().firstView();
         this.reservation = recovered.reserved();
@@ -240,6 +249,20 @@ public final class ReplicaState {
 
     public boolean isRejoining() {
         return status == ReplicaReport.Status.REJOINING;
+    }
+
+    /** Returns the accepted repair until the replica has a certified state at or after its end, and otherwise null. */
+    public @Nullable RepairFile pendingRepair() {
+        return isRejoining() ? repair : null;
+    }
+
+    public boolean isRepairing() {
+        return pendingRepair() != null;
+    }
+
+    /** Returns whether a pending repair ends at {@code seq}, which is then the only checkpoint that the replica signs. */
+    public boolean isEndOfRepair(long seq) {
+        return isRepairing() && seq == rejoinBound;
     }
 
     /** Returns the stable checkpoint that a rejoining replica must reach before it votes, or -1 while it is unknown. */

@@ -8,15 +8,20 @@ import io.pbft.crypto.SignatureScheme;
 import io.pbft.protocol.ClusterConfig;
 import io.pbft.protocol.ConfigException;
 import io.pbft.protocol.ledger.LedgerEntry;
+import io.pbft.protocol.ledger.LedgerFrontier;
 import io.pbft.protocol.ledger.LedgerHead;
 import io.pbft.protocol.membership.ClusterIds;
 import io.pbft.protocol.membership.FeatureLevel;
 import io.pbft.protocol.message.Batch;
 import io.pbft.protocol.message.CheckpointCertificate;
+import io.pbft.protocol.repair.ApprovedRepair;
+import io.pbft.protocol.repair.KeptState;
+import io.pbft.protocol.repair.Repair;
 import io.pbft.protocol.service.JarVersion;
 import io.pbft.replica.ReplayDriver;
 import io.pbft.replica.StateMachine;
 import io.pbft.replica.core.execution.LedgerCommitment;
+import io.pbft.replica.core.replicated.RepairRules;
 import io.pbft.replica.core.replicated.SystemEntry;
 import io.pbft.replica.ledger.HeadFrames;
 import io.pbft.replica.ledger.IndexRecord;
@@ -111,6 +116,7 @@ public final class LedgerReplay implements AutoCloseable {
     private long releasedSeq;
     private volatile boolean stopped;
     private @Nullable BiConsumer<IndexRecord, List<ExecutedOperation>> observer;
+    private BiConsumer<IndexRecord, LedgerBody> repairListener = (record, body) -> {};
     private boolean waitsForJars;
     private volatile Optional<String> missingJar = Optional.empty();
 
@@ -184,6 +190,11 @@ public final class LedgerReplay implements AutoCloseable {
         observer = listener;
     }
 
+    /** Reports the entry of each repair, and the entries before it that a kept state replaces, which are not executed. */
+    public void observeRepairs(BiConsumer<IndexRecord, LedgerBody> listener) {
+        repairListener = listener;
+    }
+
     private static List<ExecutedOperation> combine(
             List<LedgerBody.Operation> operations, List<ReplayDriver.Details> details) {
         return IntStream.range(0, operations.size())
@@ -213,8 +224,23 @@ public final class LedgerReplay implements AutoCloseable {
         }
         LedgerHead tree = HeadFrames.tree(head);
         long lastEra = HeadFrames.era(head);
+        List<ApprovedRepair> repairs = LedgerScan.repairs(reader, tree, nextEntry);
         LedgerScan.forEach(reader, tree, nextEntry, tree.size(), (record, body) -> {
             LedgerEntry entry = record.entry();
+            for (ApprovedRepair approved : repairs) {
+                Repair repair = approved.repair();
+                if (repair.kept().isPresent() && executedSeq <= repair.baseSeq() && entry.seq() > repair.baseSeq()) {
+                    installKeptState(approved, tree, lastEra);
+                }
+            }
+            if (record.index() < nextEntry || body.repair().isPresent()) {
+                if (record.index() >= nextEntry) {
+                    recordRepair(body.repair().orElseThrow(), entry, lastEra);
+                }
+                repairListener.accept(record, body);
+                progress.accept(record);
+                return;
+            }
             executeNullRequests(entry.seq() - 1, lastEra);
             if (!execute(entry.batch(), body.batch(), lastEra).equals(Optional.of(entry))) {
                 throw mismatch(
@@ -236,6 +262,64 @@ public final class LedgerReplay implements AutoCloseable {
         }
         requireRoot(head);
         reproducedHead = Optional.of(head);
+    }
+
+    /** A replay cannot reproduce non-deterministic results, so it continues from the approved state, as the replicas did. */
+    private void installKeptState(ApprovedRepair approved, LedgerHead tree, long lastEra) {
+        executeNullRequests(approved.repair().baseSeq(), lastEra);
+        ReplayDriver current = driverForNextSeq(lastEra);
+        requireSigned(approved);
+        awaitCheckpoints(0);
+        if (store.durableSeq() < executedSeq) {
+            current.takeExtraCheckpoint();
+            awaitCheckpoints(0);
+        }
+        KeptState kept = approved.repair().kept().orElseThrow();
+        // The state is durable once it is installed, so a restarted replay would skip any later check.
+        LedgerFrontier frontier = kept.system()
+                .getOrDefault(SystemEntry.LEDGER_FRONTIER.key(), Optional.empty())
+                .map(LedgerFrontier::decode)
+                .orElseGet(() -> LedgerCommitment.frontier(store.systemEntries()));
+        if (frontier.size() < nextEntry
+                || frontier.size() >= tree.size()
+                || !LedgerReader.await(reader.verifiedFrontier(frontier.size(), tree))
+                        .equals(frontier)) {
+            throw invalidRepair(approved, "the ledger has different entries than its kept state");
+        }
+        current.installKeptState(approved).ifPresent(problem -> {
+            throw invalidRepair(approved, problem);
+        });
+        awaitCheckpoints(0);
+        driver = null;
+        executedSeq = kept.seq();
+        nextEntry = frontier.size();
+    }
+
+    private void recordRepair(ApprovedRepair approved, LedgerEntry entry, long lastEra) {
+        executeNullRequests(entry.seq() - 1, lastEra);
+        ReplayDriver current = driverForNextSeq(lastEra);
+        requireSigned(approved);
+        if (entry.seq() != approved.repair().resumeSeq()) {
+            throw invalidRepair(approved, "the ledger records it at sequence number " + entry.seq());
+        }
+        if (!current.recordRepair(approved).equals(Optional.of(entry))) {
+            throw invalidRepair(approved, RepairRules.NOT_APPROVED);
+        }
+        executedSeq++;
+        nextEntry++;
+    }
+
+    private void requireSigned(ApprovedRepair approved) {
+        if (!approved.isSigned(genesis.clusterId(), scheme)
+                || approved.repair().era() != era.era().number()) {
+            throw invalidRepair(approved, "it was not signed for this cluster and era");
+        }
+    }
+
+    private static ReplayException invalidRepair(ApprovedRepair approved, String problem) {
+        String difference = "the replicas certified the repair at sequence number "
+                + approved.repair().resumeSeq() + ", but " + problem;
+        return new ReplayException(difference, difference, true, null);
     }
 
     private void executeNullRequests(long lastSeq, long lastEra) {

@@ -7,6 +7,7 @@ import io.pbft.protocol.Era;
 import io.pbft.protocol.Limits;
 import io.pbft.protocol.codec.Codec;
 import io.pbft.protocol.message.Batch;
+import io.pbft.protocol.message.PreparedBatch;
 import io.pbft.protocol.message.PreparedCertificate;
 import io.pbft.protocol.message.Proposal;
 import io.pbft.protocol.proof.EraHistory;
@@ -37,16 +38,8 @@ public record BackupJournal(
         Optional<EraProofChain.ProofResponse> transition) {
     public static final BackupJournal EMPTY = new BackupJournal(List.of(), List.of(), List.of(), Optional.empty());
 
-    /** A batch with the certificate on which the replica based its COMMIT. */
-    public record PreparedBatch(PreparedCertificate certificate, Batch batch) {
-        /** Prefers the higher view, because no certificate of a higher view contradicts a committed batch. */
-        public PreparedBatch orHigherView(PreparedBatch other) {
-            return other.certificate.view() > certificate.view() ? other : this;
-        }
-    }
-
     /** Returns the prepared batch with the highest view for each sequence number of {@code era} above {@code seq}. */
-    static List<PreparedBatch> preparedAfter(long seq, Era era, List<JournalEntry> entries) {
+    public static List<PreparedBatch> preparedAfter(long seq, Era era, List<JournalEntry> entries) {
         Map<Digest, Batch> proposed = new HashMap<>();
         List<PreparedCertificate> certificates = new ArrayList<>();
         for (JournalEntry entry : entries) {

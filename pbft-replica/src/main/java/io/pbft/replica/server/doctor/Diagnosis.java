@@ -254,6 +254,14 @@ public final class Diagnosis {
                             + status.transfer().seq() + " have arrived"
                             + status.transfer().timeInWords() + ".",
                     "Wait. Do not restart another replica until this one is ready.");
+        } else if (status.state().equals("REJOINING")
+                && status.events().getOrDefault(CoreEvent.REPAIR.name(), 0L) > 0) {
+            addFinding(
+                    false,
+                    Kind.REPAIR_PENDING.summary(seen.id()),
+                    "It is waiting for a quorum to certify the repaired state.",
+                    "Apply the same repair with the same approvals to the other replicas, and restart them. If"
+                            + " you have done so, search the logs for REPAIR.");
         } else if (status.state().equals("REJOINING")) {
             addFinding(
                     false,
@@ -476,8 +484,9 @@ public final class Diagnosis {
                             + " clients. Before you restart a replica, compare the replicas' output of pbft inspect"
                             + " --entries " + checkpoint + " to find the keys, and of pbft export --backup FILE"
                             + " --changes to find the operation. A restart with the correct build returns to the last"
-                            + " certified checkpoint, but cannot replace a pinned jar. See \"Recover from diverged"
-                            + " states\" in the troubleshooting guide.");
+                            + " certified checkpoint, but cannot replace a pinned jar. For that, run pbft"
+                            + " repair prepare --keep before any restart. See \"Repair a stopped cluster\" in"
+                            + " the manual.");
         }
     }
 

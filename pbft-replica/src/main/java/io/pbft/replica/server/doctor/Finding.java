@@ -48,6 +48,7 @@ public record Finding(String code, boolean blocks, String what, String how, Stri
         STATE_PARTS_LOST("Replica I lacks a part of the state that no replica has."),
         LEARNER_NOT_READY("Replica I is joining and does not have the state yet."),
         REJOINING("Replica I is rejoining after the loss of its journal and cannot vote yet."),
+        REPAIR_PENDING("Replica I has accepted a repair and cannot vote yet."),
         JOURNAL_LOST("Replicas J have lost journal entries and cannot start normally."),
         DATA_CORRUPT("The data directory of replica I is corrupt."),
         DATA_DIRECTORY_UNUSABLE("The data directory of replica I cannot be checked."),

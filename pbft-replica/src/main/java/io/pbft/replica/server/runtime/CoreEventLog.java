@@ -49,6 +49,7 @@ final class CoreEventLog {
                     CHECKPOINT_DIVERGED,
                     STATES_DIFFER,
                     STATE_PARTS_LOST,
+                    REPAIR,
                     LEFT_ALONE,
                     REMOVED,
                     EQUIVOCATION -> Level.WARN;

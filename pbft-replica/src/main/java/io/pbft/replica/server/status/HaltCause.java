@@ -20,6 +20,17 @@ public final class HaltCause {
                 : cause.toString();
     }
 
+    /** Logs the position that a repair needs, because a service that exhausts the memory or the stack does so at every start. */
+    public static void logRepairHint(int replica, long nextSeq) {
+        LOG.error(
+                "replica {} halted before it completed sequence number {}. If a service in the stack above"
+                        + " halts every start there, repair the cluster with: pbft repair prepare --at {}"
+                        + " --suspend SERVICE",
+                replica,
+                nextSeq,
+                nextSeq);
+    }
+
     /** Logs the cause and the remedy. */
     public static void log(int replica, Throwable cause) {
         if (cause instanceof ConfigException || cause instanceof MissingJarError) {

@@ -250,6 +250,7 @@ class FindingTest {
                                         0, "'state':'NORMAL','concerns':[{'kind':'AWAITED','replica':4,'amount':0}]"),
                                 4);
                     case REJOINING -> after(() -> says(3, "'state':'REJOINING'"), 3);
+                    case REPAIR_PENDING -> after(() -> says(3, "'state':'REJOINING','events':{'REPAIR':1}"), 3);
                     case DISK_SPACE_LOW -> after(() -> hasFreeBytes(3, 1_000), 3);
                     case COPY_ON_WRITE -> after(() -> reports(3, new SettingsStatus(1, 100, 0, List.of()), "zfs"), 3);
                     case DISK_FAILING ->

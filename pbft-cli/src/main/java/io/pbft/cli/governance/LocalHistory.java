@@ -1,0 +1,189 @@
+package io.pbft.cli.governance;
+
+import io.pbft.checkpoint.durable.StateSnapshot;
+import io.pbft.checkpoint.journal.JournalEntry;
+import io.pbft.checkpoint.journal.SegmentJournal;
+import io.pbft.cli.cluster.ClusterDirectory;
+import io.pbft.cli.cluster.StatusResult;
+import io.pbft.cli.support.CliException;
+import io.pbft.crypto.Bytes;
+import io.pbft.crypto.Ed25519;
+import io.pbft.crypto.NativeProvider;
+import io.pbft.protocol.ClusterConfig;
+import io.pbft.protocol.Verifier;
+import io.pbft.protocol.codec.Codec;
+import io.pbft.protocol.message.Checkpoint;
+import io.pbft.protocol.message.CheckpointCertificate;
+import io.pbft.protocol.message.PreparedBatch;
+import io.pbft.protocol.message.Signed;
+import io.pbft.protocol.repair.KeptState;
+import io.pbft.protocol.repair.RepairFile;
+import io.pbft.replica.core.replicated.RepairRules;
+import io.pbft.replica.ledger.HeadFrames;
+import io.pbft.replica.ledger.LedgerException;
+import io.pbft.replica.ledger.LedgerReader;
+import io.pbft.replica.ledger.LedgerScan;
+import io.pbft.replica.ledger.LedgerSource;
+import io.pbft.replica.server.ReplicaFolder;
+import io.pbft.replica.server.ReplicaStatus;
+import io.pbft.replica.server.disk.BackupHeaders;
+import io.pbft.replica.server.disk.BackupJournal;
+import java.nio.file.Files;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.TreeMap;
+
+/**
+ * The history after the stable checkpoint, as the disk of a local replica has it. The replica may be running, stuck or stopped.
+ *
+ * @param status the status of the replica, if it is running
+ * @param signed its CHECKPOINTs after the stable one, in ascending order
+ */
+record LocalHistory(
+        int id,
+        ReplicaFolder folder,
+        ClusterConfig cluster,
+        Optional<ReplicaStatus> status,
+        CheckpointCertificate stable,
+        List<PreparedBatch> prepared,
+        List<Checkpoint> signed) {
+
+    /** Returns the members whose state is in the directory. */
+    static List<Integer> localReplicas(ClusterDirectory directory) {
+        return directory.readNewestConfig().era().members().ids().stream()
+                .filter(id ->
+                        Files.isDirectory(ReplicaFolder.of(directory.path(), id).state()))
+                .toList();
+    }
+
+    static LocalHistory read(ClusterDirectory directory, int id) {
+        ReplicaFolder folder = ReplicaFolder.of(directory.path(), id);
+        if (!Files.isDirectory(folder.state())) {
+            throw CliException.usage("no replica state found in " + folder.path()
+                    + ". Run the command on the replica's machine, as the replica's user");
+        }
+        NativeProvider.register();
+        ClusterConfig cluster = folder.newest(directory.readNewestConfig());
+        Optional<ReplicaStatus> status =
+                Optional.ofNullable(StatusResult.query(directory, id).status());
+        List<JournalEntry> entries = SegmentJournal.readWithoutLock(folder.path(), loss -> {
+            throw CliException.failed(
+                    "cannot read the journal of replica " + id + ": " + loss + ". Use a different replica");
+        });
+        CheckpointCertificate stable = BackupHeaders.stableCheckpoint(entries, cluster.era());
+        List<Checkpoint> signed = entries.stream()
+                .filter(entry -> entry.kind() == JournalEntry.Kind.CHECKPOINT && entry.seq() > stable.seq())
+                .map(entry -> ((Signed<?>) Codec.decode(entry.content()))
+                        .as(Checkpoint.class)
+                        .statement())
+                .sorted(Comparator.comparingLong(Checkpoint::seq))
+                .toList();
+        return new LocalHistory(
+                id,
+                folder,
+                cluster,
+                status,
+                stable,
+                BackupJournal.preparedAfter(stable.seq(), cluster.era(), entries),
+                signed);
+    }
+
+    /** Returns the last sequence number at which a batch other than a null request prepared, or that of the stable checkpoint. */
+    long lastRequestSeq() {
+        return prepared.stream()
+                .filter(each -> !each.batch().isNull())
+                .mapToLong(each -> each.certificate().seq())
+                .max()
+                .orElse(stable.seq());
+    }
+
+    /** Returns why the replica would reject the repair, apart from its approvals. */
+    Optional<String> problem(RepairFile file) {
+        return RepairRules.fileProblem(
+                        file, cluster.era(), cluster.parameters(), new Verifier(cluster, new Ed25519(), 0))
+                .or(() -> RepairRules.journalProblem(
+                        file,
+                        stable.seq(),
+                        prepared.stream().map(PreparedBatch::certificate).toList(),
+                        signed));
+    }
+
+    /** Returns whether the disk or the status shows that some replica has executed a batch that the repair drops. */
+    boolean showsLoss(RepairFile file) {
+        // A replica with a pending repair executes null requests in place of the dropped batches.
+        long executed = status.filter(running -> !running.state().equals("REJOINING"))
+                .map(ReplicaStatus::lastExecuted)
+                .orElse(0L);
+        long lastPrepared =
+                stable.seq() + RepairFile.digests(stable.seq(), bySeq()).size();
+        long checkpoint = signed.stream()
+                .mapToLong(Checkpoint::seq)
+                .filter(seq -> seq <= lastPrepared)
+                .max()
+                .orElse(0);
+        // A primary proposes only a few batches beyond its last executed batch.
+        long known = Math.max(
+                Math.max(executed, checkpoint),
+                lastPrepared - cluster.parameters().pipelineDepth());
+        return file.dropped().stream().anyMatch(each -> each.certificate().seq() <= known);
+    }
+
+    Map<Long, PreparedBatch> bySeq() {
+        Map<Long, PreparedBatch> batches = new TreeMap<>();
+        prepared.forEach(each -> batches.put(each.certificate().seq(), each));
+        return batches;
+    }
+
+    /** Returns the state that the replica signed, as its changes since {@code base}, if it still has both. */
+    Optional<KeptState> state(Checkpoint vote, CheckpointCertificate base) {
+        Map<Bytes, Optional<Bytes>> system = new TreeMap<>();
+        Map<Bytes, Optional<Bytes>> application = new TreeMap<>();
+        return StateSnapshot.open(folder.path(), status.isPresent(), vote.seq(), vote.state())
+                .flatMap(opened -> {
+                    try (StateSnapshot snapshot = opened) {
+                        boolean found = snapshot.changesSince(
+                                base.seq(),
+                                base.state(),
+                                (entry, present) -> (entry.system() ? system : application)
+                                        .put(
+                                                entry.key(),
+                                                Optional.of(entry.value()).filter(any -> present)));
+                        return Optional.of(new KeptState(vote.seq(), vote.state(), system, application))
+                                .filter(any -> found);
+                    }
+                });
+    }
+
+    Optional<Bytes> systemEntry(CheckpointCertificate checkpoint, Bytes key) {
+        return StateSnapshot.open(folder.path(), status.isPresent(), checkpoint.seq(), checkpoint.state())
+                .flatMap(opened -> {
+                    try (StateSnapshot snapshot = opened) {
+                        return snapshot.systemEntry(key);
+                    }
+                });
+    }
+
+    /** Returns the ledger's entries between {@code base} and a signed state, unless a restart has replaced them. */
+    Optional<List<RepairFile.KeptEntry>> entries(Checkpoint vote, CheckpointCertificate base) {
+        List<RepairFile.KeptEntry> entries = new ArrayList<>();
+        try {
+            vote.ledger().ifPresent(head -> {
+                LedgerReader reader =
+                        new LedgerReader(LedgerSource.open(folder.ledger().toString()));
+                LedgerScan.forEach(
+                        reader,
+                        head,
+                        HeadFrames.tree(base).size(),
+                        head.size(),
+                        (record, body) -> entries.add(new RepairFile.KeptEntry(
+                                record.entry().seq(), record.entry().timeMillis(), body.batch(), body.leaves())));
+            });
+            return Optional.of(entries);
+        } catch (LedgerException e) {
+            return Optional.empty();
+        }
+    }
+}

@@ -1,0 +1,124 @@
+package io.pbft.cli.governance;
+
+import io.pbft.cli.cluster.ClusterDirOption;
+import io.pbft.cli.support.CliException;
+import io.pbft.cli.support.CommandGroup;
+import io.pbft.cli.support.Exit;
+import io.pbft.crypto.Digest;
+import io.pbft.crypto.PublicKey;
+import io.pbft.protocol.ClusterConfig;
+import io.pbft.protocol.repair.RepairFile;
+import io.pbft.replica.server.disk.RepairStore;
+import java.io.PrintWriter;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.concurrent.Callable;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
+import picocli.CommandLine.Model.CommandSpec;
+import picocli.CommandLine.Option;
+import picocli.CommandLine.Parameters;
+import picocli.CommandLine.Spec;
+
+/** {@code pbft repair}. */
+@Command(
+        name = "repair",
+        description = "Resume a cluster that a bug in a service has stopped.",
+        subcommands = {RepairPrepareCommand.class, RepairCommand.Apply.class})
+public final class RepairCommand extends CommandGroup {
+
+    /** Selects the local replica, and guards against dropping batches that it has executed. */
+    static final class ReplicaOptions {
+        @Mixin
+        private ClusterDirOption dir;
+
+        @Option(names = "--id", required = true, paramLabel = "I", description = "The ID of a replica on this machine.")
+        private int id;
+
+        @Option(
+                names = "--allow-loss",
+                description = "Continue even if the repair drops batches that were executed. This loses acknowledged"
+                        + " operations.")
+        private boolean allowLoss;
+
+        LocalHistory read() {
+            return LocalHistory.read(dir.clusterDirectory(), id);
+        }
+
+        void review(RepairFile file, LocalHistory replica, PrintWriter out) {
+            new RepairReview(file, List.of(replica)).printAndCheck(out);
+            if (replica.showsLoss(file) && !allowLoss) {
+                throw CliException.failed(
+                        "the repair would drop batches that were executed. If the cluster has continued, it"
+                                + " needs no repair. Otherwise prepare one with the right --at or with --keep,"
+                                + " or accept the loss with --allow-loss");
+            }
+        }
+    }
+
+    @Command(
+            name = "apply",
+            description = {
+                "Hand an approved repair to a local replica, which may be stuck or stopped. Then restart the replica.",
+                "Give every replica the same approvals, because the ledger records them. The replica does not"
+                        + " vote until a quorum has executed the repair."
+            },
+            footer = {"Example:", "  pbft repair apply --dir D --id 2 stuck.repair all.approvals"})
+    static final class Apply implements Callable<Integer> {
+        @Spec
+        private CommandSpec spec;
+
+        @Mixin
+        private ReplicaOptions local;
+
+        @Parameters(index = "0", paramLabel = "REPAIR", description = "The repair.")
+        private Path repairFile;
+
+        @Parameters(
+                index = "1..*",
+                arity = "1..*",
+                paramLabel = "APPROVAL",
+                description = "Files with one or more approvals each.")
+        private List<Path> approvalFiles;
+
+        @Override
+        public Integer call() {
+            LocalHistory replica = local.read();
+            RepairFile unsigned = RepairReview.read(repairFile, replica.cluster());
+            RepairFile file = unsigned.withApprovals(Documents.approvals(
+                    approvalFiles, repairFile, unsigned.repair().signingPayload()));
+            requireApproved(file, replica.cluster());
+            RepairStore store = new RepairStore(replica.folder());
+            PrintWriter out = spec.commandLine().getOut();
+            if (replica.stable().seq() >= file.repair().resumeSeq() || store.hasAccepted(file)) {
+                out.println("Nothing was changed, because replica " + replica.id()
+                        + " has already accepted the repair or has passed its end.");
+                return Exit.OK;
+            }
+            replica.problem(file).ifPresent(problem -> {
+                throw CliException.failed("replica " + replica.id() + " cannot accept the repair, because " + problem);
+            });
+            local.review(file, replica, out);
+            store.offer(file);
+            out.println("Restart replica " + replica.id()
+                    + " to execute the repair. Every replica must print the same digest of the approved repair: "
+                    + Digest.of(file.approved().encode()).toHex());
+            return Exit.OK;
+        }
+
+        /** The replica repeats this check against its state. */
+        private static void requireApproved(RepairFile file, ClusterConfig cluster) {
+            List<PublicKey> signers = RepairReview.signers(cluster);
+            long count = file.approved().approvals().stream()
+                    .filter(each -> signers.contains(each.signerKey()))
+                    .count();
+            int needed = cluster.charter().exists()
+                    ? cluster.charter().threshold()
+                    : cluster.administrators().needed();
+            if (count < needed) {
+                throw CliException.failed("cannot apply the repair, because it has " + count + " of the " + needed
+                        + " necessary approvals. If a key was rotated, use a cluster.json that lists the new key");
+            }
+        }
+    }
+}

@@ -1,0 +1,225 @@
+package io.pbft.cli.service;
+
+import static io.pbft.cli.ClusterFixture.run;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.pbft.checkpoint.store.MemoryStateStore;
+import io.pbft.cli.ClusterFixture;
+import io.pbft.cli.CommandRun;
+import io.pbft.cli.Eventually;
+import io.pbft.cli.PbftProcess;
+import io.pbft.cli.cluster.ClusterDirectory;
+import io.pbft.cli.run.BuiltInServices;
+import io.pbft.cli.support.Exit;
+import io.pbft.client.ClientConfig;
+import io.pbft.client.PbftClient;
+import io.pbft.crypto.Bytes;
+import io.pbft.protocol.ClusterConfig;
+import io.pbft.protocol.repair.ApprovedRepair;
+import io.pbft.protocol.repair.KeptState;
+import io.pbft.protocol.repair.Repair;
+import io.pbft.protocol.repair.RepairFile;
+import io.pbft.protocol.service.Service;
+import io.pbft.replica.ReplayDriver;
+import io.pbft.replica.core.replicated.RepairRules;
+import io.pbft.replica.core.replicated.SystemEntry;
+import io.pbft.replica.kv.KvStateMachine;
+import io.pbft.replica.server.ReplicaServer;
+import io.pbft.replica.server.ReplicaStatus;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.TreeMap;
+import java.util.stream.IntStream;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.api.io.TempDir;
+
+/** Follows the guide for repairs in a cluster with an administrator and a ledger. */
+@Tag("slow")
+@Timeout(PbftProcess.TIMEOUT_SECONDS)
+class RepairCommandTest {
+    private final Map<Integer, ReplicaServer> replicas = new TreeMap<>();
+
+    @TempDir
+    private Path temp;
+
+    private Path dir;
+    private Path jars;
+    private Path repair;
+    private ClusterConfig cluster;
+
+    @BeforeEach
+    void reachAStableCheckpoint() throws IOException {
+        dir = temp.resolve("cluster");
+        repair = temp.resolve("repair");
+        jars = Files.createDirectory(temp.resolve("jars"));
+        Path buggy = TestJars.buggy(jars);
+        TestJars.pinned(jars, 2, "corrected");
+        run("init", "--dir", dir, "--base-port", ClusterFixture.reserveFourPorts(), "--ledger");
+        cluster = new ClusterDirectory(dir).readNewestConfig();
+        IntStream.range(0, 4).forEach(this::restart);
+        run("service", "activate", "--dir", dir, buggy);
+        run("put", "--dir", dir, "deleted", "1");
+        run("backup", "--dir", dir, temp.resolve("early.backup"));
+        long stable = cluster.parameters().checkpointInterval();
+        Eventually.holds(
+                "a stable checkpoint",
+                () -> replicas.values().stream()
+                        .allMatch(replica -> replica.status().stableCheckpoint() >= stable));
+    }
+
+    @AfterEach
+    void stop() {
+        System.setProperty(BuggyEcho.RELEASED, "true");
+        replicas.values().forEach(ReplicaServer::close);
+        System.clearProperty(BuggyEcho.RELEASED);
+    }
+
+    @Test
+    void divergedClusterKeepsOneStateAndItsLedgerReplays() throws IOException {
+        try (PbftClient client = PbftClient.connect(ClientConfig.fromDirectory(dir, 0))) {
+            client.submit(Service.prefix("echo").concat(Bytes.utf8("differ"))).join();
+        }
+        run("delete", "--dir", dir, "deleted");
+        run("put", "--dir", dir, "acknowledged", "kept");
+
+        assertThat(failure("repair", "prepare", "--dir", dir, "--id", 0, repair))
+                .contains("does not report a stuck call");
+        assertThat(failure("repair", "prepare", "--dir", dir, "--id", 0, "--suspend", "ecko", "--keep", repair))
+                .contains("runs no service ecko");
+        long next = replicas.get(0).status().stableCheckpoint() + 1;
+        assertThat(failure("repair", "prepare", "--dir", dir, "--id", 0, "--at", next, repair))
+                .contains("would drop batches that were executed");
+        assertThat(run("repair", "prepare", "--dir", dir, "--id", 0, "--suspend", "echo", "--keep", repair))
+                .contains("Replica 0 has the kept state")
+                .doesNotContain("Dropped operations");
+        Eventually.holds(
+                "the review compares with all replicas",
+                () -> run("proposal", "show", "--dir", dir, repair).split("echoorder\" is ", -1).length == 4);
+
+        RepairFile file = RepairFile.decode(Bytes.wrap(Files.readAllBytes(repair)));
+        assertThat(failure("proposal", "approve", "--dir", dir, withThreshold(file)))
+                .contains("which a service cannot affect");
+        requireReplayToReject(file.approved());
+        Path elsewhere = Files.createDirectory(temp.resolve("elsewhere"));
+        Files.copy(dir.resolve("cluster.json"), elsewhere.resolve("cluster.json"));
+        Path key = dir.resolve("admin-0/key.pem");
+        assertThat(failure("proposal", "approve", "--dir", elsewhere, "--admin", key, repair))
+                .contains("its kept state is unverified");
+        assertThat(failure("proposal", "approve", "--dir", dir, "--admin", dir.resolve("client-0/key.pem"), repair))
+                .contains("not a current approval key");
+        Path approval = Files.writeString(
+                temp.resolve("approval"),
+                run(
+                        "proposal",
+                        "approve",
+                        "--dir",
+                        elsewhere,
+                        "--admin",
+                        key,
+                        "--digest",
+                        file.repair().digest().toHex(),
+                        repair));
+
+        apply(0, approval);
+        Eventually.holds(
+                "the doctor names the repair",
+                () -> CommandRun.of("doctor", "--dir", dir).out().contains("REPAIR_PENDING"));
+        // A restart must neither forget the repair nor sign a different state.
+        restart(0);
+        apply(1, approval);
+        apply(2, approval);
+
+        assertThat(run("get", "--dir", dir, "--timeout", PbftProcess.TIMEOUT_SECONDS, "acknowledged"))
+                .isEqualTo("kept");
+        assertThat(CommandRun.of("get", "--dir", dir, "deleted").exit()).isEqualTo(Exit.NEGATIVE_RESULT);
+        Eventually.holds(
+                "the replica without the repair follows",
+                () -> replicas.get(3).status().stableCheckpoint()
+                        >= file.repair().resumeSeq());
+        assertThat(run("repair", "apply", "--dir", dir, "--id", 3, repair, approval))
+                .contains("Nothing was changed");
+        correctAndAudit();
+    }
+
+    private void requireReplayToReject(ApprovedRepair unapproved) {
+        ReplayDriver driver = new ReplayDriver(
+                cluster, cluster, new MemoryStateStore(new MemoryStateStore.Disk()), new KvStateMachine());
+        assertThat(driver.recordRepair(unapproved)).isEmpty();
+        assertThat(driver.installKeptState(unapproved)).contains(RepairRules.NOT_APPROVED);
+    }
+
+    /** Writes the repair of a Byzantine replica, whose kept state changes the number of necessary approvals. */
+    private Path withThreshold(RepairFile file) throws IOException {
+        Repair old = file.repair();
+        KeptState kept = old.kept().orElseThrow();
+        Map<Bytes, Optional<Bytes>> system = new TreeMap<>(kept.system());
+        system.put(SystemEntry.CONFIGURATION_NUMBER.key(), Optional.of(Bytes.wrap(new byte[12])));
+        Repair forged = new Repair(
+                old.clusterId(),
+                old.era(),
+                old.baseSeq(),
+                kept.seq() + 1,
+                old.resumeSeq(),
+                old.service(),
+                old.batches(),
+                Optional.of(new KeptState(kept.seq(), kept.root(), system, kept.application())));
+        return Files.write(
+                temp.resolve("forged"),
+                new RepairFile(new ApprovedRepair(forged, List.of()), file.base(), file.batches(), file.keptEntries())
+                        .encode()
+                        .toByteArray());
+    }
+
+    private void correctAndAudit() {
+        String effect = "keeps the state";
+        assertThat(failure("call", "--dir", dir, "--service", "echo", "--encoding", "text", "call"))
+                .contains("retired");
+        run("service", "activate", "--dir", dir, jars.resolve("echo-2.jar"));
+        assertThat(run("call", "--dir", dir, "--service", "echo", "--encoding", "text", "call"))
+                .contains("corrected");
+        run("backup", "--dir", dir, "--id", 1, temp.resolve("late.backup"));
+        long stable = replicas.get(1).status().stableCheckpoint();
+        Eventually.holds("the last replica has copied the ledger", () -> {
+            ReplicaStatus status = replicas.get(3).status();
+            return status.stableCheckpoint() >= stable && !status.ledger().hasGaps();
+        });
+        replicas.values().forEach(ReplicaServer::close);
+
+        Path ledger = dir.resolve("replica-3/ledger");
+        Path genesis = dir.resolve("replica-3/cluster.first.json");
+        run("ledger", "verify", ledger, "--genesis", genesis);
+        assertThat(run("ledger", "replay", ledger, "--genesis", genesis, "--service", jars, "--work-dir", temp))
+                .contains("Reproduced the certified state root", effect, "suspends the service echo");
+        assertThat(run("ledger", "show", ledger, "--genesis", genesis)).contains("acknowledged", effect);
+        assertThat(run("ledger", "show", ledger, "--genesis", genesis, "--service", jars, "--work-dir", temp, "--json"))
+                .contains("acknowledged", "\"approvedBy\"");
+    }
+
+    private void apply(int id, Path approval) {
+        assertThat(run("repair", "apply", "--dir", dir, "--id", id, repair, approval))
+                .contains("Restart replica " + id);
+        restart(id);
+    }
+
+    private void restart(int id) {
+        Optional.ofNullable(replicas.remove(id)).ifPresent(ReplicaServer::close);
+        replicas.put(
+                id,
+                ReplicaServer.fromDirectory(
+                        dir, id, ServiceFiles.of(List.of(jars)).forReplay(BuiltInServices.of(cluster))));
+    }
+
+    private static String failure(Object... words) {
+        CommandRun run = CommandRun.of(words);
+        assertThat(run.exit()).as(run.out()).isNotZero();
+        return run.err();
+    }
+}

@@ -1,0 +1,149 @@
+package io.pbft.replica.core.replicated;
+
+import io.pbft.checkpoint.StateView;
+import io.pbft.checkpoint.store.StateLimits;
+import io.pbft.crypto.Bytes;
+import io.pbft.protocol.Era;
+import io.pbft.protocol.ProtocolParameters;
+import io.pbft.protocol.Verifier;
+import io.pbft.protocol.message.Checkpoint;
+import io.pbft.protocol.message.CheckpointCertificate;
+import io.pbft.protocol.message.PreparedBatch;
+import io.pbft.protocol.message.PreparedCertificate;
+import io.pbft.protocol.message.Signed;
+import io.pbft.protocol.repair.ApprovedRepair;
+import io.pbft.protocol.repair.KeptState;
+import io.pbft.protocol.repair.Repair;
+import io.pbft.protocol.repair.RepairFile;
+import io.pbft.replica.core.Config;
+import io.pbft.replica.core.ExecutionParameters;
+import io.pbft.replica.core.NewViewPlan;
+import io.pbft.replica.core.Recovered;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.TreeMap;
+
+/** Decides whether a replica may accept a repair. See docs/explanation/repair.md for the argument. */
+public final class RepairRules {
+    /** The reason why a repair has no effect if its signers lack the authority. */
+    public static final String NOT_APPROVED =
+            "it lacks the approvals of enough current organizations or administrators";
+
+    private RepairRules() {}
+
+    /** Returns why a replica that is starting must not accept the repair. The caller verifies the signatures of the approvals. */
+    public static Optional<String> refusal(Config config, Recovered recovered, Verifier verifier, RepairFile file) {
+        if (recovered.rejoining() || !config.era().members().has(config.self())) {
+            return Optional.of("this replica does not vote. It will fetch the repaired state from its peers");
+        }
+        if (!loadRegistry(config, recovered.system()).isApproved(file.approved())) {
+            return Optional.of(NOT_APPROVED);
+        }
+        List<Checkpoint> signed =
+                recovered.checkpoints().stream().map(Signed::statement).toList();
+        CheckpointCertificate stable = Recovered.lastStable(recovered.stable(), recovered.newView());
+        return fileProblem(file, config.era(), config.parameters(), verifier)
+                .or(() -> journalProblem(file, stable.seq(), recovered.prepared(), signed));
+    }
+
+    /** Checks the certificates, and that the repair ends within the window and the era of its base. */
+    public static Optional<String> fileProblem(
+            RepairFile file, Era era, ProtocolParameters parameters, Verifier verifier) {
+        if (file.repair().era() != era.number()) {
+            return Optional.of("it is for era " + file.repair().era() + ", and this replica is in era " + era.number());
+        }
+        if (verifier.verify(file.base()).isPresent()
+                || file.batches().values().stream()
+                        .anyMatch(each -> verifier.verify(each.certificate()).isPresent())) {
+            return Optional.of("it contains a certificate that the replicas did not sign");
+        }
+        if (file.repair().resumeSeq() > resumeSeqMax(file.base(), parameters)) {
+            return Optional.of("it ends beyond the window or the era of its stable checkpoint");
+        }
+        return file.firstGap().stream()
+                .mapToObj(seq -> "it lacks the batch at sequence number " + seq
+                        + ". Prepare it again on a different replica, with --from")
+                .findFirst();
+    }
+
+    /** A plan that is adopted after {@code base} ends the era only after the window. */
+    public static long resumeSeqMax(CheckpointCertificate base, ProtocolParameters parameters) {
+        return Math.min(
+                base.seq() + parameters.window(),
+                base.boundary()
+                        .map(boundary -> boundary.seq() - 1)
+                        .filter(last -> last >= base.seq())
+                        .orElse(Long.MAX_VALUE));
+    }
+
+    /** Checks that the repair accounts for every promise of a replica (rule: repair covers the journal). */
+    public static Optional<String> journalProblem(
+            RepairFile file, long stableSeq, List<PreparedCertificate> prepared, List<Checkpoint> signed) {
+        Repair repair = file.repair();
+        if (stableSeq >= (repair.kept().isPresent() ? repair.baseSeq() + 1 : repair.firstDroppedSeq())) {
+            return Optional.of("it is outdated, because the later checkpoint " + stableSeq + " has become stable");
+        }
+        String remedy = ". Prepare it again on this replica, with --from";
+        if (signed.stream().anyMatch(vote -> vote.seq() >= repair.resumeSeq())) {
+            return Optional.of("this replica has already signed a state at or after " + repair.resumeSeq() + remedy);
+        }
+        return prepared.stream()
+                .filter(own -> own.seq() > Math.max(stableSeq, repair.baseSeq()) && !covers(file, own))
+                .findFirst()
+                .map(own -> "it omits the batch that this replica voted for at sequence number " + own.seq() + remedy);
+    }
+
+    private static boolean covers(RepairFile file, PreparedCertificate own) {
+        PreparedBatch listed = file.batches().get(own.seq());
+        if (listed == null) {
+            return own.digest().equals(NewViewPlan.NULL_DIGEST)
+                    && own.seq() < file.repair().resumeSeq();
+        }
+        return listed.certificate().digest().equals(own.digest())
+                || listed.certificate().view() > own.view();
+    }
+
+    /**
+     * Checks a kept state before it replaces the state with the system entries {@code base}. Only the base can authorize it,
+     * because the kept state could contain any keys. A state that a replica cannot load must never reach the disk.
+     */
+    public static Optional<String> keptStateProblem(
+            Config config, ApprovedRepair approved, List<StateView.Entry> base) {
+        if (!loadRegistry(config, base).isApproved(approved)) {
+            return Optional.of(NOT_APPROVED);
+        }
+        KeptState kept = approved.repair().kept().orElseThrow();
+        Map<Bytes, Optional<Bytes>> merged = new TreeMap<>();
+        base.forEach(entry -> merged.put(entry.key(), Optional.of(entry.value())));
+        merged.putAll(kept.system());
+        List<StateView.Entry> system = new ArrayList<>();
+        merged.forEach((key, value) -> value.ifPresent(present -> system.add(new StateView.Entry(key, present))));
+        try {
+            kept.system().forEach((key, value) -> StateLimits.requireSystemEntry(key, value.orElse(Bytes.EMPTY)));
+            kept.application().keySet().forEach(StateLimits::requireKey);
+            kept.application().values().forEach(value -> value.ifPresent(StateLimits::requireValue));
+            SystemEntry.requireKnown(system);
+            new ClientTable(ExecutionParameters.activeAt(config.terms(), kept.seq() + 1)).load(system);
+            new EventLog().load(system);
+            kept.system()
+                    .getOrDefault(SystemEntry.NEXT_TIMER.key(), Optional.empty())
+                    .ifPresent(value -> {
+                        var unused = value.getLong(0);
+                    });
+            loadRegistry(config, system);
+            return Optional.empty();
+        } catch (RuntimeException e) {
+            return Optional.of("its kept state is malformed");
+        }
+    }
+
+    private static Registry loadRegistry(Config config, List<StateView.Entry> system) {
+        Registry registry = new Registry(config);
+        if (registry.hasAdministrators()) {
+            registry.load(system);
+        }
+        return registry;
+    }
+}

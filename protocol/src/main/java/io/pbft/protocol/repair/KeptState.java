@@ -1,0 +1,53 @@
+package io.pbft.protocol.repair;
+
+import io.pbft.crypto.Bytes;
+import io.pbft.crypto.Digest;
+import io.pbft.protocol.wire.WireReader;
+import io.pbft.protocol.wire.WireWriter;
+import java.util.Collections;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.TreeMap;
+
+/**
+ * One replica's checkpoint, as its changes since the base of a {@link Repair}. An empty value is a deletion.
+ *
+ * @param system the changes to system entries
+ * @param application the changes to the entries of all services
+ */
+public record KeptState(
+        long seq, Digest root, Map<Bytes, Optional<Bytes>> system, Map<Bytes, Optional<Bytes>> application) {
+
+    public KeptState {
+        system = Collections.unmodifiableMap(new TreeMap<>(system));
+        application = Collections.unmodifiableMap(new TreeMap<>(application));
+    }
+
+    void put(WireWriter out) {
+        out.i64(seq);
+        out.digest(root);
+        for (Map<Bytes, Optional<Bytes>> changes : List.of(system, application)) {
+            out.u32(changes.size());
+            changes.forEach((key, value) -> {
+                out.bytes(key);
+                out.bool(value.isPresent());
+                value.ifPresent(out::bytes);
+            });
+        }
+    }
+
+    static KeptState read(WireReader in) {
+        return new KeptState(in.i64("seq"), in.digest("root"), readChanges(in), readChanges(in));
+    }
+
+    private static Map<Bytes, Optional<Bytes>> readChanges(WireReader in) {
+        Map<Bytes, Optional<Bytes>> changes = new TreeMap<>();
+        for (int left = in.elementCount("changes", Integer.MAX_VALUE, 1); left > 0; left--) {
+            changes.put(
+                    in.bytes("key", Repair.BYTES_MAX),
+                    in.bool("present") ? Optional.of(in.bytes("value", Repair.BYTES_MAX)) : Optional.empty());
+        }
+        return changes;
+    }
+}

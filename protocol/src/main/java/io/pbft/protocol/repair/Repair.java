@@ -1,0 +1,118 @@
+package io.pbft.protocol.repair;
+
+import io.pbft.crypto.Bytes;
+import io.pbft.crypto.Digest;
+import io.pbft.protocol.Limits;
+import io.pbft.protocol.MalformedMessage;
+import io.pbft.protocol.membership.Approvals;
+import io.pbft.protocol.wire.WireReader;
+import io.pbft.protocol.wire.WireWriter;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Optional;
+import java.util.function.Function;
+
+/**
+ * Defines the state of a stopped cluster at a sequence number that it has not reached.
+ *
+ * <pre>
+ * baseSeq          kept.seq             firstDroppedSeq              resumeSeq
+ *    |--- replaced by ---|--- executed again ---|--- null requests ---| the service is suspended,
+ *       the kept state                                                  and a quorum signs the state
+ * </pre>
+ *
+ * @param baseSeq a stable checkpoint of {@code era}
+ * @param service the name of the pinned jar to suspend, or an empty string for none
+ * @param batches the digests of the batches that prepared after {@code baseSeq}, with {@link Digest#ZERO} for a gap
+ */
+public record Repair(
+        Digest clusterId,
+        long era,
+        long baseSeq,
+        long firstDroppedSeq,
+        long resumeSeq,
+        String service,
+        List<Digest> batches,
+        Optional<KeptState> kept) {
+
+    /** The size limit of a repair with its approvals, which is one entry of the ledger. */
+    public static final int BYTES_MAX = 64 << 20;
+
+    private static final int SERVICE_BYTES_MAX = 32;
+
+    /** @throws IllegalArgumentException if the sequence numbers are out of order or the name is invalid */
+    public Repair {
+        batches = List.copyOf(batches);
+        long keptSeq = kept.map(KeptState::seq).orElse(baseSeq);
+        if ((kept.isPresent() && keptSeq <= baseSeq)
+                || firstDroppedSeq <= keptSeq
+                || resumeSeq < firstDroppedSeq
+                || resumeSeq <= baseSeq + batches.size()
+                || resumeSeq - baseSeq > Limits.WINDOW_MAX) {
+            throw new IllegalArgumentException("the sequence numbers of the repair are out of order");
+        }
+        if (!service.matches("[a-z0-9-]{0," + SERVICE_BYTES_MAX + "}")) {
+            throw new IllegalArgumentException("a service's name has only lower-case letters, digits and hyphens");
+        }
+    }
+
+    /** Returns the sequence number of the state from which batches are executed again. */
+    public long startSeq() {
+        return kept.map(KeptState::seq).orElse(baseSeq);
+    }
+
+    public Digest digest() {
+        WireWriter out = new WireWriter();
+        put(out);
+        return out.digest();
+    }
+
+    /** Returns the bytes that an approval key or an administrator's key signs. */
+    public byte[] signingPayload() {
+        return Approvals.signingPayload(Bytes.utf8("pbft.repair.v1").toByteArray(), clusterId, digest());
+    }
+
+    /** Describes the effects in one clause. */
+    public String describe() {
+        return "repair " + digest().toHex()
+                + kept.map(state -> " keeps the state " + state.root().toHex() + " for sequence numbers "
+                                + (baseSeq + 1) + " to " + state.seq() + ",")
+                        .orElse("")
+                + " drops the batches from sequence number " + firstDroppedSeq + ", suspends "
+                + (service.isEmpty() ? "no service" : "the service " + service) + ", and resumes after " + resumeSeq;
+    }
+
+    void put(WireWriter out) {
+        out.digest(clusterId);
+        List.of(era, baseSeq, firstDroppedSeq, resumeSeq).forEach(out::i64);
+        out.bytes(Bytes.utf8(service));
+        out.u32(batches.size());
+        batches.forEach(out::digest);
+        out.bool(kept.isPresent());
+        kept.ifPresent(state -> state.put(out));
+    }
+
+    static Repair read(WireReader in) {
+        try {
+            return new Repair(
+                    in.digest("clusterId"),
+                    in.i64("era"),
+                    in.i64("baseSeq"),
+                    in.i64("firstDroppedSeq"),
+                    in.i64("resumeSeq"),
+                    in.bytes("service", SERVICE_BYTES_MAX).toUtf8(),
+                    readList(in, each -> each.digest("batch")),
+                    in.bool("kept") ? Optional.of(KeptState.read(in)) : Optional.empty());
+        } catch (IllegalArgumentException e) {
+            throw new MalformedMessage(MalformedMessage.Reason.OUT_OF_RANGE, String.valueOf(e.getMessage()));
+        }
+    }
+
+    static <T> List<T> readList(WireReader in, Function<WireReader, T> reader) {
+        List<T> elements = new ArrayList<>();
+        for (int left = in.elementCount("list", Integer.MAX_VALUE, 1); left > 0; left--) {
+            elements.add(reader.apply(in));
+        }
+        return elements;
+    }
+}

@@ -1,0 +1,459 @@
+package io.pbft.simulator;
+
+import static io.pbft.simulator.RepairCluster.DIFFER;
+import static io.pbft.simulator.RepairCluster.POISON;
+import static io.pbft.simulator.RepairCluster.SERVICE;
+
+import io.pbft.checkpoint.State;
+import io.pbft.checkpoint.journal.JournalEntry;
+import io.pbft.checkpoint.store.StateStore;
+import io.pbft.checkpoint.tree.StateEntry;
+import io.pbft.checkpoint.tree.StateTree;
+import io.pbft.checkpoint.tree.TreeInstall;
+import io.pbft.checkpoint.tree.TreeNode;
+import io.pbft.crypto.Bytes;
+import io.pbft.crypto.Digest;
+import io.pbft.protocol.Administrators;
+import io.pbft.protocol.Outcome;
+import io.pbft.protocol.Rights;
+import io.pbft.protocol.governance.Action;
+import io.pbft.protocol.governance.ClientRecord;
+import io.pbft.protocol.governance.Proposal;
+import io.pbft.protocol.membership.AdminOperation;
+import io.pbft.protocol.membership.Change.Approval;
+import io.pbft.protocol.message.Checkpoint;
+import io.pbft.protocol.message.CheckpointCertificate;
+import io.pbft.protocol.message.PreparedBatch;
+import io.pbft.protocol.repair.ApprovedRepair;
+import io.pbft.protocol.repair.KeptState;
+import io.pbft.protocol.repair.Repair;
+import io.pbft.protocol.repair.RepairFile;
+import io.pbft.protocol.service.Service;
+import io.pbft.replica.core.Effect;
+import io.pbft.replica.ledger.HeadFrames;
+import io.pbft.replica.ledger.LedgerReader;
+import io.pbft.replica.ledger.LedgerScan;
+import io.pbft.replica.server.disk.BackupHeaders;
+import io.pbft.replica.server.disk.BackupJournal;
+import io.pbft.simulator.CharterCluster.Violation;
+import io.pbft.simulator.world.SplitMix64;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Random;
+import java.util.Set;
+import java.util.TreeMap;
+import java.util.TreeSet;
+import java.util.stream.Collectors;
+import java.util.stream.IntStream;
+import java.util.stream.Stream;
+
+/**
+ * Stops a cluster with a bug in its service, offers invalid repairs, repairs it and activates a corrected jar. At the end, every
+ * correct replica must have each acknowledged write that the repair does not list, and the same ledger.
+ */
+public final class RepairScenario {
+    /** The first two behaviors vote correctly, so the cluster works while replica 3 is offline. */
+    private static final List<String> BEHAVIOURS =
+            List.of("lie-reply", "bad-state-chunk", "equivocate", "bad-checkpoint", "mute");
+
+    private static final List<Integer> CORRECT = List.of(1, 2, 3);
+
+    private enum Stop {
+        OUT_OF_MEMORY,
+        DIVERGENCE,
+        /** The operation returns after the repair was approved, and the cluster continues. */
+        SLOW_OPERATION
+    }
+
+    private final Random random;
+    private final RepairCluster cluster;
+    private final Stop stop;
+    private final boolean isCooperative;
+    private final boolean hasOfflineReplica;
+    private final Set<Long> listedSessions = new TreeSet<>();
+    private long count;
+
+    private RepairScenario(long seed) {
+        random = new Random(SplitMix64.mix(seed, 1));
+        stop = Stop.values()[Math.floorMod(seed, 3)];
+        int behaviour = Math.floorMod(seed, BEHAVIOURS.size());
+        isCooperative = behaviour < 2;
+        hasOfflineReplica = isCooperative && stop != Stop.SLOW_OPERATION;
+        cluster = new RepairCluster(seed, BEHAVIOURS.get(behaviour));
+    }
+
+    /** Returns the first violation as {@code CHECK: TEXT}, or an empty string if the run passed. */
+    public static String firstViolation(long seed) {
+        try {
+            new RepairScenario(seed).run();
+            return "";
+        } catch (Violation violation) {
+            return violation.getMessage();
+        }
+    }
+
+    private void run() {
+        enact(new Action.AddClient(new ClientRecord(cluster.signer("client").publicKey(), "", "b", Rights.ALL), 0));
+        for (int left = random.nextInt(20); left > 0; left--) {
+            cluster.await(write());
+        }
+        if (hasOfflineReplica && random.nextBoolean()) {
+            cluster.stop(3);
+        }
+        RepairFile repair = stop == Stop.DIVERGENCE ? diverge() : exhaustMemory();
+        cluster.stop(3);
+        if (stop == Stop.SLOW_OPERATION) {
+            continueWithoutRepair(repair);
+        } else {
+            offerInvalidRepairs(repair);
+            repair = execute(repair);
+            offerAgain(repair);
+        }
+        checkEnd(repair);
+    }
+
+    private long write() {
+        String payload = "write " + ++count;
+        return random.nextBoolean() ? call(payload) : cluster.submit(0, "client", Bytes.utf8(payload));
+    }
+
+    private long call(String payload) {
+        return cluster.submit(0, "client", Service.prefix(SERVICE).concat(Bytes.utf8(payload)));
+    }
+
+    private void enact(Action action) {
+        Proposal proposal = new Proposal(
+                cluster.genesis.clusterId(),
+                cluster.genesis.charter().id(),
+                ++count,
+                cluster.nowMillis() + 3_600_000,
+                List.of(action));
+        List<Approval> approvals = Stream.of("b", "c", "d")
+                .map(name -> proposal.approve(cluster.signer(name)))
+                .toList();
+        Bytes operation = new AdminOperation.SubmitProposal(new Proposal.Approved(proposal, approvals)).encode();
+        Effect.UnsignedReply reply =
+                cluster.await(cluster.submit(Administrators.FIRST_ID + 1, "b operator", operation));
+        require(
+                reply.outcome() == Outcome.EXECUTED,
+                "a proposal fails: " + reply.result().toUtf8());
+    }
+
+    private List<Integer> online() {
+        return hasOfflineReplica ? List.of(1, 2) : CORRECT;
+    }
+
+    private RepairFile exhaustMemory() {
+        long poisoned = call(POISON);
+        for (int left = random.nextInt(4); left > 0; left--) {
+            cluster.sleep(random.nextInt(3));
+            write();
+        }
+        cluster.runUntil(
+                "the halt",
+                () -> online().stream()
+                                .filter(id -> !cluster.replicas.get(id).isUp())
+                                .count()
+                        > 1);
+        cluster.sleep(random.nextInt(2_000));
+        online().forEach(cluster::stop);
+        long seq = preparedBatches().values().stream()
+                .filter(each -> sessions(each).anyMatch(session -> session == poisoned))
+                .mapToLong(each -> each.certificate().seq())
+                .min()
+                .orElseThrow();
+        return prepare(seq, Optional.empty());
+    }
+
+    private RepairFile diverge() {
+        long differing = cluster.await(call(DIFFER)).seq();
+        long seq = (differing + 7) / 8 * 8 + 8L * random.nextInt(2);
+        while (cluster.signed(1, seq).isEmpty()
+                && cluster.replicas.get(1).report().orElseThrow().lastExecuted() < seq) {
+            long session = write();
+            cluster.runUntil(
+                    "a reply or a checkpoint",
+                    () -> cluster.replies.containsKey(session)
+                            || cluster.signed(1, seq).isPresent());
+            cluster.sleep(50);
+        }
+        cluster.runUntil("the checkpoint", () -> cluster.signed(1, seq).isPresent());
+        // This write is lost, so the repair must list it.
+        write();
+        cluster.sleep(random.nextInt(2_000));
+        online().forEach(cluster::stop);
+        return prepare(seq + 1, cluster.signed(1, seq));
+    }
+
+    private static Stream<Long> sessions(PreparedBatch prepared) {
+        return prepared.batch().requests().stream()
+                .map(request -> request.statement().epoch());
+    }
+
+    private List<JournalEntry> journal(int replica) {
+        return List.copyOf(cluster.replicas.get(replica).journalDisk().entries());
+    }
+
+    /** Merges the journals, as {@code --from} does. */
+    private Map<Long, PreparedBatch> preparedBatches() {
+        Map<Long, PreparedBatch> batches = new TreeMap<>();
+        CORRECT.forEach(id -> BackupJournal.preparedAfter(0, cluster.genesis.era(), journal(id))
+                .forEach(each -> batches.merge(each.certificate().seq(), each, PreparedBatch::orHigherView)));
+        return batches;
+    }
+
+    private RepairFile prepare(long firstDropped, Optional<Checkpoint> kept) {
+        CheckpointCertificate base = CORRECT.stream()
+                .map(id -> BackupHeaders.stableCheckpoint(journal(id), cluster.genesis.era()))
+                .max(Comparator.comparingLong(CheckpointCertificate::seq))
+                .orElseThrow();
+        Map<Long, PreparedBatch> batches = preparedBatches();
+        batches.keySet().removeIf(seq -> seq <= base.seq());
+        List<RepairFile.KeptEntry> entries = new ArrayList<>();
+        kept.flatMap(Checkpoint::ledger)
+                .ifPresent(head -> LedgerScan.forEach(
+                        ledger(1),
+                        head,
+                        HeadFrames.tree(base).size(),
+                        head.size(),
+                        (record, body) -> entries.add(new RepairFile.KeptEntry(
+                                record.entry().seq(), record.entry().timeMillis(), body.batch(), body.leaves()))));
+        Repair repair = new Repair(
+                cluster.genesis.clusterId(),
+                0,
+                base.seq(),
+                firstDropped,
+                base.seq() + 28,
+                SERVICE,
+                RepairFile.digests(base.seq(), batches),
+                kept.map(vote -> keptState(base.seq(), vote)));
+        return approve(
+                repair, new RepairFile(new ApprovedRepair(repair, List.of()), base, batches, entries), "b", "c", "d");
+    }
+
+    private LedgerReader ledger(int replica) {
+        return new LedgerReader(cluster.replicas.get(replica).ledger().durableContent());
+    }
+
+    private KeptState keptState(long baseSeq, Checkpoint vote) {
+        StateStore store = cluster.replicas.get(1).openStoppedState();
+        Set<StateEntry> before = entries(store, baseSeq, Bytes.EMPTY).collect(Collectors.toSet());
+        Set<StateEntry> after = entries(store, vote.seq(), Bytes.EMPTY).collect(Collectors.toSet());
+        Map<Bytes, Optional<Bytes>> system = new TreeMap<>();
+        Map<Bytes, Optional<Bytes>> application = new TreeMap<>();
+        before.stream()
+                .filter(entry -> !after.contains(entry))
+                .forEach(entry -> (entry.system() ? system : application).put(entry.key(), Optional.empty()));
+        after.stream()
+                .filter(entry -> !before.contains(entry))
+                .forEach(entry -> (entry.system() ? system : application).put(entry.key(), Optional.of(entry.value())));
+        return new KeptState(vote.seq(), vote.state(), system, application);
+    }
+
+    private static Stream<StateEntry> entries(StateStore store, long seq, Bytes path) {
+        TreeNode node =
+                TreeInstall.decodeValidated(store.node(seq, path).orElseThrow().content());
+        if (node instanceof TreeNode.Inner inner) {
+            return IntStream.range(0, StateTree.FANOUT)
+                    .filter(i -> inner.child(i) != null)
+                    .boxed()
+                    .flatMap(i -> entries(store, seq, StateTree.childPath(path, i)));
+        }
+        List<TreeNode.LeafEntry> leaf = ((TreeNode.Leaf) node).entries();
+        return IntStream.range(0, leaf.size())
+                .mapToObj(i -> StateEntry.of(
+                        leaf.get(i).key(),
+                        leaf.get(i).isLarge()
+                                ? store.node(seq, StateTree.valuePath(path, i))
+                                        .orElseThrow()
+                                        .content()
+                                : leaf.get(i).requireValue()));
+    }
+
+    /** The encoding is part of the test, because replicas only ever see decoded files. */
+    private RepairFile approve(Repair repair, RepairFile data, String... organizations) {
+        List<Approval> approvals = Stream.of(organizations)
+                .map(cluster::signer)
+                .map(signer -> new Approval(signer.publicKey(), signer.sign(repair.signingPayload())))
+                .toList();
+        return RepairFile.decode(
+                new RepairFile(new ApprovedRepair(repair, approvals), data.base(), data.batches(), data.keptEntries())
+                        .encode());
+    }
+
+    private RepairFile vary(RepairFile file, String service, long later) {
+        Repair old = file.repair();
+        return approve(
+                new Repair(
+                        old.clusterId(),
+                        0,
+                        old.baseSeq(),
+                        old.firstDroppedSeq(),
+                        old.resumeSeq() + later,
+                        service,
+                        old.batches(),
+                        old.kept()),
+                file,
+                "b",
+                "c",
+                "d");
+    }
+
+    private boolean offer(int replica, RepairFile file) {
+        cluster.replicas.get(replica).offerRepair(file);
+        cluster.restart(replica);
+        return cluster.replicas
+                .get(replica)
+                .acceptedRepair()
+                .filter(accepted -> accepted.equals(file))
+                .isPresent();
+    }
+
+    private void requireRejected(int replica, RepairFile file, String description) {
+        require(!offer(replica, file), "replica " + replica + " accepts " + description);
+        cluster.stop(replica);
+    }
+
+    private void offerInvalidRepairs(RepairFile valid) {
+        Repair repair = valid.repair();
+        requireRejected(1, approve(repair, valid, "a", "b", "b operator", "stranger"), "a repair below the threshold");
+        requireRejected(
+                1,
+                vary(valid, "", 0).withApprovals(valid.approved().approvals()),
+                "the approvals of a different repair");
+        requireRejected(1, vary(valid, SERVICE, 5), "a repair beyond its window");
+
+        // The Byzantine replica prepares a repair that would drop acknowledged writes without listing them.
+        RepairFile empty = new RepairFile(valid.approved(), valid.base(), Map.of(), List.of());
+        Repair silent = new Repair(
+                repair.clusterId(),
+                0,
+                repair.baseSeq(),
+                repair.baseSeq() + 1,
+                repair.resumeSeq(),
+                SERVICE,
+                List.of(),
+                Optional.empty());
+        for (int id : online()) {
+            if (BackupJournal.preparedAfter(repair.baseSeq(), cluster.genesis.era(), journal(id)).stream()
+                    .anyMatch(each -> sessions(each).findAny().isPresent())) {
+                requireRejected(id, approve(silent, empty, "a", "b", "c"), "a repair that hides its votes");
+            }
+        }
+        if (repair.kept().isPresent()) {
+            offer(
+                    2,
+                    new RepairFile(
+                            valid.approved(),
+                            valid.base(),
+                            valid.batches(),
+                            valid.keptEntries().subList(1, valid.keptEntries().size())));
+            cluster.sleep(500);
+            require(cluster.signed(2, repair.resumeSeq()).isEmpty(), "a replica signs a kept state without its ledger");
+        }
+    }
+
+    private RepairFile execute(RepairFile first) {
+        RepairFile repair = first;
+        if (random.nextBoolean()) {
+            // The operators hand out two different repairs, so neither has a quorum until they approve a third.
+            require(offer(1, first) && offer(2, vary(first, "", 0)), "a valid repair is rejected");
+            cluster.runUntil(
+                    "two repairs",
+                    () -> Stream.of(1, 2)
+                            .allMatch(id -> cluster.signed(id, first.repair().resumeSeq())
+                                    .isPresent()));
+            cluster.acknowledged.keySet().forEach(cluster::send);
+            cluster.sleep(random.nextInt(3_000));
+            requireRejected(2, vary(first, SERVICE, 0), "a second repair at a sequence number that it has signed");
+            repair = vary(first, SERVICE, 1);
+        }
+        repair.dropped().stream().flatMap(RepairScenario::sessions).forEach(listedSessions::add);
+        offer(0, repair);
+        for (int id : online()) {
+            require(offer(id, repair), "replica " + id + " rejects a valid repair");
+            cluster.sleep(random.nextInt(300));
+            if (random.nextBoolean()) {
+                cluster.restart(id);
+            }
+        }
+        long end = repair.repair().resumeSeq();
+        cluster.runUntil("the repaired state", () -> online().stream().allMatch(id -> cluster.stableSeq(id) >= end));
+        if (hasOfflineReplica) {
+            cluster.restart(3);
+            cluster.runUntil("the offline replica", () -> cluster.stableSeq(3) >= end);
+        }
+        require(cluster.await(call("suspended")).outcome() == Outcome.FAILED, "the suspended service still runs");
+        enact(new Action.ChangeJar(cluster.jar(2, "").version(), Digest.ZERO));
+        return repair;
+    }
+
+    private void offerAgain(RepairFile repair) {
+        int id = 1 + random.nextInt(3);
+        require(!offer(id, vary(repair, SERVICE, 2)), "replica " + id + " accepts an outdated repair");
+    }
+
+    /** The replicas that have voted since the review refuse the repair, so it cannot reach a quorum. */
+    private void continueWithoutRepair(RepairFile repair) {
+        cluster.isPoisonous = false;
+        // One replica may accept it in time. It then abstains until its peers have passed the repair without it.
+        boolean isEarly = isCooperative && offer(3, repair);
+        IntStream.range(0, isEarly ? 3 : 4).forEach(cluster::restart);
+        long session = cluster.await(write()).epoch();
+        cluster.sleep(100);
+        for (int id : CORRECT) {
+            if (BackupJournal.preparedAfter(0, cluster.genesis.era(), journal(id)).stream()
+                    .flatMap(RepairScenario::sessions)
+                    .anyMatch(voted -> voted == session)) {
+                require(!offer(id, repair), "replica " + id + " accepts a repair that discards a later write");
+            }
+        }
+    }
+
+    private void checkEnd(RepairFile repair) {
+        require(cluster.await(call("corrected")).outcome() == Outcome.EXECUTED, "the service does not run again");
+        long last = cluster.await(write()).seq();
+        for (int left = 100; CORRECT.stream().anyMatch(id -> cluster.stableSeq(id) < last); left--) {
+            require(left > 0, "no checkpoint becomes stable on all correct replicas");
+            cluster.await(write());
+            cluster.sleep(200);
+        }
+        cluster.runUntil(
+                "complete ledgers",
+                () -> CORRECT.stream()
+                        .allMatch(id -> cluster.replicas
+                                .get(id)
+                                .ledger()
+                                .status()
+                                .filter(status -> !status.hasGaps())
+                                .isPresent()));
+        cluster.sleep(1_000);
+        for (int id : CORRECT) {
+            cluster.stop(id);
+            List<ApprovedRepair> recorded = LedgerScan.repairs(
+                    ledger(id), HeadFrames.tree(LedgerReader.await(ledger(id).head())), 0);
+            require(
+                    recorded.equals(stop == Stop.SLOW_OPERATION ? List.of() : List.of(repair.approved())),
+                    "the ledger does not record the repair");
+            State state = cluster.replicas.get(id).openStoppedState().state();
+            cluster.acknowledged.forEach((session, payload) -> {
+                Optional<Bytes> value = state.get(Bytes.utf8(payload))
+                        .or(() -> state.get(Service.prefix(SERVICE).concat(Bytes.utf8(payload))));
+                require(
+                        value.equals(Optional.of(Bytes.utf8(payload.equals(DIFFER) ? "r1" : payload)))
+                                || listedSessions.contains(session)
+                                || cluster.replies.get(session).seq() > last,
+                        "replica " + id + " has lost '" + payload + "', which the repair does not list");
+            });
+        }
+    }
+
+    static void require(boolean holds, String otherwise) {
+        if (!holds) {
+            throw new Violation("repair", otherwise);
+        }
+    }
+}
