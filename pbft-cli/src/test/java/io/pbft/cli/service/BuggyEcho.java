@@ -39,7 +39,7 @@ public final class BuggyEcho implements ServiceProvider, StateMachine {
             var unused = state.scan(Bytes.EMPTY, Bytes.EMPTY, 1);
             // The work limits do not recognize this pause, so they would end the loop only after minutes.
             new CompletableFuture<>()
-                    .completeOnTimeout("", 10, TimeUnit.MILLISECONDS)
+                    .completeOnTimeout("", 100, TimeUnit.MILLISECONDS)
                     .join();
         }
         return Bytes.utf8("ok");
