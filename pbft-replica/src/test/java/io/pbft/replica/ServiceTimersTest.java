@@ -22,6 +22,7 @@ import io.pbft.protocol.membership.AdminResult;
 import io.pbft.protocol.membership.FeatureLevel;
 import io.pbft.protocol.membership.JarChange;
 import io.pbft.protocol.membership.QuotaChange;
+import io.pbft.protocol.membership.RecoveryAgentIds;
 import io.pbft.protocol.membership.ServiceChange;
 import io.pbft.protocol.membership.TimerCancellation;
 import io.pbft.protocol.membership.TimerInfo;
@@ -340,6 +341,11 @@ class ServiceTimersTest {
         TimerCancellation.Approved all = new TimerCancellation.Approved(new TimerCancellation(1, "", 0), List.of());
         assertThat(run(2, admin(new AdminOperation.CancelTimers(all))).nextTimerMillis())
                 .isEqualTo(500);
+    }
+
+    @Test
+    void noRequestCanHaveTheClientIdOfTimers() {
+        assertThat(FiredTimer.CLIENT).isGreaterThan(RecoveryAgentIds.LAST_ID);
     }
 
     @Test

@@ -1,8 +1,8 @@
 package io.pbft.protocol.ledger;
 
 import io.pbft.crypto.Bytes;
+import io.pbft.protocol.Administrators;
 import io.pbft.protocol.Limits;
-import io.pbft.protocol.membership.RecoveryAgentIds;
 import io.pbft.protocol.wire.WireReader;
 import io.pbft.protocol.wire.WireWriter;
 
@@ -13,8 +13,8 @@ import io.pbft.protocol.wire.WireWriter;
  * @param service the name of the service, which is empty for the unnamed service
  */
 public record FiredTimer(String service, String name, Bytes payload) {
-    /** The client ID of timers. No request can have it, because the codec rejects it. */
-    public static final int CLIENT = RecoveryAgentIds.LAST_ID + 1;
+    /** The client ID of timers. It follows the IDs of administrators, learners and recovery agents, so no request can have it. */
+    public static final int CLIENT = Administrators.LAST_ID + 2 * Limits.REPLICAS_MAX + 1;
 
     public Bytes encode() {
         WireWriter out = new WireWriter();
