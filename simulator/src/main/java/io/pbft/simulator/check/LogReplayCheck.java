@@ -6,8 +6,13 @@ import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Digest;
 import io.pbft.protocol.Administrators;
 import io.pbft.protocol.membership.AdminOperation;
+import io.pbft.protocol.membership.FeatureLevel;
 import io.pbft.replica.core.Effect;
+import io.pbft.replica.core.Input;
 import io.pbft.replica.core.ResultBudget;
+import io.pbft.replica.core.replicated.ClientTable;
+import io.pbft.replica.core.replicated.StoredSettings;
+import io.pbft.replica.core.replicated.SystemEntry;
 import io.pbft.simulator.workload.Call;
 import io.pbft.simulator.workload.CallSemantics;
 import io.pbft.simulator.workload.KeyModel;
@@ -16,6 +21,7 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.TreeMap;
 import java.util.function.LongPredicate;
 
 /**
@@ -29,7 +35,10 @@ final class LogReplayCheck {
     /** Used only for lookups, so the iteration order cannot affect a run. */
     private final Map<Long, Map<Bytes, Optional<Bytes>>> systemChanges = new HashMap<>();
 
-    LogReplayCheck(ViolationCollector findings) {
+    private final Digest clusterId;
+
+    LogReplayCheck(ViolationCollector findings, Digest clusterId) {
+        this.clusterId = clusterId;
         this.findings = findings;
     }
 
@@ -41,13 +50,26 @@ final class LogReplayCheck {
     /** Compares the checkpoints of correct replicas with a replay of {@code agreed}, as far as both are available. */
     void replayAndCompare(List<Effect.Execute> agreed, CheckpointCheck checkpoints, LongPredicate isCheckpoint) {
         MemoryStateStore store = new MemoryStateStore(new MemoryStateStore.Disk());
+        // The driver adds these entries in a cluster with a feature level.
+        Map<Bytes, Optional<Bytes>> driverEntries = new TreeMap<>();
+        StoredSettings settings =
+                StoredSettings.initial(clusterId, List.of()).withLevelAtLeast(FeatureLevel.initial(clusterId));
+        if (settings.hasFeatureLevel()) {
+            driverEntries.put(StoredSettings.KEY, Optional.of(settings.encode()));
+        }
         for (Effect.Execute batch : agreed) {
+            if (settings.hasFeatureLevel() && !batch.isNull()) {
+                driverEntries.put(
+                        SystemEntry.NEXT_TIMER.key(), Optional.of(ClientTable.encodeLongs(Input.Executed.NO_TIMER)));
+            }
             ResultBudget.Meter meter = batch.budget().newMeter();
             batch.calls().forEach(call -> apply(call, store.state(), meter));
             // Diverged replicas take extra checkpoints, whose changes the next regular checkpoint does not repeat.
             Map<Bytes, Optional<Bytes>> system = systemChanges.get(batch.seq());
             if (system != null) {
-                store.takeCheckpoint(batch.seq(), system, root -> compareRoot(batch.seq(), root, checkpoints));
+                Map<Bytes, Optional<Bytes>> all = new TreeMap<>(system);
+                all.putAll(driverEntries);
+                store.takeCheckpoint(batch.seq(), all, root -> compareRoot(batch.seq(), root, checkpoints));
             } else if (isCheckpoint.test(batch.seq())) {
                 return;
             }

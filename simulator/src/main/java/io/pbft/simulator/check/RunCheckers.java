@@ -146,7 +146,7 @@ public final class RunCheckers implements RunObserver {
                 world.scheme(),
                 boundaryCheck,
                 world.options().parameters().window());
-        this.logReplayCheck = new LogReplayCheck(findings);
+        this.logReplayCheck = new LogReplayCheck(findings, world.clusterId());
         this.evidenceCheck = new EvidenceCheck(
                 findings,
                 options.faultyReplicas(),

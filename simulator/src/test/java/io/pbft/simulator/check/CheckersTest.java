@@ -116,7 +116,7 @@ class CheckersTest {
     void logReplayFindsStateThatDiffersFromTheLog() {
         for (boolean lost : new boolean[] {false, true}) {
             Call x = put(0, "k", "x");
-            LogReplayCheck log = new LogReplayCheck(findings);
+            LogReplayCheck log = new LogReplayCheck(findings, Digest.ZERO);
             log.onSnapshot(new Effect.TakeSnapshot(1, Map.of(Bytes.utf8("T"), Optional.of(Bytes.utf8("7")))));
             MemoryStateStore store = new MemoryStateStore(new MemoryStateStore.Disk());
             if (!lost) {

@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.pbft.simulator.SimOptions;
 import io.pbft.simulator.SimResult;
+import io.pbft.simulator.Simulation;
 import java.util.List;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -31,6 +32,11 @@ class TimerSimulationTest {
     @Test
     void ledgerRecordsTimerBatchesAcrossARestart() {
         run("--parameters ledger=1,checkpointInterval=4,window=16 --crash 1@300ms --restart 1@900ms");
+    }
+
+    @Test
+    void replayOfTheBuiltInWorkloadReproducesTheSystemEntriesOfANewCluster() {
+        assertThat(Simulation.run(SimOptions.parse(List.of("--organizations", "a,b,c,d")), false).violations()).isEmpty();
     }
 
     @Test

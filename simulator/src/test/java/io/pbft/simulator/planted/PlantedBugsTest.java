@@ -64,7 +64,7 @@ class PlantedBugsTest {
         "waits-at-the-boundary, liveness",
         "altered-proof-kept, borders",
         "state-above-window-halts, robustness",
-        "overdue-timer-not-monitored, liveness",
+        "idle-primary-fires-no-timer, liveness",
     })
     @Tag("slow")
     void bugsBetweenFeaturesAreCaught(String name, String check) {
