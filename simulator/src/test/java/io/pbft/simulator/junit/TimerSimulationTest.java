@@ -36,7 +36,9 @@ class TimerSimulationTest {
 
     @Test
     void replayOfTheBuiltInWorkloadReproducesTheSystemEntriesOfANewCluster() {
-        assertThat(Simulation.run(SimOptions.parse(List.of("--organizations", "a,b,c,d")), false).violations()).isEmpty();
+        assertThat(Simulation.run(SimOptions.parse(List.of("--organizations", "a,b,c,d")), false)
+                        .violations())
+                .isEmpty();
     }
 
     @Test
