@@ -239,6 +239,12 @@ final class OperationRunner {
         });
     }
 
+    /** Suspends a service for a repair. The null request that follows updates the next deadline. */
+    void suspend(String service) {
+        settings.suspend(service);
+        timersChanged = true;
+    }
+
     /** Takes over the timers of the timer layers, once the cluster has the feature level. */
     private void activateTimers() {
         if (settings.nextTimerMillis().isEmpty() && settings.isActive(Feature.SERVICE_TIMERS)) {

@@ -165,7 +165,7 @@ public final class ReplayDriver {
                 Optional<LedgerEntry> ofBatch = applyEffects();
                 entry = ofBatch.isPresent() ? ofBatch : entry;
             } else if (effect instanceof Effect.SuspendService suspend) {
-                settings.suspend(suspend.service());
+                operationRunner.suspend(suspend.service());
             } else if (effect instanceof Effect.AppendLedger append) {
                 entry = Optional.of(append.entry());
             } else if (tracksDetails && effect instanceof Effect.SendReplies replies) {

@@ -406,7 +406,7 @@ public final class ReplicaDriver {
             dependencies.ledger().flushBeforeNextCheckpoint(dependencies.store());
             operationRunner.installKeptState(e.kept(), this::onStateInstalled);
         } else if (effect instanceof Effect.SuspendService e) {
-            settings.suspend(e.service());
+            operationRunner.suspend(e.service());
             dependencies.listener().onVersionsMayHaveChanged();
         } else if (effect instanceof Effect.PersistStableProof e) {
             journalStableCheckpoint(e.stable());

@@ -323,6 +323,15 @@ class ServiceTimersTest {
     }
 
     @Test
+    void timerOfASuspendedServiceIsNoLongerAwaited() {
+        run(1, call("set a 100 expire"));
+        OperationRunner runner = new OperationRunner(machine, store, settings, failures::add);
+        runner.suspend("escrow");
+        Effect.Execute next = new Effect.Execute(2, 1, NewViewPlan.NULL_DIGEST, List.of(), ResultBudget.UNBOUNDED);
+        assertThat(runner.execute(next).nextTimerMillis()).isEqualTo(NONE);
+    }
+
+    @Test
     void serviceTimerSurvivesTheRevocationAndTheFullQuotaOfItsClient() {
         run(1, call("set a 100 expire"), clientTimer(1, "b", 10, "fail"));
         run(2, admin(new AdminOperation.ChangeQuota(new QuotaChange.Approved(new QuotaChange(0, 1, 1, 0), List.of()))));

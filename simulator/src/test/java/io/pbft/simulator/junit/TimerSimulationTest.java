@@ -25,8 +25,12 @@ class TimerSimulationTest {
 
     @Test
     void backupsReplaceAnIdlePrimaryThatFiresNoTimer() {
-        assertThat(run("--crash 0@600ms").highestView()).isPositive();
-        assertThat(run("--partition 600ms..60s:{0}|{1,2,3}").highestView()).isPositive();
+        // Clients delay their last requests until a crash or a partition has ended, but not for a Byzantine replica.
+        SimResult mute = run("--byzantine 0=mute@600ms..600s");
+        SimResult disconnected = run("--byzantine 0=crash@600ms..600s");
+
+        assertThat(List.of(mute, disconnected)).allMatch(result -> result.highestView() > 0);
+        assertThat(disconnected.virtualMillis()).isLessThan(mute.virtualMillis());
     }
 
     @Test

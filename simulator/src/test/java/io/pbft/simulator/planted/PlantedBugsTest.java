@@ -64,7 +64,7 @@ class PlantedBugsTest {
         "waits-at-the-boundary, liveness",
         "altered-proof-kept, borders",
         "state-above-window-halts, robustness",
-        "idle-primary-fires-no-timer, liveness",
+        "overdue-timer-not-monitored, liveness",
     })
     @Tag("slow")
     void bugsBetweenFeaturesAreCaught(String name, String check) {
