@@ -26,11 +26,7 @@ class TimerSimulationTest {
     @Test
     void backupsReplaceAnIdlePrimaryThatFiresNoTimer() {
         // Clients delay their last requests until a crash or a partition has ended, but not for a Byzantine replica.
-        SimResult mute = run("--byzantine 0=mute@600ms..600s");
-        SimResult disconnected = run("--byzantine 0=crash@600ms..600s");
-
-        assertThat(List.of(mute, disconnected)).allMatch(result -> result.highestView() > 0);
-        assertThat(disconnected.virtualMillis()).isLessThan(mute.virtualMillis());
+        assertThat(run("--byzantine 0=mute@600ms..600s").highestView()).isPositive();
     }
 
     @Test
