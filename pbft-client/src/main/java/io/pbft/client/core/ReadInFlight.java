@@ -53,6 +53,9 @@ final class ReadInFlight {
     /** The tick since which the read has depended on replicas that may be faulty, or -1. */
     long waitingSinceTick = -1;
 
+    /** The tick at which the read was last sent to the replicas that have not replied. */
+    long repeatedAtTick;
+
     /** The tick of the last {@link #markFetched}. */
     long fetchedAtTick;
 
@@ -83,6 +86,7 @@ final class ReadInFlight {
         this.needsExactSeq = needsExactSeq;
         this.fullResultReplica = fullResultReplica;
         this.sentAtTick = nowTick;
+        this.repeatedAtTick = nowTick;
         this.requiredReplies = switch (kind) {
             case STALE -> members.quorum().weak();
             case FAST -> members.quorum().quorum();

@@ -24,7 +24,7 @@ import java.util.function.Supplier;
  * <p>A replica cannot distinguish an ordered read from a write, so ordering would execute the command of a typed service that was
  * sent as a query by mistake. A read that may be such a command is therefore ordered only after f + 1 replicas, and thus a
  * correct one, have replied without rejecting it as a command. If the failed read lacks these replies, a stale read collects
- * them, which no replica delays.
+ * them, which waits for no agreement. That check never times out, because the query may simply be slower than the timeout.
  */
 final class UnorderedReads {
     /** Receives the reads that fall back to ordering. */
@@ -33,6 +33,9 @@ final class UnorderedReads {
     }
 
     private record QueuedRead(Bytes operation, boolean linearizable, boolean needsExactSeq) {}
+
+    /** The longest interval between the repetitions of a check, in read timeouts. */
+    private static final int CHECK_BACKOFF_MAX = 8;
 
     private final Supplier<ClientCoreConfig> config;
     private final ReplicaTracker replicas;
@@ -213,11 +216,24 @@ final class UnorderedReads {
         long timeoutTicks = config.get().readTimeoutTicks()
                 + 2L * replicas.distanceMillis() / config.get().tickMillis();
         for (ReadInFlight read : List.copyOf(inFlight.values())) {
-            if (read.sentAtTick + timeoutTicks <= tick) {
+            if (checking.contains(read.ticket)) {
+                repeatWhenDue(read, timeoutTicks, tick, out);
+            } else if (read.sentAtTick + timeoutTicks <= tick) {
                 fallBackToOrdering(read);
             } else if (read.waitingSinceTick >= 0) {
                 limitWait(read, tick, out);
             }
+        }
+    }
+
+    /** Replicas may drop a read. The nonce stays the same so that late replies count, and the interval doubles. */
+    private void repeatWhenDue(ReadInFlight read, long timeoutTicks, long tick, Effects out) {
+        long intervalTicks = Math.min(read.repeatedAtTick - read.sentAtTick, CHECK_BACKOFF_MAX * timeoutTicks);
+        if (tick - read.repeatedAtTick >= Math.max(timeoutTicks, intervalTicks)) {
+            read.repeatedAtTick = tick;
+            replicas.connectedIds().stream()
+                    .filter(replica -> !read.hasReplyFrom(replica))
+                    .forEach(replica -> send(read, replica, out));
         }
     }
 

@@ -31,6 +31,7 @@ class CommandFallbackTest {
             (ticket, operation) -> ordered.add(ticket));
     private final Effects effects = new Effects();
     private long nonce;
+    private int requests;
     private long tick;
 
     private void start() {
@@ -45,6 +46,7 @@ class CommandFallbackTest {
                 completed.add(read.reply().result().toUtf8());
             } else {
                 nonce = ((ReadRequest) ((Effect.SendUnsigned) effect).message()).nonce();
+                requests++;
             }
         }
     }
@@ -98,6 +100,22 @@ class CommandFallbackTest {
         reply(2, "1");
         assertThat(ordered).containsExactly(1L);
         assertThat(completed).isEmpty();
+    }
+
+    @Test
+    void queryThatIsSlowerThanTheTimeoutIsOrdered() {
+        start();
+        timeOut();
+        long check = nonce;
+        requests = 0;
+        for (int i = 0; i < 7; i++) {
+            timeOut();
+        }
+        assertThat(requests).as("repetitions after 1, 2 and 4 timeouts").isEqualTo(3 * 4);
+        nonce = check;
+        reply(1, "1");
+        reply(2, "1");
+        assertThat(ordered).containsExactly(1L);
     }
 
     @Test
