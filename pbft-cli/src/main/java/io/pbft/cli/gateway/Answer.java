@@ -68,10 +68,15 @@ record Answer(Kind kind, String error, Optional<Reply> reply) {
         if (!TypedOperations.mayBeCommand(query)) {
             return Optional.empty();
         }
-        return Optional.of(await(client, query, false))
-                .filter(answer -> answer.kind() == Kind.FAILED
-                        ? answer.code().equals(Optional.of(Rejection.NOT_A_QUERY))
-                        : answer.kind() != Kind.EXECUTED);
+        try {
+            // FAST would often be ordered under write load, so the ledger would contain the query twice.
+            client.query(query, ReadMode.FAST_RESULT_ONLY);
+            return Optional.empty();
+        } catch (PbftException e) {
+            return Optional.of(of(e))
+                    .filter(answer ->
+                            answer.kind() != Kind.FAILED || answer.code().equals(Optional.of(Rejection.NOT_A_QUERY)));
+        }
     }
 
     /** Converts the receipt of an executed or failed operation. */

@@ -174,6 +174,10 @@ final class Routes {
                     ObjectNode document = answer.toJson(style(parameters));
                     Optional<Receipt> receipt = answer.receipt();
                     if (withReceipt && receipt.isPresent()) {
+                        if (type.isEmpty()) {
+                            // Release 0.5.0 has this route, and its verify_receipt.py rejects unknown fields.
+                            document.remove("code");
+                        }
                         document.put("receipt", receipt.get().encode().toByteArray());
                         eras.addTo(document, Long.parseLong(parameters.getOrDefault("fromEra", "0")), receipt.get());
                     }

@@ -4,6 +4,7 @@ import static io.pbft.cli.ClusterFixture.run;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assumptions.assumeThat;
 
+import com.fasterxml.jackson.databind.ObjectMapper;
 import io.pbft.cli.CommandRun;
 import io.pbft.cli.Main;
 import io.pbft.cli.PbftProcess;
@@ -117,6 +118,17 @@ class TypedGatewayTest {
         assertThat(shell(verify + Files.writeString(dir.resolve("b.json"), forged))
                         .exit())
                 .isNotZero();
+    }
+
+    /** The script of release 0.5.0 rejects any other field, and the message of an older service may look like a code. */
+    @Test
+    void receiptOnAnOlderRouteHasOnlyTheFieldsOfRelease050() throws IOException {
+        String remove = "{\"type\":\"Remove\",\"title\":\"none\"}";
+        String answer = post("operations?receipt=true", remove).substring(4);
+        assertThat(new ObjectMapper().readTree(answer).fieldNames())
+                .toIterable()
+                .containsExactlyInAnyOrder("outcome", "error", "seq", "timeMillis", "receipt");
+        assertThat(post("operations", remove)).contains("\"code\":\"NO_ENTRY\"");
     }
 
     @Test
