@@ -67,6 +67,7 @@ class TypedServiceTest {
                     case 3 -> throw new ArithmeticException("differs between JDKs");
                     case 4 -> throw new IllegalArgumentException("\ud800" + "x".repeat(600));
                     case 5 -> tx.emit("\ud800", new Read());
+                    case 6 -> throw new RuntimeException("no funds");
                     default -> {}
                 }
                 return null;
@@ -116,6 +117,7 @@ class TypedServiceTest {
         assertThatThrownBy(() -> state.call(notes, new Notes.Fail(3))).isInstanceOf(ArithmeticException.class);
         assertRejected(4, "[REJECTED] \\ud800" + "x".repeat(471) + " (shortened)");
         assertRejected(5, "[REJECTED] Cannot use the name \\ud800, because it has an unpaired surrogate.");
+        assertRejected(6, "[REJECTED] no funds");
         assertThat(state.call(notes, new Notes.Read())).isPresent();
     }
 
@@ -185,7 +187,7 @@ class TypedServiceTest {
     void mistakesAreNamedWhenTheServiceIsCreated() {
         Supplier<Mistaken> pair = () -> new Mistaken().with(Pair.Left.class).with(Pair.Right.class);
         assertRefused(new Mistaken().with(Pair.Left.class), "onQuery for " + Pair.Right.class.getName() + ".");
-        assertRefused(pair.get().with(Pair.Left.class), "Left has two handlers");
+        assertThatThrownBy(() -> pair.get().with(Pair.Left.class)).hasMessageContaining("Left has two handlers");
         assertRefused(pair.get().with(Namesake.Left.class), "Two types of the operation are named Left");
         assertRefused(new Mistaken().with(Link.Get.class), "result of Get has the unsupported type java.net.URI");
         assertRefused(new Mistaken().with(Ambiguous.Both.class), "Both is both a Command and a Query");

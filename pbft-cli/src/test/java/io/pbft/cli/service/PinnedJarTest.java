@@ -9,6 +9,7 @@ import io.pbft.cli.Eventually;
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Digest;
 import io.pbft.protocol.governance.Action;
+import io.pbft.protocol.service.Format;
 import io.pbft.protocol.service.JarVersion;
 import io.pbft.replica.Operation;
 import io.pbft.replica.kv.KvStateMachine;
@@ -126,6 +127,35 @@ class PinnedJarTest {
                 Files.readString(file, StandardCharsets.ISO_8859_1).replaceFirst("answer", "hidden"),
                 StandardCharsets.ISO_8859_1);
         assertThatThrownBy(() -> PinnedJar.read(file)).hasMessageContaining("index does not match");
+    }
+
+    public static final class FailingConstructor extends TestJars.First {
+        public FailingConstructor() {
+            throw new IllegalArgumentException("Open has two handlers");
+        }
+    }
+
+    public static final class FailingInitializer extends TestJars.First {
+        static final Format<Object> FORMAT = Format.exactJson(Object.class);
+    }
+
+    @Test
+    void failingProviderIsExplainedOnlyIfTheActivationHasLimits() throws IOException {
+        PinnedJar jar = PinnedJar.read(TestJars.pinned(temp, FailingConstructor.class));
+        assertThatThrownBy(jar::newProvider).hasMessageEndingWith("] Open has two handlers");
+        assertThatThrownBy(PinnedJar.read(TestJars.pinned(temp, FailingInitializer.class))::newProvider)
+                .hasMessageContaining("has the unsupported type java.lang.Object");
+
+        JarStore store = JarStore.of();
+        store.add(jar);
+        PinnedServices services = Services.of(new KvStateMachine())
+                .withJars(store)
+                .pinnedServices()
+                .orElseThrow();
+        Action.ChangeJar change = new Action.ChangeJar(jar.version(), Digest.ZERO);
+        State state = new MemoryStateStore(new MemoryStateStore.Disk()).state();
+        assertThatThrownBy(() -> services.change(List.of(), change, Optional.empty(), state))
+                .hasMessageEndingWith("constructor without parameters");
     }
 
     @Test

@@ -4,6 +4,7 @@ import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Digest;
 import io.pbft.protocol.MachineErrors;
 import io.pbft.protocol.service.JarVersion;
+import io.pbft.protocol.service.Rejection;
 import io.pbft.replica.limits.NewApi;
 import java.io.ByteArrayInputStream;
 import java.io.EOFException;
@@ -85,7 +86,7 @@ public final class PinnedJar {
         return of(
                 service,
                 version,
-                () -> instantiate(provider.getName(), new ClassPathLoader(provider.getClassLoader())));
+                () -> instantiate(provider.getName(), new ClassPathLoader(provider.getClassLoader()), true));
     }
 
     /** Returns whether the file is a readable jar whose manifest has one of the two attributes. */
@@ -126,7 +127,8 @@ public final class PinnedJar {
         JarVersion version = declaredVersion(entries, Digest.of(content));
         requireSupportedClasses(entries);
         String provider = providerClass(entries);
-        return new PinnedJar(version, entries, limited -> instantiate(provider, new JarClassLoader(entries, limited)));
+        return new PinnedJar(
+                version, entries, limited -> instantiate(provider, new JarClassLoader(entries, limited), limited));
     }
 
     private static IOException tooLarge() {
@@ -238,7 +240,7 @@ public final class PinnedJar {
         return names.get(0);
     }
 
-    private static ServiceProvider instantiate(String name, ClassLoader loader) {
+    private static ServiceProvider instantiate(String name, ClassLoader loader, boolean limited) {
         Thread thread = Thread.currentThread();
         ClassLoader host = thread.getContextClassLoader();
         thread.setContextClassLoader(loader);
@@ -247,8 +249,17 @@ public final class PinnedJar {
                     .asSubclass(ServiceProvider.class)
                     .getConstructor()
                     .newInstance();
-        } catch (ReflectiveOperationException | ClassCastException e) {
+        } catch (ReflectiveOperationException | ClassCastException | ExceptionInInitializerError e) {
             MachineErrors.rethrow(e);
+            // Replicas of release 0.5.0 may execute an activation without limits, and report no cause.
+            Optional<Rejection> cause = limited ? Rejection.find(e, Rejection.REJECTED) : Optional.empty();
+            if (cause.isPresent()) {
+                // This message becomes a replicated result, so it must not change.
+                throw new IllegalStateException(
+                        "cannot create the jar's provider: " + cause.get().getMessage(), cause.get());
+            } else if (e instanceof Error error) {
+                throw error;
+            }
             // This message becomes a replicated result, so it must not change.
             throw new IllegalStateException(
                     "the jar's provider must be a public ServiceProvider with a working constructor without parameters",

@@ -13,34 +13,36 @@ import io.pbft.protocol.service.TypedOperation;
 import io.pbft.protocol.service.TypedOperations;
 import io.pbft.replica.Operation;
 import io.pbft.replica.StateMachine;
-import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.function.BiConsumer;
-import java.util.function.BiFunction;
 import java.util.function.Supplier;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /** The state machine of a {@link TypedService}. Its messages are replicated, so they must never change. */
 final class TypedDispatcher implements StateMachine {
-    record Handler(Class<?> type, BiFunction<Object, QueryContext, @Nullable Object> code) {}
+    interface Handler {
+        @Nullable
+        Object run(Object operation, QueryContext context);
+    }
 
-    private final Map<Class<?>, Handler> handlers = new LinkedHashMap<>();
+    private final Map<Class<?>, Handler> handlers;
     private final Format<Object> operations;
 
     private final Map<Class<?>, BiConsumer<Object, Transaction>> timerHandlers;
     private final Format<Object> timers;
 
     TypedDispatcher(
-            Class<?> service, List<Handler> registered, Map<Class<?>, BiConsumer<Object, Transaction>> timerHandlers) {
+            Class<?> service,
+            Map<Class<?>, Handler> handlers,
+            Map<Class<?>, BiConsumer<Object, Transaction>> timerHandlers) {
+        this.handlers = handlers;
         this.timerHandlers = timerHandlers;
         this.timers = TypedOperations.format("the timer", timerHandlers.keySet());
-        for (Handler handler : registered) {
-            Class<?> type = handler.type();
-            require(handlers.put(type, handler) == null, type.getName() + " has two handlers. Remove one.");
+        for (Class<?> type : handlers.keySet()) {
             require(
                     !Command.class.isAssignableFrom(type) || !Query.class.isAssignableFrom(type),
                     type.getName() + " is both a Command and a Query. Choose one.");
@@ -71,7 +73,7 @@ final class TypedDispatcher implements StateMachine {
                         .flatMap(parent -> Stream.of(parent.getPermittedSubclasses())));
     }
 
-    private static void require(boolean condition, String reason) {
+    static void require(boolean condition, String reason) {
         if (!condition) {
             throw new IllegalArgumentException("Cannot create the service. " + reason);
         }
@@ -112,8 +114,8 @@ final class TypedDispatcher implements StateMachine {
     @SuppressWarnings("NullAway") // The format accepts null for Void, and explains why it rejects any other null.
     private Bytes run(Object value, QueryContext context) {
         Handler handler = Objects.requireNonNull(handlers.get(value.getClass()));
-        Format<Object> results = TypedOperations.results(handler.type());
-        return withCode(Rejection.REJECTED, () -> results.encode(handler.code().apply(value, context)));
+        Format<Object> results = TypedOperations.results(value.getClass());
+        return withCode(Rejection.REJECTED, () -> results.encode(handler.run(value, context)));
     }
 
     /** An exception without a message of the service, such as a NullPointerException, passes unchanged. */

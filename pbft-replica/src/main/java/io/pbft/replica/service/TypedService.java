@@ -7,7 +7,6 @@ import io.pbft.protocol.service.Service;
 import io.pbft.protocol.service.TypedOperation;
 import io.pbft.protocol.service.TypedOperations;
 import io.pbft.replica.StateMachine;
-import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
@@ -37,7 +36,7 @@ import org.jspecify.annotations.Nullable;
  */
 public abstract class TypedService implements ServiceProvider {
     private final String name;
-    private final List<TypedDispatcher.Handler> handlers = new ArrayList<>();
+    private final Map<Class<?>, TypedDispatcher.Handler> handlers = new LinkedHashMap<>();
     private final Map<Class<?>, BiConsumer<Object, Transaction>> timerHandlers = new LinkedHashMap<>();
 
     /**
@@ -52,22 +51,22 @@ public abstract class TypedService implements ServiceProvider {
     /** Registers the handler of a command. */
     protected final <C extends Command<R>, R extends @Nullable Object> void onCommand(
             Class<C> type, BiFunction<C, Transaction, R> handler) {
-        handlers.add(
-                new TypedDispatcher.Handler(type, (value, tx) -> handler.apply(type.cast(value), (Transaction) tx)));
+        register(handlers, type, (value, tx) -> handler.apply(type.cast(value), (Transaction) tx));
     }
 
     /** Registers the handler of a query. */
     protected final <Q extends Query<R>, R extends @Nullable Object> void onQuery(
             Class<Q> type, BiFunction<Q, QueryContext, R> handler) {
-        handlers.add(new TypedDispatcher.Handler(type, (value, view) -> handler.apply(type.cast(value), view)));
+        register(handlers, type, (value, view) -> handler.apply(type.cast(value), view));
     }
 
     /** Registers the handler of a record that the service passes to {@link Transaction#setTimer}. No client can call it. */
     protected final <T> void onTimer(Class<T> type, BiConsumer<T, Transaction> handler) {
-        if (timerHandlers.put(type, (value, tx) -> handler.accept(type.cast(value), tx)) != null) {
-            throw new IllegalArgumentException(
-                    "Cannot create the service. " + type.getName() + " has two timer handlers. Remove one.");
-        }
+        register(timerHandlers, type, (value, tx) -> handler.accept(type.cast(value), tx));
+    }
+
+    private static <H> void register(Map<Class<?>, H> all, Class<?> type, H handler) {
+        TypedDispatcher.require(all.put(type, handler) == null, type.getName() + " has two handlers. Remove one.");
     }
 
     /**
@@ -82,10 +81,7 @@ public abstract class TypedService implements ServiceProvider {
 
     /** Returns the records of the commands and queries, in the order of their registration. */
     public final List<Class<?>> operationTypes() {
-        return handlers.stream()
-                .<Class<?>>map(TypedDispatcher.Handler::type)
-                .filter(TypedOperation.class::isAssignableFrom)
-                .toList();
+        return List.copyOf(handlers.keySet());
     }
 
     @Override

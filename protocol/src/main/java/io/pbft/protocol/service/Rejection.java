@@ -105,6 +105,8 @@ public class Rejection extends IllegalArgumentException {
         Class<?> kind = failure.getClass();
         boolean stable = kind == IllegalArgumentException.class
                 || kind == IllegalStateException.class
+                || kind == RuntimeException.class
+                || kind == Exception.class
                 || !kind.getName().matches("(javax?|jdk|sun|com\\.sun|com\\.fasterxml\\.jackson)\\..*");
         String message = stable ? failure.getMessage() : null;
         return message != null && !message.isEmpty() && !message.equals(String.valueOf(failure.getCause()));
