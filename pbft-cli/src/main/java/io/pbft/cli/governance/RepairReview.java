@@ -9,6 +9,7 @@ import io.pbft.protocol.ClusterConfig;
 import io.pbft.protocol.MalformedMessage;
 import io.pbft.protocol.ReplyLeaf;
 import io.pbft.protocol.governance.Organization;
+import io.pbft.protocol.ledger.FiredTimer;
 import io.pbft.protocol.message.Checkpoint;
 import io.pbft.protocol.message.PreparedBatch;
 import io.pbft.protocol.message.Signed;
@@ -165,7 +166,9 @@ final class RepairReview {
     }
 
     private static String describe(int client, long session, long number) {
-        return "client " + client + ", session " + session + ", operation " + number;
+        return client == FiredTimer.CLIENT
+                ? "a timer"
+                : "client " + client + ", session " + session + ", operation " + number;
     }
 
     private void compare(KeptState kept, LocalHistory replica) {

@@ -11,6 +11,7 @@ import io.pbft.protocol.Outcome;
 import io.pbft.protocol.ReplyLeaf;
 import io.pbft.protocol.ReplyRoot;
 import io.pbft.protocol.Statement;
+import io.pbft.protocol.ledger.FiredTimer;
 import io.pbft.protocol.membership.Plan;
 import io.pbft.protocol.membership.RecoveryAgentIds;
 import io.pbft.protocol.message.Batch;
@@ -49,6 +50,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 import java.util.function.Consumer;
+import org.jetbrains.annotations.ApiStatus;
 
 /**
  * The canonical encoding of all data that is sent, signed or stored. docs/reference/wire-format.md specifies it.
@@ -466,8 +468,19 @@ public final class Codec {
     }
 
     public static ReplyLeaf readLeaf(WireReader in) {
+        return readLeaf(in, RecoveryAgentIds.LAST_ID);
+    }
+
+    /** Internal. Reads a leaf of the ledger, which unlike the leaf of a reply may belong to a timer. */
+    @ApiStatus.Internal
+    @SuppressWarnings("exports")
+    public static ReplyLeaf readLedgerLeaf(WireReader in) {
+        return readLeaf(in, FiredTimer.CLIENT);
+    }
+
+    private static ReplyLeaf readLeaf(WireReader in, int clientMax) {
         return new ReplyLeaf(
-                in.u32("client", RecoveryAgentIds.LAST_ID),
+                in.u32("client", clientMax),
                 in.i64("epoch"),
                 in.i64("number"),
                 in.i64("seq"),

@@ -129,7 +129,10 @@ public record RepairFile(
         List<KeptEntry> entries = Repair.readList(
                 in,
                 each -> new KeptEntry(
-                        each.i64("seq"), each.i64("time"), Batch.read(each), Repair.readList(each, Codec::readLeaf)));
+                        each.i64("seq"),
+                        each.i64("time"),
+                        Batch.read(each),
+                        Repair.readList(each, Codec::readLedgerLeaf)));
         in.requireEnd();
         if (base.seq() != approved.repair().baseSeq()
                 || approved.encode().size() > Repair.BYTES_MAX
