@@ -174,6 +174,9 @@ final class OperationRunner {
         ServiceCallTracker tracker = ServiceCallTracker.ofThisThread();
         try {
             return runCalls(batch, tracker);
+        } catch (VirtualMachineError e) {
+            tracker.onMachineError();
+            throw e;
         } finally {
             tracker.end();
         }
@@ -456,6 +459,9 @@ final class OperationRunner {
         tracker.begin(ServiceCallTracker.Kind.QUERY, query.client(), query.seq(), query.operation());
         try {
             return runQuery(query);
+        } catch (VirtualMachineError e) {
+            tracker.onMachineError();
+            throw e;
         } finally {
             tracker.end();
         }

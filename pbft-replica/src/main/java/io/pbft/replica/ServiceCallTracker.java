@@ -18,6 +18,7 @@ public final class ServiceCallTracker {
 
     private final AtomicReference<@Nullable Call> current = new AtomicReference<>();
     private long callCount;
+    private @Nullable Call exhausted;
 
     /** The reason for a call. */
     public enum Kind {
@@ -68,6 +69,18 @@ public final class ServiceCallTracker {
         }
     }
 
+    /** Returns the innermost call that has exhausted the heap or the stack, or null if there is none. */
+    public @Nullable Call exhaustedCall() {
+        return exhausted;
+    }
+
+    /** Blames the running call for an error that halts the replica. It allocates nothing. */
+    void onMachineError() {
+        if (exhausted == null) {
+            exhausted = current.getPlain();
+        }
+    }
+
     void end() {
         current.setOpaque(null);
     }
@@ -85,6 +98,9 @@ public final class ServiceCallTracker {
                 new Call(outer.number, isTimer ? Kind.TIMER : outer.kind, part.client(), outer.seq, payload, target));
         try {
             return code.get();
+        } catch (VirtualMachineError e) {
+            onMachineError();
+            throw e;
         } finally {
             current.setOpaque(outer);
         }

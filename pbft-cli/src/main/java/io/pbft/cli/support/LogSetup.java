@@ -122,10 +122,12 @@ public final class LogSetup {
             return line.append(System.lineSeparator()).toString();
         }
 
-        /** Returns the innermost stack frame in pbft, because a rare error may not recur with {@code --verbose}. */
+        /** Returns the innermost frame in pbft or a pinned jar, because an error may not recur with {@code --verbose}. */
         private static String origin(IThrowableProxy error) {
             for (StackTraceElementProxy frame : error.getStackTraceElementProxyArray()) {
-                if (frame.getStackTraceElement().getClassName().startsWith("io.pbft.")) {
+                StackTraceElement element = frame.getStackTraceElement();
+                if (element.getClassName().startsWith("io.pbft.")
+                        || "pinned-jar".equals(element.getClassLoaderName())) {
                     return " " + frame.getSTEAsString();
                 }
             }

@@ -72,18 +72,24 @@ class LogSetupTest {
     @Test
     void textLogNamesTheOriginOfAnErrorOnOneLine() {
         Throwable thrownByJdk = catchThrowable(() -> Integer.parseInt("x"));
+        Throwable thrownByJar = new OutOfMemoryError();
+        thrownByJar.setStackTrace(new StackTraceElement[] {
+            new StackTraceElement("pinned-jar", null, null, "com.example.Bank", "pay", "Bank.java", 7)
+        });
         PrintStream before = System.err;
         ByteArrayOutputStream log = new ByteArrayOutputStream();
         System.setErr(new PrintStream(log, true, StandardCharsets.UTF_8));
         try {
             LogSetup.setUp(Level.INFO, false, LogSetup.Format.TEXT);
             LoggerFactory.getLogger("a.b.Server").error("halted", thrownByJdk);
+            LoggerFactory.getLogger("a.b.Server").error("halted", thrownByJar);
         } finally {
             System.setErr(before);
             LogSetup.setUp(Level.WARN, false, LogSetup.Format.TEXT);
         }
         assertThat(log.toString(StandardCharsets.UTF_8))
-                .containsPattern("Server: halted <- .* at .*LogSetupTest.java:\\d+");
+                .containsPattern("Server: halted <- .* at .*LogSetupTest.java:\\d+")
+                .contains("com.example.Bank.pay(Bank.java:7)");
     }
 
     @Test

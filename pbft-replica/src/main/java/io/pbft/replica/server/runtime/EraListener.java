@@ -148,9 +148,6 @@ final class EraListener implements DriverListener {
             eraStorage.recordStateCorrupt();
         }
         HaltCause.log(context.id, cause);
-        if (cause instanceof VirtualMachineError) {
-            HaltCause.logRepairHint(context.id, context.driver().report().lastExecuted() + 1);
-        }
         // Use a separate thread, because a handler that exits the process waits for this server, which waits for
         // the core.
         newDaemonThread(() -> context.options.onHalt().accept(cause), context.threadNamePrefix() + "-halt")

@@ -2,6 +2,9 @@ package io.pbft.replica.server.status;
 
 import io.pbft.checkpoint.StorageFailure;
 import io.pbft.protocol.ConfigException;
+import io.pbft.replica.PlainText;
+import io.pbft.replica.ServiceCallTracker;
+import io.pbft.replica.ServiceCallTracker.Call;
 import io.pbft.replica.server.ReplicaServer;
 import io.pbft.replica.service.MissingJarError;
 import org.slf4j.Logger;
@@ -20,23 +23,24 @@ public final class HaltCause {
                 : cause.toString();
     }
 
-    /** Logs the position that a repair needs, because a service that exhausts the memory or the stack does so at every start. */
-    public static void logRepairHint(int replica, long nextSeq) {
-        LOG.error(
-                "replica {} halted before it completed sequence number {}. If a service in the stack above"
-                        + " halts every start there, repair the cluster with: pbft repair prepare --at {}"
-                        + " --suspend SERVICE",
-                replica,
-                nextSeq,
-                nextSeq);
-    }
-
-    /** Logs the cause and the remedy. */
+    /** Logs the cause and the remedy. Must run on the driver's thread. */
     public static void log(int replica, Throwable cause) {
+        Call call = ServiceCallTracker.ofThisThread().exhaustedCall();
         if (cause instanceof ConfigException || cause instanceof MissingJarError) {
             LOG.error("replica {} halted: {}", replica, cause.getMessage());
         } else if (cause instanceof StorageFailure) {
             LOG.error("replica {} halted, its disk failed: {}", replica, cause.getMessage(), cause);
+        } else if (call != null) {
+            LOG.error(
+                    "replica {} halted with {} while {} was running the {} of client {} at sequence number {}. {}",
+                    replica,
+                    cause.toString(),
+                    call.service().isEmpty() ? "the unnamed service" : "the service " + call.service(),
+                    PlainText.toLowerCaseWords(call.kind().name()),
+                    call.client(),
+                    call.seq(),
+                    remedy(replica, call),
+                    cause);
         } else {
             LOG.error(
                     "replica {} halted because of an internal error: {};"
@@ -45,5 +49,14 @@ public final class HaltCause {
                     cause.toString(),
                     cause);
         }
+    }
+
+    private static String remedy(int replica, Call call) {
+        if (call.kind() == ServiceCallTracker.Kind.QUERY) {
+            return "Stop that client, because it would resend the query as an ordered call. Then restart the replica";
+        }
+        return "Restart it with a larger heap or stack. If no size suffices, repair the cluster with: pbft repair"
+                + " prepare --dir D --id " + replica + " --at " + call.seq()
+                + (call.service().isEmpty() ? "" : " --suspend " + call.service()) + " FILE";
     }
 }
