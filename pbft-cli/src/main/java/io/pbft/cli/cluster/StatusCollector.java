@@ -56,18 +56,27 @@ public final class StatusCollector {
     /** Prefers the local report of a stuck replica, because the service may block the thread that serves its network. */
     private static ClusterHealth probe(ClusterDirectory folder, ClusterConfig cluster, ClientKey key) {
         Map<Integer, ProbeResult> results = new TreeMap<>();
-        for (StatusResult local : StatusResult.queryLocal(folder, cluster)) {
-            if (local.status() != null && local.requireStatus().stuck() != null) {
-                queryViaLocalReplica(ReplicaFolder.of(folder.path(), local.id())).stream()
-                        .flatMap(health -> health.replicas().stream())
-                        .filter(seen -> seen.id() == local.id())
-                        .forEach(seen -> results.put(seen.id(), seen));
-            }
+        for (int id : stuckLocalReplicas(folder, cluster)) {
+            queryViaLocalReplica(ReplicaFolder.of(folder.path(), id)).stream()
+                    .flatMap(health -> health.replicas().stream())
+                    .filter(seen -> seen.id() == id)
+                    .forEach(seen -> results.put(id, seen));
+        }
+        if (results.isEmpty()) {
+            return ClusterHealth.of(-1, cluster, ClusterProbe.queryAll(key, cluster, TIMEOUT));
         }
         if (results.size() < cluster.replicas().size()) {
-            ClusterProbe.queryAll(key, cluster, TIMEOUT).forEach(seen -> results.putIfAbsent(seen.id(), seen));
+            // The peers run the same service, so a long wait for a first response is probably in vain.
+            ClusterProbe.queryAll(key, cluster, TIMEOUT, TIMEOUT).forEach(seen -> results.putIfAbsent(seen.id(), seen));
         }
         return ClusterHealth.of(-1, cluster, List.copyOf(results.values()));
+    }
+
+    private static List<Integer> stuckLocalReplicas(ClusterDirectory folder, ClusterConfig cluster) {
+        return StatusResult.queryLocal(folder, cluster).stream()
+                .filter(local -> local.status() != null && local.requireStatus().stuck() != null)
+                .map(StatusResult::id)
+                .toList();
     }
 
     public static CliException noQuerySourceError(ClusterDirectory folder) {
@@ -86,11 +95,14 @@ public final class StatusCollector {
 
     /**
      * Returns the configuration whose replicas a status command queries. Under a charter, a directory may have only the
-     * genesis, in which every replica key may be obsolete, so the search for later eras comes first.
+     * genesis, in which every replica key may be obsolete, so the search for later eras comes first. A stuck local
+     * replica has stored its era, and the search would only wait for its stuck peers.
      */
     public static ClusterConfig configToQuery(ClusterDirectory folder) {
         ClusterConfig known = folder.readNewestConfig();
-        return known.charter().exists() ? discoverConfig(folder, known) : known;
+        return known.charter().exists() && stuckLocalReplicas(folder, known).isEmpty()
+                ? discoverConfig(folder, known)
+                : known;
     }
 
     /**

@@ -8,6 +8,7 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
+import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Function;
 
@@ -25,6 +26,12 @@ public final class ClusterProbe {
      *     responds within it, the wait is extended once by a fixed time instead.
      */
     public static List<ProbeResult> queryAll(ClientKey client, ClusterConfig cluster, Duration timeout) {
+        return queryAll(client, cluster, timeout, timeout.multipliedBy(TIMEOUT_EXTENSION_FACTOR));
+    }
+
+    /** @param extension how much longer to wait if no replica responds within the timeout */
+    public static List<ProbeResult> queryAll(
+            ClientKey client, ClusterConfig cluster, Duration timeout, Duration extension) {
         List<ReplicaQuery> queries = new ArrayList<>();
         try (TransportThreads threads = new TransportThreads("status", 1)) {
             try {
@@ -34,7 +41,7 @@ public final class ClusterProbe {
                 queries.forEach(ReplicaQuery::start);
                 List<ProbeResult> seen = awaitResults(queries, timeout);
                 return seen.stream().anyMatch(ClusterProbe::isSlow)
-                        ? awaitResults(queries, remainingTime(queries, timeout))
+                        ? awaitResults(queries, remainingTime(queries, timeout).orElse(extension))
                         : seen;
             } finally {
                 queries.parallelStream().forEach(ReplicaQuery::close);
@@ -79,12 +86,11 @@ public final class ClusterProbe {
      * Returns how much longer to wait for slow replicas. The time before the first response does not count against them,
      * because a new JVM on a busy machine can spend all of it on loading TLS and the JSON parser.
      */
-    private static Duration remainingTime(List<ReplicaQuery> queries, Duration timeout) {
+    private static Optional<Duration> remainingTime(List<ReplicaQuery> queries, Duration timeout) {
         return queries.stream()
                 .flatMap(query -> query.timeSinceResponse().stream())
                 .max(Comparator.naturalOrder())
-                .map(timeout::minus)
-                .orElse(timeout.multipliedBy(TIMEOUT_EXTENSION_FACTOR));
+                .map(timeout::minus);
     }
 
     private static List<ProbeResult> awaitResults(List<ReplicaQuery> queries, Duration timeout) {
