@@ -55,7 +55,13 @@ public final class TestJars {
 
     /** Writes a pinned jar with a provider and its nested classes. */
     public static Path withNestedClasses(Path directory, Class<?> provider, int version) throws IOException {
+        return withNestedClasses(directory, provider, "echo", version);
+    }
+
+    public static Path withNestedClasses(Path directory, Class<?> provider, String service, int version)
+            throws IOException {
         Map<String, String> entries = pinnedEntries(provider, version, "");
+        entries.put(JarFile.MANIFEST_NAME, manifest(service, version));
         for (Class<?> nested : provider.getDeclaredClasses()) {
             String name = nested.getName().replace('.', '/') + ".class";
             try (InputStream code = nested.getResourceAsStream("/" + name)) {
@@ -73,7 +79,7 @@ public final class TestJars {
         try (InputStream code = TestJars.class.getResourceAsStream(provider.getSimpleName() + ".class")) {
             return new TreeMap<>(Map.of(
                     JarFile.MANIFEST_NAME,
-                    "Pbft-Service: echo\r\nPbft-Service-Version: " + version + "\r\n",
+                    manifest("echo", version),
                     PROVIDERS,
                     "# The provider\r\n" + provider.getName() + "\r\n",
                     provider.getName().replace('.', '/') + ".class",
@@ -81,6 +87,10 @@ public final class TestJars {
                     "answer",
                     answer));
         }
+    }
+
+    private static String manifest(String service, int version) {
+        return "Pbft-Service: " + service + "\r\nPbft-Service-Version: " + version + "\r\n";
     }
 
     static String sha256(Path file) throws IOException {
