@@ -12,6 +12,7 @@ import io.pbft.replica.StateMachine;
 import io.pbft.replica.service.ServiceProvider;
 import io.pbft.replica.service.Timers;
 import java.util.ArrayList;
+import java.util.Collections;
 import java.util.Comparator;
 import java.util.HashMap;
 import java.util.List;
@@ -22,6 +23,7 @@ import java.util.function.Supplier;
 import java.util.random.RandomGenerator;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
+import org.slf4j.LoggerFactory;
 
 /** A service whose payload selects a bug or some heavy work. Every operation first stores its payload as a key. */
 @SuppressWarnings({
@@ -43,6 +45,11 @@ public final class Runaway implements ServiceProvider, StateMachine {
             sum(3);
         }
     }
+
+    private record Link(@Nullable Link next, long first, long second) {}
+
+    /** Refers to itself, as a parent and its child do. */
+    private record Family(List<Family> members) {}
 
     private static final class SlowToInitialize {
         static final long VALUE = sum(5_000_000);
@@ -115,6 +122,12 @@ public final class Runaway implements ServiceProvider, StateMachine {
     public void migrate(State state) {
         state.put(Bytes.utf8("migrated"), Bytes.EMPTY);
         state.get(Bytes.utf8("loop in the migration")).ifPresent(found -> sum(Long.MAX_VALUE));
+        if (state.get(Bytes.utf8("large migration")).isPresent()) {
+            Bytes value = Bytes.wrap(new byte[100_000]);
+            for (int i = 0; i < 800; i++) {
+                state.put(Bytes.utf8("key" + i), value);
+            }
+        }
         sum(2 * WorkLimits.DEFAULT.steps());
     }
 
@@ -159,6 +172,9 @@ public final class Runaway implements ServiceProvider, StateMachine {
             case "message" -> throw new EndlessMessage();
             case "array" -> Bytes.wrap(new byte[Integer.MAX_VALUE - 8]);
             case "reads", "scans", "concat", "append", "format", "json", "retry", "poll" -> repeat(bug, state);
+            case "matrix", "cube", "links", "addAll", "clone" -> allocate(bug);
+            case "deep" -> descend(100);
+            case "log enabled", "log disabled" -> logFamily(bug.equals("log enabled"));
             case "initializer" -> sum(NeverInitialized.VALUE);
             case "half" -> sum(5_000_000);
             case "heavy 1", "heavy 7" -> heavy(bug.charAt(6) - '0', state);
@@ -186,6 +202,43 @@ public final class Runaway implements ServiceProvider, StateMachine {
 
     private static int recurse() {
         return recurse() + 1;
+    }
+
+    private long descend(int levels) {
+        return levels == 0 ? memoized() : descend(levels - 1);
+    }
+
+    private static void logFamily(boolean isEnabled) {
+        Family family = new Family(new ArrayList<>());
+        family.members().add(family);
+        if (isEnabled) {
+            LoggerFactory.getLogger(Runaway.class).error("{}", family);
+        } else {
+            LoggerFactory.getLogger(Runaway.class).trace("{}", family);
+        }
+    }
+
+    /** Retains more than the 80 MB that the default limit allows, but little enough for the heap of a test. */
+    private static Object allocate(String bug) {
+        List<Object> all = new ArrayList<>();
+        List<String> page = Collections.nCopies(10_000, bug);
+        long[] row = new long[10_000];
+        for (int i = 0; i < 2_100; i++) {
+            switch (bug) {
+                case "addAll" -> all.addAll(page);
+                case "clone" -> all.add(row.clone());
+                case "matrix" -> all.add(new long[50][100]);
+                case "cube" -> all.add(new int[100][10][10]);
+                default -> {
+                    Link last = null;
+                    for (int link = 0; link < 1_300; link++) {
+                        last = new Link(last, i, link);
+                    }
+                    all.add(last);
+                }
+            }
+        }
+        return all;
     }
 
     private static Stream<Integer> recurseThroughStream() {

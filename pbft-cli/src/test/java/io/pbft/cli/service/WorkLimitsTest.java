@@ -87,6 +87,11 @@ class WorkLimitsTest {
                 "finally",
                 "message",
                 "array",
+                "matrix",
+                "cube",
+                "links",
+                "addAll",
+                "clone",
                 "reads",
                 "scans",
                 "concat",
@@ -118,7 +123,9 @@ class WorkLimitsTest {
 
         replica = withDefaults();
         replica.apply(request("loop in the migration"));
-        assertThat(text(replica.activate(second.version(), Optional.empty()))).startsWith(EXCEEDED + "100000000 steps");
+        assertThat(text(replica.activate(second.version(), Optional.empty())))
+                .startsWith(EXCEEDED + "100000000 steps")
+                .contains("--max-steps", "withDeferredIndexBuilds");
         assertThat(replica.activeJar("echo")).contains(first.version());
         assertThat(text(replica.query(request("keys")))).doesNotContain("migrated");
     }
@@ -135,6 +142,36 @@ class WorkLimitsTest {
                 assertThat(text(lacksOne.apply(request(operation)))).startsWith(EXCEEDED);
             }
         }
+    }
+
+    @Test
+    void outcomeAtTheExactDepthDoesNotDependOnACache() {
+        ActivationTrial warm = withDefaults();
+        warm.query(request("deep"));
+        int depth = warm.apply(request("deep")).usage().depth();
+        ActivationTrial enough = activated(LEVEL_4, Optional.of(new WorkLimits(1_000_000, depth)));
+        ActivationTrial lacksOne = activated(LEVEL_4, Optional.of(new WorkLimits(1_000_000, depth - 1)));
+        for (int round = 0; round < 2; round++) {
+            assertThat(text(enough.apply(request("deep")))).isEqualTo("ok");
+            assertThat(text(lacksOne.apply(request("deep")))).startsWith(EXCEEDED);
+        }
+    }
+
+    @Test
+    void logLevelDoesNotDecideWhetherAnEndlessToStringFailsTheOperation() {
+        ActivationTrial replica = withDefaults();
+        assertThat(text(replica.apply(request("log disabled")))).isEqualTo("ok");
+        assertThat(text(replica.apply(request("log enabled")))).isEqualTo("ok");
+    }
+
+    @Test
+    void migrationWritesNoMoreThanASmallHeapHolds() {
+        ActivationTrial replica = withDefaults();
+        replica.apply(request("large migration"));
+        assertThat(text(replica.activate(second.version(), Optional.empty())))
+                .startsWith(EXCEEDED)
+                .contains("80000000 written bytes");
+        assertThat(replica.activeJar("echo")).contains(first.version());
     }
 
     @Test

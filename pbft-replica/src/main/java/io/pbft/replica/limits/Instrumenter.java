@@ -54,10 +54,12 @@ public final class Instrumenter {
     private static final Pattern RETURNS_COPY =
             Pattern.compile("(java/lang/String\\w*|java/util/Arrays|io/pbft/crypto/Bytes"
                     + "|io/pbft/protocol/service/\\w+|dynamic)\\.(?!view|wrap).*"
-                    + "\\)(Ljava/lang/String;|Lio/pbft/crypto/Bytes;|\\[B)");
+                    + "\\)(Ljava/lang/String;|Lio/pbft/crypto/Bytes;|\\[.*)|\\[.*\\.clone\\(.*");
     private static final Pattern WAITS = Pattern.compile("java/.*\\.(sleep|wait|park|parkNanos|parkUntil)\\(.*");
     private static final Pattern APPENDS =
-            Pattern.compile("(java/lang/StringBu\\w+\\.append|java/io/\\w+\\.write\\w*)\\((L[^;]+;|\\[B)\\).*");
+            Pattern.compile("(java/lang/StringBu\\w+\\.append|java/io/\\w+\\.write\\w*)\\((L[^;]+;|\\[B)\\).*"
+                    + "|java/util/[\\w/]+\\.(addAll|putAll|copyOf|<init>)\\(Ljava/util/(Collection|Map);\\).*");
+    private static final Pattern LOGS = Pattern.compile("org/slf4j/(Logger|spi/LoggingEventBuilder)\\..*");
     private static final Pattern HANDLER = Pattern.compile("\\(.*Lio/pbft/(checkpoint|replica)/.*\\).*");
 
     private final MethodNode method;
@@ -184,7 +186,9 @@ public final class Instrumenter {
 
     private void chargeCallOrAllocation(AbstractInsnNode node) {
         if (node instanceof MethodInsnNode call && isInJar.test(call.owner.replace('/', '.'))) {
-            method.instructions.insertBefore(node, probe("call", "II", push(1), push(MeteredFrame.JAR)));
+            // The price of a constructor includes the memory of its object.
+            int steps = call.name.equals("<init>") ? LIBRARY_CALL_STEPS : 1;
+            method.instructions.insertBefore(node, probe("call", "II", push(steps), push(MeteredFrame.JAR)));
         } else if (node instanceof MethodInsnNode call) {
             chargeLibraryCall(node, call.owner + "." + call.name + call.desc);
         } else if (node instanceof InvokeDynamicInsnNode call) {
@@ -193,16 +197,40 @@ public final class Instrumenter {
             // The lowest two bits of a primitive type's code are the logarithm of its size.
             int bytes = node instanceof IntInsnNode primitive ? 1 << (primitive.operand & 3) : Integer.BYTES;
             method.instructions.insertBefore(node, probe("allocate", "II", new InsnNode(Opcodes.DUP), push(bytes)));
-        } else if (node instanceof MultiANewArrayInsnNode array && array.dims > 1) {
-            method.instructions.insertBefore(node, probe("allocate", "II", new InsnNode(Opcodes.DUP2)));
+        } else if (node instanceof MultiANewArrayInsnNode array) {
+            chargeMatrix(array);
         }
+    }
+
+    /** Multiplies the lengths in temporary variables. The product is a float, so that it saturates instead of overflowing. */
+    private void chargeMatrix(MultiANewArrayInsnNode array) {
+        InsnList code = new InsnList();
+        for (int dimension = array.dims; dimension > 0; dimension--) {
+            code.add(new VarInsnNode(Opcodes.ISTORE, local + dimension));
+        }
+        code.add(new InsnNode(Opcodes.FCONST_1));
+        for (int dimension = 1; dimension <= array.dims; dimension++) {
+            code.add(new VarInsnNode(Opcodes.ILOAD, local + dimension));
+            code.add(listOf(new InsnNode(Opcodes.I2F), new InsnNode(Opcodes.FMUL)));
+        }
+        int bytes = switch (array.desc.charAt(array.dims)) {
+            case 'B', 'Z' -> 1;
+            case 'J', 'D' -> Long.BYTES;
+            default -> Integer.BYTES;
+        };
+        code.add(probe("allocate", "II", new InsnNode(Opcodes.F2I), push(bytes)));
+        for (int dimension = 1; dimension <= array.dims; dimension++) {
+            code.add(new VarInsnNode(Opcodes.ILOAD, local + dimension));
+        }
+        method.instructions.insertBefore(array, code);
+        method.maxLocals = Math.max(method.maxLocals, local + array.dims);
     }
 
     private void chargeLibraryCall(AbstractInsnNode node, String callee) {
         int usual = SLOW.matcher(callee).matches() ? SLOW_CALL_STEPS : LIBRARY_CALL_STEPS;
         int steps = WAITS.matcher(callee).matches() ? WAIT_STEPS : usual;
-        int kind =
-                callee.matches("io/pbft/replica/.*\\.(apply|query)\\(.*") ? MeteredFrame.LAYER : MeteredFrame.LIBRARY;
+        int library = LOGS.matcher(callee).matches() ? MeteredFrame.LOGGER : MeteredFrame.LIBRARY;
+        int kind = callee.matches("io/pbft/replica/.*\\.(apply|query)\\(.*") ? MeteredFrame.LAYER : library;
         method.instructions.insertBefore(node, probe("call", "II", push(steps), push(kind)));
         if (APPENDS.matcher(callee).matches()) {
             // A buffer grows by doubling.

@@ -1,6 +1,9 @@
 package io.pbft.replica.limits;
 
 import io.pbft.crypto.Bytes;
+import java.lang.reflect.Array;
+import java.util.Collection;
+import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -17,13 +20,20 @@ public final class MeteredFrame {
     /** A method whose work may depend on the replica. */
     static final int VARIABLE = 2;
 
-    // A callee is in the jar, in a library, or a state machine, which may be a layer around a handler.
+    // A callee is in the jar, in a library, a state machine, which may be a layer around a handler, or a logger.
     static final int JAR = 0;
     static final int LIBRARY = 1;
     static final int LAYER = 2;
+    static final int LOGGER = 3;
 
     /** The steps and the depth for the library's frames between a call and its callback. */
     private static final int CALLBACK_COST = 8;
+
+    /** The depth by which variable work may exceed the limit, so that filling a cache cannot fail a deep call. */
+    private static final int VARIABLE_DEPTH = 100;
+
+    /** Half the size of an entry in a linked list or a hash table, because a copy into a collection counts twice. */
+    private static final int ELEMENT_BYTES = 16;
 
     private final WorkMeter meter;
     private final int depth;
@@ -43,11 +53,12 @@ public final class MeteredFrame {
 
     /** @param size the depth that this method adds */
     public static MeteredFrame enter(int steps, int size, int kind) {
-        WorkMeter meter = WorkMeter.current();
+        WorkMeter meter = WorkMeter.charged();
         boolean isCallback = meter.callee == LIBRARY || (meter.callee == LAYER && kind != HANDLER);
         int extra = meter.callee == JAR ? 0 : CALLBACK_COST;
-        MeteredFrame frame =
-                new MeteredFrame(meter, meter.depth + size + extra, meter.isVariable || isCallback || kind == VARIABLE);
+        boolean startsVariable = !meter.isVariable && (isCallback || kind == VARIABLE);
+        int base = startsVariable ? Math.max(0, meter.depth - VARIABLE_DEPTH) : meter.depth;
+        MeteredFrame frame = new MeteredFrame(meter, base + size + extra, meter.isVariable || startsVariable);
         meter.reach(frame.depth);
         meter.charge(steps + extra, frame.isVariable);
         call(0, JAR, frame);
@@ -87,7 +98,7 @@ public final class MeteredFrame {
         frame.meter.charge(Math.max(0, (long) length * elementBytes / WorkMeter.BYTES_PER_STEP), true);
     }
 
-    /** Charges for the given number of copies of a string or of bytes. */
+    /** Charges for the given number of copies of a string, an array or a collection. */
     public static void copy(@Nullable Object value, int copies, MeteredFrame frame) {
         if (value instanceof String text) {
             allocate(text.length(), copies * Character.BYTES, frame);
@@ -97,6 +108,14 @@ public final class MeteredFrame {
             allocate(bytes.size(), copies, frame);
         } else if (value instanceof byte[] bytes) {
             allocate(bytes.length, copies, frame);
+        } else if (value != null && value.getClass().isArray()) {
+            boolean isWide = value instanceof long[] || value instanceof double[];
+            allocate(Array.getLength(value), copies * (isWide ? Long.BYTES : Integer.BYTES), frame);
+        } else if (value != null && value.getClass().getClassLoader() == null) {
+            // A collection of the jar is exempt, because its iterator has probes and its size() may have effects.
+            int size =
+                    value instanceof Collection<?> all ? all.size() : value instanceof Map<?, ?> map ? map.size() : 0;
+            allocate(size, copies * ELEMENT_BYTES, frame);
         }
     }
 }

@@ -40,7 +40,7 @@ public final class MeteredState implements State {
     }
 
     private static void charge(int steps, long bytes) {
-        WorkMeter meter = WorkMeter.current();
+        WorkMeter meter = WorkMeter.charged();
         meter.charge(steps + bytes / WorkMeter.BYTES_PER_STEP, meter.isVariable);
     }
 
@@ -83,6 +83,7 @@ public final class MeteredState implements State {
 
     @Override
     public void put(Bytes key, Bytes value) {
+        WorkMeter.current().addWrittenBytes((long) key.size() + value.size());
         // The bytes count twice, because the replica retains them and the old value until the operation ends.
         charge(WRITE_STEPS, 2L * key.size() + 2L * value.size());
         state.put(key, value);

@@ -25,12 +25,15 @@ public final class WorkMeter {
     private final long stepsMax;
     private final int depthMax;
     private @Nullable WorkMeter outer;
+    private @Nullable WorkMeter logging;
+    private boolean isMigration;
 
     /** Whether the calls within this meter continue its counts. */
     private boolean isShared;
 
     private long exactSteps;
     private long variableSteps;
+    private long writtenBytes;
     private int deepest;
 
     /** The most work among the limited calls that have ended within this meter. */
@@ -66,13 +69,27 @@ public final class WorkMeter {
         return CURRENT.get();
     }
 
+    /** Returns the meter to charge. Each replica has its own log level, so the arguments of a logger have a separate meter. */
+    static WorkMeter charged() {
+        WorkMeter meter = current();
+        if (meter.callee != MeteredFrame.LOGGER) {
+            return meter;
+        }
+        if (meter.logging == null) {
+            meter.logging = new WorkMeter(meter.stepsMax, meter.depthMax);
+        }
+        return meter.logging;
+    }
+
     /** @throws LimitExceededException if the code exceeds a limit, regardless of what it returns or throws afterwards */
     public static <T> T run(WorkLimits limits, Supplier<T> code) {
         return new WorkMeter(limits.steps(), limits.depth()).run(code);
     }
 
     public static <T> T runMigration(WorkLimits limits, Supplier<T> code) {
-        return new WorkMeter(limits.steps() * MIGRATION_FACTOR, limits.depth()).run(code);
+        WorkMeter meter = new WorkMeter(limits.steps() * MIGRATION_FACTOR, limits.depth());
+        meter.isMigration = true;
+        return meter.run(code);
     }
 
     /** Runs a timer with the current limits, but with its own counts, so that it cannot fail the enclosing operation. */
@@ -125,7 +142,6 @@ public final class WorkMeter {
     private void continueFrom(WorkMeter other) {
         exactSteps = other.exactSteps;
         variableSteps = other.variableSteps;
-        deepest = other.deepest;
     }
 
     private <T> T runAlone(Supplier<T> code) {
@@ -185,6 +201,10 @@ public final class WorkMeter {
         requireWithinLimits();
     }
 
+    void addWrittenBytes(long bytes) {
+        writtenBytes += bytes;
+    }
+
     void reach(int newDepth) {
         deepest = Math.max(deepest, newDepth);
     }
@@ -197,12 +217,31 @@ public final class WorkMeter {
     }
 
     private @Nullable Error findExcess() {
-        if (exceeded == null && (exactSteps > stepsMax || variableSteps > stepsMax || deepest > depthMax)) {
-            // This message becomes a replicated result, so it must not change. It does not name which limit was
-            // exceeded first, because for a deep and long call that can depend on the variable count.
-            exceeded = new Error(LimitExceededException.TEXT_START + stepsMax + " steps or " + depthMax
-                    + " nested calls. Look for an endless loop or recursion, or do less in one operation");
+        if (exceeded == null
+                && (exactSteps > stepsMax
+                        || variableSteps > stepsMax
+                        || deepest > depthMax
+                        || (isMigration && writtenBytes > migratedBytesMax()))) {
+            exceeded = new Error(LimitExceededException.TEXT_START + describeLimits());
         }
         return exceeded;
+    }
+
+    /** The heap must hold all writes of a migration, so they do not grow with its {@link #MIGRATION_FACTOR}. */
+    private long migratedBytesMax() {
+        return stepsMax / MIGRATION_FACTOR * BYTES_PER_STEP;
+    }
+
+    /**
+     * Returns part of a replicated result, so the text must not change. It does not name which limit was exceeded first, because
+     * for a deep and long call that can depend on the variable count.
+     */
+    private String describeLimits() {
+        return isMigration
+                ? stepsMax + " steps, " + depthMax + " nested calls or " + migratedBytesMax()
+                        + " written bytes in the migration. Look for an endless loop or recursion, raise --max-steps,"
+                        + " or declare large tables withDeferredIndexBuilds()"
+                : stepsMax + " steps or " + depthMax
+                        + " nested calls. Look for an endless loop or recursion, or do less in one operation";
     }
 }
