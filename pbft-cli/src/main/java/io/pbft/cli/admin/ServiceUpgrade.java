@@ -2,6 +2,7 @@ package io.pbft.cli.admin;
 
 import io.pbft.cli.cluster.ClusterDirectory;
 import io.pbft.cli.cluster.StatusCollector;
+import io.pbft.cli.service.WorkLimitOptions;
 import io.pbft.cli.support.CliException;
 import io.pbft.client.admin.internal.ServiceActivation;
 import io.pbft.protocol.ClusterConfig;
@@ -70,7 +71,10 @@ final class ServiceUpgrade {
         return dryRun
                 ? "Version " + version + " of " + service + " can replace version " + before + ". Nothing was changed."
                 : "Version " + version + " of " + service + " is active on all replicas and replaces version " + before
-                        + ".";
+                        + "."
+                        + WorkLimitOptions.noteOnActivation(service, before, version)
+                                .map(note -> " " + note)
+                                .orElse("");
     }
 
     String service() {

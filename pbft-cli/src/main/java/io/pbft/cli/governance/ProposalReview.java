@@ -1,6 +1,7 @@
 package io.pbft.cli.governance;
 
 import com.fasterxml.jackson.databind.JsonNode;
+import io.pbft.cli.service.WorkLimitOptions;
 import io.pbft.cli.support.Failures;
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Digest;
@@ -232,6 +233,8 @@ final class ProposalReview {
                     activate.fromVersion(),
                     activate.toVersion());
             text.warn("An activation cannot be undone. A replica that lacks the version halts.");
+            WorkLimitOptions.noteOnActivation(activate.service(), activate.fromVersion(), activate.toVersion())
+                    .ifPresent(text::warn);
             if (!activate.service().equals(FeatureLevel.SERVICE)) {
                 text.warn("Unless the service is built in, this proposal does not name its code. A pinned jar would.");
             } else if (activate.toVersion() > FeatureLevel.NEWEST) {

@@ -1,6 +1,8 @@
 package io.pbft.cli.service;
 
 import io.pbft.cli.support.CliException;
+import io.pbft.protocol.membership.Feature;
+import io.pbft.protocol.membership.FeatureLevel;
 import io.pbft.protocol.service.WorkLimits;
 import io.pbft.replica.service.PinnedJar;
 import java.util.Optional;
@@ -21,6 +23,15 @@ public final class WorkLimitOptions {
             paramLabel = "N",
             description = "Fail an operation of the pinned jar beyond N nested calls (default: 500).")
     private Optional<Integer> depth = Optional.empty();
+
+    /** Returns a reminder if this change of a version introduces work limits. */
+    public static Optional<String> noteOnActivation(String service, int from, int to) {
+        int level = Feature.WORK_LIMITS.release().generation();
+        return service.equals(FeatureLevel.SERVICE) && from < level && to >= level
+                ? Optional.of(
+                        "A pinned jar that is already active has no work limits until you activate its next version.")
+                : Optional.empty();
+    }
 
     /**
      * Returns the limits that the activation must name. A jar that uses API of release 0.6.0 names even the defaults, so that a

@@ -376,6 +376,7 @@ class OfflineCommandsTest {
     void reviewWarnsAboutAnUnknownFeatureLevel() {
         assertThat(review(new Action.ActivateService("pbft-features", 3, 40))).contains("Do not approve unless");
         assertThat(review(new Action.ActivateService("pbft-features", 3, 4)))
+                .contains("no work limits")
                 .doesNotContain("Do not approve unless", "A pinned jar would");
     }
 
