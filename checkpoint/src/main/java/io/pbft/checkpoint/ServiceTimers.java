@@ -16,8 +16,9 @@ import org.jetbrains.annotations.ApiStatus;
  * and no organization, and commits on its own. If it throws, it is rolled back, and the timer remains as {@linkplain #status
  * failed} until the service sets or cancels it.
  *
- * <p>One batch fires at most {@value #FIRED_PER_BATCH_MAX} timers, earliest first, or fewer if they emit 2 MiB of events.
- * The remaining timers fire in the following batches, so only then can an operation precede a timer that is already due.
+ * <p>One batch fires at most {@value #FIRED_PER_BATCH_MAX} timers, earliest first, or fewer if they emit 2 MiB of events
+ * or one of them exceeds its work limit. The remaining timers fire in the following batches, so an operation can then precede a
+ * timer that is already due.
  */
 public interface ServiceTimers {
     int PAYLOAD_BYTES_MAX = 16 << 10;

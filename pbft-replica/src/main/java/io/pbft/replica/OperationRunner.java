@@ -233,7 +233,11 @@ final class OperationRunner {
         Operation context =
                 newOperation(batch, new Effect.OperationCall(FiredTimer.CLIENT, Bytes.EMPTY), Limits.RESULT_BYTES_MAX);
         return DueTimers.fire(context, this::earliestTimer, stateMachine::apply, (index, timer, work) -> {
-            tracker.begin(ServiceCallTracker.Kind.TIMER, FiredTimer.CLIENT, seq, timer.route());
+            tracker.begin(
+                    ServiceCallTracker.Kind.TIMER,
+                    FiredTimer.CLIENT,
+                    seq,
+                    timer.route().concat(timer.content()));
             position = -1 - index;
             useActiveJars();
             OperationView view = openView(timer.payer(), events);

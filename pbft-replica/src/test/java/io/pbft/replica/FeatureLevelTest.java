@@ -22,6 +22,7 @@ import io.pbft.protocol.governance.Descriptor;
 import io.pbft.protocol.governance.EraConfig;
 import io.pbft.protocol.governance.Genesis;
 import io.pbft.protocol.governance.Proposal;
+import io.pbft.protocol.kv.KvOperation;
 import io.pbft.protocol.membership.AdminOperation;
 import io.pbft.protocol.membership.AdminResult;
 import io.pbft.protocol.membership.ClusterIds;
@@ -35,6 +36,7 @@ import io.pbft.protocol.message.client.Request;
 import io.pbft.replica.core.Effect;
 import io.pbft.replica.core.Input;
 import io.pbft.replica.core.ResultBudget;
+import io.pbft.replica.core.execution.Execution;
 import io.pbft.replica.core.replicated.Inheritance;
 import io.pbft.replica.core.replicated.StoredSettings;
 import io.pbft.replica.kv.KvStateMachine;
@@ -135,6 +137,30 @@ class FeatureLevelTest {
     }
 
     @Test
+    void timerFiresInASuccessorWithoutARequest() {
+        Bytes key = Bytes.utf8("expired");
+        machine = Releases.of("shop", 1, new KvStateMachine())
+                .with(
+                        2,
+                        new KvStateMachine(),
+                        state -> state.timers().set("deadline", NOW + 1_000, new KvOperation.Put(key, key).encode()));
+        ReplayDriver replay = new ReplayDriver(genesis, genesis, store, machine);
+        enact(replay, new Action.ActivateService("shop", 1, 2));
+        replay.takeExtraCheckpoint();
+        MemoryStateStore successor = new MemoryStateStore(new MemoryStateStore.Disk());
+        store.state()
+                .scan(Bytes.EMPTY, Bytes.EMPTY, 100)
+                .forEach(entry -> successor.state().put(entry.key(), entry.value()));
+        successor.takeCheckpoint(128, inherit().entries(), root -> {});
+
+        assertThat(Execution.nextTimerMillis(successor.systemEntries())).hasValue(NOW + 1_000);
+        assertThat(successor.state().get(key)).isEmpty();
+        new OperationRunner(machine, successor, new ActiveSettings(successor, clusterId(NEWEST)), failure -> {})
+                .execute(new Effect.Execute(129, NOW + 1_000, Digest.ZERO, List.of(), ResultBudget.UNBOUNDED));
+        assertThat(successor.state().get(key)).isPresent();
+    }
+
+    @Test
     void activationOfAnUnknownLevelHaltsInsteadOfFailing() {
         ReplayDriver replay = new ReplayDriver(genesis, genesis, store, machine);
 
@@ -215,12 +241,11 @@ class FeatureLevelTest {
     /** Has a proposal raise the level from that of the genesis, unless the cluster already starts at {@code level}. */
     private void enact(ReplayDriver replay, int level) {
         int from = Math.min(FeatureLevel.initial(genesis.clusterId()), level - 1);
-        Proposal proposal = new Proposal(
-                genesis.clusterId(),
-                genesis.charter().id(),
-                1,
-                NOW,
-                List.of(new Action.ActivateService(FeatureLevel.SERVICE, from, level)));
+        enact(replay, new Action.ActivateService(FeatureLevel.SERVICE, from, level));
+    }
+
+    private void enact(ReplayDriver replay, Action action) {
+        Proposal proposal = new Proposal(genesis.clusterId(), genesis.charter().id(), 1, NOW, List.of(action));
         Bytes submit = new AdminOperation.SubmitProposal(new Proposal.Approved(
                         proposal, List.of(proposal.approve(ReplayDriverTest.signer("approver 0")))))
                 .encode();

@@ -1,6 +1,7 @@
 package io.pbft.replica;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.assertj.core.api.Assertions.tuple;
 
 import io.pbft.checkpoint.ServiceTimers;
@@ -38,6 +39,7 @@ import io.pbft.replica.kv.KvStateMachine;
 import io.pbft.replica.service.Bundles;
 import io.pbft.replica.service.Guard;
 import io.pbft.replica.service.JarStore;
+import io.pbft.replica.service.MissingJarError;
 import io.pbft.replica.service.PinnedJar;
 import io.pbft.replica.service.ServiceProvider;
 import io.pbft.replica.service.Services;
@@ -62,6 +64,7 @@ class ServiceTimersTest {
 
     private final MemoryStateStore store = new MemoryStateStore(new MemoryStateStore.Disk());
     private final List<Operation> calls = new ArrayList<>();
+    private final List<ServiceCallTracker.Call> running = new ArrayList<>();
     private final List<OperationFailure> failures = new ArrayList<>();
     private final PinnedJar first = PinnedJar.of("escrow", 1, Escrow::new);
     private final PinnedJar second = PinnedJar.of("escrow", 2, Escrow::new);
@@ -87,6 +90,7 @@ class ServiceTimersTest {
         @Override
         public Bytes apply(Operation operation, State state) {
             calls.add(operation);
+            running.add(ServiceCallTracker.ofThisThread().current());
             String[] words = operation.payload().toUtf8().split(" ", 4);
             switch (words[0]) {
                 case "set" -> state.timers().set(words[1], Long.parseLong(words[2]), Bytes.utf8(words[3]));
@@ -342,6 +346,44 @@ class ServiceTimersTest {
                 .hasSize(2)
                 .allMatch(timer -> timer.result().outcome() == Outcome.EXECUTED);
         assertThat(store.state().get(ESCROW.concat(STATUS))).isPresent();
+    }
+
+    @Test
+    void timerThatAScheduledOperationSetsIsRefundedToItsClient() {
+        QuotaChange quota = new QuotaChange(0, 1, 100_000, 0);
+        run(1, admin(new AdminOperation.ChangeQuota(new QuotaChange.Approved(quota, List.of()))));
+        run(2, clientTimer(1, "b", 10, "set a 500 x"));
+        assertThat(run(100).nextTimerMillis()).isEqualTo(500);
+        assertThat(settings.quotas().get(1).usedBytes()).isPositive();
+
+        assertThat(names(run(500))).containsExactly("a");
+
+        assertThat(settings.quotas().get(1).usedBytes()).isZero();
+    }
+
+    @Test
+    void suspensionLetsAdministratorsReplaceALostJarWhoseTimerIsDue() {
+        run(1, call("set a 100 expire"));
+        machine = Services.of(new Escrow()).withJars(JarStore.of().add(second));
+        Effect.OperationCall replace = changeJar(second.version(), Digest.ZERO);
+        assertThatThrownBy(() -> run(200, replace)).isInstanceOf(MissingJarError.class);
+
+        OperationRunner runner = new OperationRunner(machine, store, settings, failures::add);
+        runner.suspend("escrow");
+        runner.execute(new Effect.Execute(++seq, 1, NewViewPlan.NULL_DIGEST, List.of(), ResultBudget.UNBOUNDED));
+        run(200, replace);
+
+        assertThat(names(run(200))).containsExactly("a");
+        assertThat(failures).isEmpty();
+    }
+
+    /** A repair suspends this service by default. Otherwise the timer would stop the cluster again. */
+    @Test
+    void runningTimerIsAttributedToItsService() {
+        run(1, call("set a 100 x"), clientTimer(1, "b", 100, "x"));
+        running.clear();
+        run(200);
+        assertThat(running).extracting(ServiceCallTracker.Call::service).containsExactly("escrow", "escrow");
     }
 
     @Test

@@ -570,6 +570,17 @@ class GatewayTest {
                 .hasToString("[2]");
     }
 
+    @Test
+    void eventStreamMarksTheEventsOfTimers() throws IOException {
+        start(PATIENT);
+        Stream<String> live = events("?prefix=%22lat");
+        post("echo/operations", "\"later\"");
+
+        assertThat(firstEvents(live, 2))
+                .extracting(event -> event.path("timer").asText())
+                .containsExactly("", "true");
+    }
+
     /** Emits twice as much as a paused stream can buffer. JSON needs six bytes for each zero. */
     private static void flood() {
         try (PbftClient client = PbftClient.connect(cluster.client())) {

@@ -77,6 +77,9 @@ final class ShopCluster implements AutoCloseable {
         @Override
         public Bytes apply(Operation operation, State state) {
             Bytes payload = query(operation, state);
+            if (payload.equals(Bytes.utf8("\"later\"")) && !operation.isTimer()) {
+                state.timers().set("echo", operation.timeMillis(), payload);
+            }
             state.emit(payload.slice(0, Math.min(4, payload.size())), payload);
             return payload;
         }

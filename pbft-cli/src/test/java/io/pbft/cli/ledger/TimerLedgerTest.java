@@ -20,6 +20,7 @@ import io.pbft.replica.Operation;
 import io.pbft.replica.StateMachine;
 import io.pbft.replica.server.NewCluster;
 import io.pbft.replica.server.ReplicaServer;
+import io.pbft.replica.server.net.FreePorts;
 import io.pbft.replica.service.JarStore;
 import io.pbft.replica.service.PinnedJar;
 import io.pbft.replica.service.ServiceProvider;
@@ -66,6 +67,9 @@ class TimerLedgerTest {
         @Override
         public Bytes apply(Operation operation, State state) {
             String text = operation.payload().toUtf8();
+            if (text.equals("repeat")) {
+                state.timers().set("repeat", operation.timeMillis() + 200, operation.payload());
+            }
             if (text.equals("open")) {
                 state.timers().set("deadline", operation.timeMillis() + 200, Bytes.utf8("expired"));
                 state.timers().set("far", operation.timeMillis() + 86_400_000, Bytes.EMPTY);
@@ -92,22 +96,8 @@ class TimerLedgerTest {
     void idleClusterFiresTimersAndItsLedgerAndEventsShowThem() throws IOException {
         Path dir = temp.resolve("cluster");
         Path jar = writeJar();
-        NewCluster.local(4)
-                .withParameters(ProtocolParameters.builder()
-                        .ledger(1)
-                        .checkpointInterval(4)
-                        .window(16)
-                        .eventBytesMax(100_000)
-                        .build())
-                .in(dir);
+        create(dir, jar);
         Path genesis = Files.copy(dir.resolve("cluster.json"), temp.resolve("genesis.json"));
-        ClusterConfig config = ClusterConfig.read(genesis, new Ed25519());
-        for (int id = 0; id < 4; id++) {
-            JarStore jars = JarStore.of().add(PinnedJar.read(jar));
-            servers.add(ReplicaServer.fromDirectory(
-                    dir, id, BuiltInServices.of(config).withJars(jars)));
-        }
-        run("service", "activate", "--dir", dir, jar);
         try (PbftClient client = PbftClient.connect(ClientConfig.fromDirectory(dir, 0))) {
             ServiceClient<String, String> escrow = new ServiceClient<>(client, ESCROW);
             escrow.call("open");
@@ -138,6 +128,50 @@ class TimerLedgerTest {
                 .contains("  timer  EXECUTED", "fired \"deadline\" of service \"escrow\"", "by a timer: true");
         assertThat(run("ledger", "show", ledger, "--genesis", genesis, "--service", jar, "--key", "paid"))
                 .contains("  timer  EXECUTED", "rent of client 0", "by a timer: false");
+    }
+
+    @Test
+    void restoredClusterFiresTimersWithoutARequest() throws IOException {
+        Path dir = temp.resolve("cluster");
+        Path jar = writeJar();
+        create(dir, jar);
+        try (PbftClient client = PbftClient.connect(ClientConfig.fromDirectory(dir, 0))) {
+            new ServiceClient<>(client, ESCROW).call("repeat");
+        }
+        run("backup", "--dir", dir, temp.resolve("backup"));
+        stop();
+
+        Path restored = temp.resolve("restored");
+        List<Object> restore =
+                new ArrayList<>(List.of("restore", "--dir", restored, "--replay-service", jar, temp.resolve("backup")));
+        FreePorts.reserveOn("127.0.0.1", 4).forEach(port -> restore.add("--replica=127.0.0.1:" + port));
+        run(restore.toArray());
+        start(restored, jar);
+
+        assertThat(run("watch", "--dir", restored, "--service=escrow", "--json", "--limit=1"))
+                .contains("\"timer\":true");
+    }
+
+    private void create(Path dir, Path jar) throws IOException {
+        NewCluster.local(4)
+                .withParameters(ProtocolParameters.builder()
+                        .ledger(1)
+                        .checkpointInterval(4)
+                        .window(16)
+                        .eventBytesMax(100_000)
+                        .build())
+                .in(dir);
+        start(dir, jar);
+        run("service", "activate", "--dir", dir, jar);
+    }
+
+    private void start(Path dir, Path jar) throws IOException {
+        ClusterConfig config = ClusterConfig.read(dir.resolve("cluster.json"), new Ed25519());
+        for (int id = 0; id < 4; id++) {
+            JarStore jars = JarStore.of().add(PinnedJar.read(jar));
+            servers.add(ReplicaServer.fromDirectory(
+                    dir, id, BuiltInServices.of(config).withJars(jars)));
+        }
     }
 
     private static String run(Object... words) {

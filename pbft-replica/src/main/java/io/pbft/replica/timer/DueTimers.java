@@ -55,7 +55,7 @@ public final class DueTimers {
             Operation call = context.withClient(FiredTimer.CLIENT).nested(-1 - index);
             Function<Bytes, Input.Result> deliver = payload -> transactions.run(index, timer, state -> {
                 long repeatMillis = call.timeMillis() + ServiceTimers.REPEAT_MILLIS_MIN;
-                StateWithTimers own = new StateWithTimers(state, repeatMillis, timer.payer(), () -> {});
+                StateWithTimers own = new StateWithTimers(state, repeatMillis, TimerTable.ownerOf(timer), () -> {});
                 own.timers().remove(timer);
                 // The limits do not apply, because a client could otherwise prevent an expiry by filling its quota.
                 return state.sizeLimit()

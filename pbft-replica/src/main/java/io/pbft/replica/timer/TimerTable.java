@@ -5,6 +5,7 @@ import io.pbft.checkpoint.SizeLimit;
 import io.pbft.checkpoint.State;
 import io.pbft.checkpoint.StateView;
 import io.pbft.crypto.Bytes;
+import io.pbft.protocol.Administrators;
 import io.pbft.protocol.Limits;
 import io.pbft.protocol.Rights;
 import io.pbft.protocol.service.Service;
@@ -124,6 +125,15 @@ public final class TimerTable {
         Bytes route = timer.route();
         return route.slice(Math.max(0, route.size() - ALARM_ROUTE.size()), route.size())
                 .equals(ALARM_ROUTE);
+    }
+
+    /** Returns the client on whose behalf a timer runs. An alarm has no payer, but its payload ends with that client's ID. */
+    static int ownerOf(ScheduledTimer timer) {
+        if (!isAlarm(timer)) {
+            return timer.payer();
+        }
+        String text = timer.content().toUtf8();
+        return Math.min(Integer.parseInt(text.substring(text.lastIndexOf(' ') + 1)), Administrators.LAST_ID);
     }
 
     public boolean hasWaitingAlarm() {

@@ -35,6 +35,11 @@ class TimerSimulationTest {
     }
 
     @Test
+    void timersSurviveAnEraChange() {
+        run("--administrators 1 --replace-replica 0@300");
+    }
+
+    @Test
     void replayOfTheBuiltInWorkloadReproducesTheSystemEntriesOfANewCluster() {
         assertThat(Simulation.run(SimOptions.parse(List.of("--organizations", "a,b,c,d")), false)
                         .violations())
