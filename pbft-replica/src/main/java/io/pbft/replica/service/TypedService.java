@@ -3,10 +3,13 @@ package io.pbft.replica.service;
 import io.pbft.crypto.Bytes;
 import io.pbft.protocol.service.Command;
 import io.pbft.protocol.service.Query;
+import io.pbft.protocol.service.Rejection;
 import io.pbft.protocol.service.Service;
 import io.pbft.protocol.service.TypedOperation;
 import io.pbft.protocol.service.TypedOperations;
 import io.pbft.replica.StateMachine;
+import io.pbft.replica.table.Table;
+import io.pbft.replica.table.Tables;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
@@ -31,21 +34,31 @@ import org.jspecify.annotations.Nullable;
  * }
  * }</pre>
  *
- * <p>To refuse an operation, throw a {@link io.pbft.protocol.service.Rejection}. It reaches the caller even as the cause of
+ * <p>To refuse an operation, call {@link #require} or throw a {@link Rejection}. It reaches the caller even as the cause of
  * another exception.
  */
 public abstract class TypedService implements ServiceProvider {
     private final String name;
     private final Map<Class<?>, TypedDispatcher.Handler> handlers = new LinkedHashMap<>();
+    private final Tables tables;
     private final Map<Class<?>, BiConsumer<Object, Transaction>> timerHandlers = new LinkedHashMap<>();
 
     /**
      * Creates a service, whose own constructor then registers the handlers.
      *
      * @param name 1 to 32 letters from a to z, digits and hyphens. It must never change
+     * @param tables all tables of this version, which its activation checks and indexes
      */
-    protected TypedService(String name) {
+    protected TypedService(String name, Table<?, ?>... tables) {
         this.name = name;
+        this.tables = Tables.of(tables);
+    }
+
+    /** Rejects the operation with this code and message unless the condition holds. */
+    protected static void require(boolean condition, String code, String message) {
+        if (!condition) {
+            throw new Rejection(code, message);
+        }
     }
 
     /** Registers the handler of a command. */
@@ -87,6 +100,11 @@ public abstract class TypedService implements ServiceProvider {
     @Override
     public final String name() {
         return name;
+    }
+
+    @Override
+    public final Tables tables() {
+        return tables;
     }
 
     /**
