@@ -23,6 +23,8 @@
     <dependency><groupId>io.pbft</groupId><artifactId>pbft-zookeeper</artifactId></dependency>
     <dependency><groupId>io.pbft</groupId><artifactId>pbft-etcd</artifactId></dependency>
     <dependency><groupId>io.pbft</groupId><artifactId>pbft-guest</artifactId></dependency>
+    <!-- The projects of "pbft service new" build and test against pbft.jar alone. -->
+    <dependency><groupId>io.pbft</groupId><artifactId>pbft-testing</artifactId><scope>runtime</scope></dependency>
     <dependency><groupId>io.netty</groupId><artifactId>netty-codec-http</artifactId></dependency>
     <dependency><groupId>io.netty</groupId><artifactId>netty-handler</artifactId></dependency>
     <dependency><groupId>io.micrometer</groupId><artifactId>micrometer-registry-prometheus</artifactId></dependency>
@@ -49,6 +51,7 @@
           <trimStackTrace>false</trimStackTrace>
           <systemPropertyVariables>
             <pbft.jar>${project.build.directory}/pbft.jar</pbft.jar>
+            <maven.home>${maven.home}</maven.home>
           </systemPropertyVariables>
         </configuration>
         <executions>

@@ -116,13 +116,13 @@ class LauncherTest {
 
     private static Set<String> consistsOf(String module) throws IOException {
         Path checkout = launcher().resolveSibling(".");
-        Matcher needed = Pattern.compile(
-                        "<groupId>io\\.pbft</groupId><artifactId>pbft-([\\w-]+)</artifactId></dependency>")
+        Matcher needed = Pattern.compile("<groupId>io\\.pbft</groupId><artifactId>pbft-([\\w-]+)</artifactId>"
+                        + "(<scope>runtime</scope>)?</dependency>")
                 .matcher(Files.readString(checkout.resolve(module).resolve("pom.xml")));
         Set<String> modules = new TreeSet<>(Set.of(module));
         while (needed.find()) {
             String name = needed.group(1);
-            modules.addAll(consistsOf(Stream.of(name, "pbft-" + name, "services/" + name)
+            modules.addAll(consistsOf(Stream.of(name, "pbft-" + name, "services/" + name, "integrations/pbft-" + name)
                     .filter(directory ->
                             Files.exists(checkout.resolve(directory).resolve("pom.xml")))
                     .findFirst()

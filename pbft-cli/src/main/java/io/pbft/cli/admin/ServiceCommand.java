@@ -3,6 +3,7 @@ package io.pbft.cli.admin;
 import io.pbft.cli.cluster.ServiceNames;
 import io.pbft.cli.gateway.OpenApiCommand;
 import io.pbft.cli.governance.ProposeOptions;
+import io.pbft.cli.service.NewProjectCommand;
 import io.pbft.cli.support.CommandGroup;
 import io.pbft.protocol.BuiltInService;
 import io.pbft.protocol.ClusterSettings;
@@ -21,8 +22,9 @@ import picocli.CommandLine.Spec;
 /** {@code pbft service}. */
 @Command(
         name = "service",
-        description = "Try, activate or retire your own service, or disable or enable a built-in one.",
+        description = "Create, try, activate or retire your own service, or disable or enable a built-in one.",
         subcommands = {
+            NewProjectCommand.class,
             ServiceJarCommand.Activate.class,
             ServiceJarCommand.Retire.class,
             OpenApiCommand.class,

@@ -1,2 +1,2 @@
-/** Loads the user's services from jars. */
+/** Loads the user's services from jars, and creates the project for a new one. */
 package io.pbft.cli.service;

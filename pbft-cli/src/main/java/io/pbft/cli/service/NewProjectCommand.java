@@ -1,0 +1,164 @@
+package io.pbft.cli.service;
+
+import io.pbft.cli.support.CliException;
+import io.pbft.cli.support.Exit;
+import io.pbft.crypto.Digest;
+import io.pbft.crypto.io.DurableFiles;
+import io.pbft.protocol.service.JarVersion;
+import io.pbft.replica.service.TypedService;
+import java.io.IOException;
+import java.io.InputStream;
+import java.io.PrintWriter;
+import java.lang.module.ModuleDescriptor;
+import java.net.URISyntaxException;
+import java.net.URL;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.LinkOption;
+import java.nio.file.Path;
+import java.util.Locale;
+import java.util.Map;
+import java.util.Objects;
+import java.util.TreeMap;
+import java.util.concurrent.Callable;
+import java.util.regex.Pattern;
+import org.jspecify.annotations.Nullable;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Model.CommandSpec;
+import picocli.CommandLine.Option;
+import picocli.CommandLine.Parameters;
+import picocli.CommandLine.Spec;
+
+/** {@code pbft service new}. */
+@Command(
+        name = "new",
+        description = {
+            "Create a Maven project with a small service and its tests.",
+            "The project builds against lib/pbft.jar, a copy of this program that Git ignores."
+                    + " The command changes nothing if one of the project's files exists."
+        },
+        footer = {"Examples:", "  pbft service new notes", "  pbft service new bank . --package com.acme.bank"})
+public final class NewProjectCommand implements Callable<Integer> {
+    @Spec
+    private CommandSpec spec;
+
+    @Parameters(
+            index = "0",
+            paramLabel = "NAME",
+            description = "The service's name: 1 to 32 lower-case letters, digits and hyphens.")
+    private String name;
+
+    @Parameters(
+            index = "1",
+            arity = "0..1",
+            paramLabel = "DIRECTORY",
+            description = "The project's directory (default: NAME).")
+    private @Nullable Path directory;
+
+    @Option(
+            names = "--package",
+            paramLabel = "PACKAGE",
+            description = "Put the classes into this Java package (default: ${DEFAULT-VALUE}).")
+    private String packageName = "com.example";
+
+    @Override
+    public Integer call() throws IOException, URISyntaxException {
+        checkNames();
+        Path root = directory == null ? Path.of(name) : directory;
+        Map<Path, DurableFiles.Content> files = new TreeMap<>();
+        for (Map.Entry<String, String> file : templateByPath().entrySet()) {
+            byte[] content = render(file.getValue());
+            files.put(root.resolve(file.getKey()), out -> out.write(content));
+        }
+        Path library = root.resolve("lib/pbft.jar");
+        URL program = locationOf(NewProjectCommand.class);
+        // Only the executable jar contains all modules.
+        if (program.toURI().equals(locationOf(TypedService.class).toURI())) {
+            Path jar = Path.of(program.toURI());
+            files.put(library, out -> Files.copy(jar, out));
+        }
+        files.keySet().forEach(NewProjectCommand::requireFree);
+        for (Map.Entry<Path, DurableFiles.Content> file : files.entrySet()) {
+            DurableFiles.createDirectories(
+                    Objects.requireNonNull(file.getKey().toAbsolutePath().getParent()));
+            DurableFiles.create(file.getKey(), file.getValue());
+        }
+        PrintWriter err = spec.commandLine().getErr();
+        if (!files.containsKey(library)) {
+            err.println("Warning: This program does not run from pbft.jar. Copy that file to " + library + ".");
+        }
+        err.println("Created the service " + name + " in " + root + ". To test it and run it on four replicas:");
+        err.println("  mvn -f " + root.resolve("pom.xml") + " verify");
+        err.println("  pbft up --dir my-" + name + " --service " + root.resolve("target/" + name + "-1.jar"));
+        err.flush();
+        return Exit.OK;
+    }
+
+    private void checkNames() {
+        try {
+            var unused = new JarVersion(name, 1, Digest.ZERO);
+        } catch (IllegalArgumentException e) {
+            throw CliException.usage("cannot create the project, because " + e.getMessage(), e);
+        }
+        if (!isUsablePackage(packageName)) {
+            throw CliException.usage("--package: expected a Java package such as com.acme.bank, found " + packageName);
+        }
+    }
+
+    private static boolean isUsablePackage(String name) {
+        try {
+            // Modules have the naming rules of packages, and every Java runtime can check them.
+            var unused = ModuleDescriptor.newModule(name);
+        } catch (IllegalArgumentException e) {
+            return false;
+        }
+        // The package is also the group ID, which Maven limits to ASCII.
+        return name.matches("(?!java(\\.|$))[\\w.]+");
+    }
+
+    private Map<String, String> templateByPath() {
+        String folder = packageName.replace('.', '/') + "/";
+        return Map.ofEntries(
+                Map.entry("pom.xml", "pom.xml"),
+                Map.entry(".gitignore", "gitignore"),
+                Map.entry("src/main/java/" + folder + className() + ".java", "service"),
+                Map.entry("src/main/resources/META-INF/services/io.pbft.replica.service.ServiceProvider", "provider"),
+                Map.entry("src/test/java/" + folder + className() + "Test.java", "test"),
+                Map.entry("src/test/java/" + folder + "SimulationIT.java", "simulation"));
+    }
+
+    /** Returns {@code LandRegistryService} for {@code land-registry}. */
+    private String className() {
+        String words = Pattern.compile("(?:^|-)-*(.?)")
+                .matcher(name)
+                .replaceAll(start -> start.group(1).toUpperCase(Locale.ROOT));
+        // A class can neither start with a digit nor have the name of its superclass.
+        return (words.matches("\\d.*|Typed") ? "My" : "") + words + "Service";
+    }
+
+    private byte[] render(String template) throws IOException {
+        String version = NewProjectCommand.class.getPackage().getImplementationVersion();
+        try (InputStream in = NewProjectCommand.class.getResourceAsStream("starter/" + template + ".template")) {
+            return new String(Objects.requireNonNull(in).readAllBytes(), StandardCharsets.UTF_8)
+                    .replace("@NAME@", name)
+                    .replace("@PACKAGE@", packageName)
+                    .replace("@CLASS@", className())
+                    .replace("@VERSION@", Objects.requireNonNullElse(version, "unknown"))
+                    .getBytes(StandardCharsets.UTF_8);
+        }
+    }
+
+    private static URL locationOf(Class<?> type) {
+        return type.getProtectionDomain().getCodeSource().getLocation();
+    }
+
+    /** Rejects a file that exists, or that has a file in the place of one of its directories. */
+    private static void requireFree(Path file) {
+        for (Path path = file; path != null; path = path.getParent()) {
+            if (Files.exists(path, LinkOption.NOFOLLOW_LINKS) && (path.equals(file) || !Files.isDirectory(path))) {
+                throw CliException.usage(
+                        "cannot create the project, because " + path + " exists. Choose a different directory");
+            }
+        }
+    }
+}

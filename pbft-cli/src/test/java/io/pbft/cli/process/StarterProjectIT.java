@@ -1,0 +1,113 @@
+package io.pbft.cli.process;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.pbft.cli.PbftProcess;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.jar.JarEntry;
+import java.util.jar.JarFile;
+import java.util.regex.Pattern;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+/** Builds the project of {@code pbft service new} with Maven. {@link TutorialIT} also runs such a jar on a cluster. */
+@Tag("slow")
+class StarterProjectIT {
+    private static final String JAR = "target/land-registry-1.jar";
+
+    /** Logback has this service file too. */
+    private static final String SERVICES = "META-INF/services/jakarta.servlet.ServletContainerInitializer";
+
+    @TempDir
+    private Path temp;
+
+    @Test
+    void jarIsTestedReproducibleAndBundlesOnlyAddedLibraries() throws Exception {
+        Path first = withLibrary(create("first"));
+        PbftProcess.Result build = maven(first, "umask 022; export LC_ALL=C.UTF-8 TZ=UTC", "verify");
+        assertThat(build.exit()).as(build.out()).isZero();
+        assertThat(build.out())
+                .containsPattern("Tests run: 2, Failures: 0, Errors: 0, Skipped: 0.*LandRegistryServiceTest")
+                .containsPattern("Tests run: 1, Failures: 0, Errors: 0, Skipped: 0.*SimulationIT");
+        assertThat(first.resolve("pom.xml")).content().doesNotContain(temp.toString());
+
+        // The second "package" finds the files of the first.
+        Path second = withLibrary(create("second project"));
+        build = maven(second, "umask 077; export LC_ALL=C TZ=Pacific/Chatham", "-Dmaven.test.skip package package");
+        assertThat(build.exit()).as(build.out()).isZero();
+        assertThat(Files.mismatch(first.resolve(JAR), second.resolve(JAR))).isEqualTo(-1);
+
+        try (JarFile jar = new JarFile(second.resolve(JAR).toFile())) {
+            assertThat(jar.isMultiRelease()).isTrue();
+            assertThat(jar.stream().map(JarEntry::getName).filter(name -> name.endsWith(".class")))
+                    .contains("ch/qos/logback/core/Appender.class")
+                    .allMatch(name -> name.startsWith("com/example/") || name.contains("ch/qos/logback/"));
+            assertThat(read(jar, SERVICES)).contains("com.example.Initializer", "ch.qos.logback");
+            assertThat(read(jar, "com/example/LandRegistryService.class")).contains("Grüße");
+        }
+    }
+
+    @Test
+    void missingPbftAndFailingTestFailTheBuild() throws Exception {
+        Path project = create("project");
+        Path moved = Files.move(project.resolve("lib/pbft.jar"), temp.resolve("pbft.jar"));
+        PbftProcess.Result build = maven(project, ":", "verify");
+        assertThat(build.exit()).isOne();
+        assertThat(build.out()).contains("Cannot find pbft. Copy the pbft.jar of release 0.");
+
+        Files.move(moved, project.resolve("lib/pbft.jar"));
+        replace(project.resolve("src/main/java/com/example/LandRegistryService.java"), "NOTES.insert", "NOTES.put");
+        build = maven(project, ":", "verify");
+        assertThat(build.exit()).isOne();
+        assertThat(build.out()).contains("Tests run: 2, Failures: 1");
+        assertThat(project.resolve(JAR)).doesNotExist();
+    }
+
+    private Path create(String directory) throws Exception {
+        Path project = temp.resolve(directory);
+        PbftProcess.Result result = PbftProcess.run("service", "new", "land-registry", project);
+        assertThat(result.exit()).as(result.err()).isZero();
+        return project;
+    }
+
+    /** Adds Logback and its dependency SLF4J, in the versions that this build has resolved. */
+    private static Path withLibrary(Path project) throws IOException {
+        replace(
+                project.resolve("pom.xml"),
+                "</dependencies>",
+                dependency("ch.qos.logback", "logback-classic", "logback")
+                        + dependency("org.slf4j", "slf4j-api", "slf4j") + "</dependencies>");
+        Files.writeString(project.resolve("src/main/resources/" + SERVICES), "com.example.Initializer\n");
+        return project;
+    }
+
+    private static String dependency(String group, String artifact, String property) throws IOException {
+        String version = Pattern.compile("<" + property + "\\.version>([^<]+)")
+                .matcher(Files.readString(Path.of("..", "pom.xml")))
+                .results()
+                .findFirst()
+                .orElseThrow()
+                .group(1);
+        return "<dependency><groupId>%s</groupId><artifactId>%s</artifactId><version>%s</version></dependency>"
+                .formatted(group, artifact, version);
+    }
+
+    private static void replace(Path file, String old, String replacement) throws IOException {
+        Files.writeString(file, Files.readString(file).replace(old, replacement));
+    }
+
+    private static String read(JarFile jar, String entry) throws IOException {
+        return new String(jar.getInputStream(jar.getEntry(entry)).readAllBytes(), UTF_8);
+    }
+
+    private static PbftProcess.Result maven(Path project, String setUp, String arguments) throws Exception {
+        try (PbftProcess process =
+                PbftProcess.shell(setUp + "; cd '" + project + "' && " + Maven.command() + arguments)) {
+            return process.result();
+        }
+    }
+}
