@@ -8,5 +8,5 @@ module io.pbft.examples {
     exports io.pbft.examples.registry;
 
     provides io.pbft.replica.service.ServiceProvider with
-            io.pbft.examples.bank.BankProvider;
+            io.pbft.examples.bank.BankService;
 }

@@ -5,11 +5,12 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.pbft.client.ClientConfig;
 import io.pbft.client.PbftClient;
 import io.pbft.client.kv.KvClient;
-import io.pbft.client.service.ServiceClient;
+import io.pbft.client.service.TypedClient;
 import io.pbft.crypto.Bytes;
 import io.pbft.replica.kv.KvStateMachine;
 import io.pbft.replica.server.NewCluster;
 import io.pbft.replica.server.ReplicaServer;
+import io.pbft.replica.service.Services;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.io.PrintStream;
@@ -41,13 +42,13 @@ class ReadmeTest {
         List<ReplicaServer> servers = new ArrayList<>();
         NewCluster.local(4).in(dir);
         for (int id = 0; id < 4; id++) {
-            ReplicaServer replica = ReplicaServer.fromDirectory(dir, id, new Theatre());
+            Services services = Services.of(new KvStateMachine()).with("theatre", new Theatre().create());
+            ReplicaServer replica = ReplicaServer.fromDirectory(dir, id, services);
             servers.add(replica);
         }
         try (PbftClient client = PbftClient.connect(ClientConfig.fromDirectory(dir, 0))) {
-            ServiceClient<Theatre.Seat, String> theatre = new ServiceClient<>(client, Theatre.SEATS);
-            assertThat(theatre.call(new Theatre.Seat(7, "alice"))).isEqualTo("alice");
-            assertThat(theatre.query(new Theatre.Seat(8, ""))).isEqualTo("free");
+            TypedClient theatre = new TypedClient(client, "theatre");
+            assertThat(theatre.call(new Theatre.Book(7, "alice")).guest()).isEqualTo("alice");
         } finally {
             servers.forEach(ReplicaServer::close);
         }

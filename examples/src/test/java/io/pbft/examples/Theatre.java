@@ -1,44 +1,30 @@
 package io.pbft.examples;
 
-import io.pbft.checkpoint.State;
-import io.pbft.checkpoint.StateView;
-import io.pbft.client.service.ServiceClient;
-import io.pbft.crypto.Bytes;
-import io.pbft.protocol.service.Format;
-import io.pbft.protocol.service.Service;
-import io.pbft.replica.Operation;
-import io.pbft.replica.service.TypedStateMachine;
+import io.pbft.client.service.TypedClient;
+import io.pbft.protocol.service.Command;
+import io.pbft.replica.service.PinnedJar;
+import io.pbft.replica.service.TypedService;
+import io.pbft.replica.table.Table;
 import io.pbft.testing.TestCluster;
 
 /** Reserves each theatre seat for the first guest who requests it. */
-public final class Theatre extends TypedStateMachine<Theatre.Seat, String> {
-    public record Seat(int number, String guest) {}
+public final class Theatre extends TypedService {
+    public record Book(int seat, String guest) implements Command<Book> {}
 
-    static final Service<Seat, String> SEATS = Service.of(Format.json(Seat.class), Format.text());
+    static final Table<Integer, Book> SEATS = Table.of("seats", Book.class, Integer.class, Book::seat);
 
-    Theatre() {
-        super(SEATS);
-    }
-
-    @Override
-    protected String apply(Seat seat, Operation operation, State state) {
-        if (query(seat, operation, state).equals("free")) {
-            state.put(Bytes.utf8("seat/" + seat.number()), Bytes.utf8(seat.guest()));
-        }
-        return query(seat, operation, state);
-    }
-
-    @Override
-    protected String query(Seat seat, Operation operation, StateView state) {
-        return state.get(Bytes.utf8("seat/" + seat.number())).map(Bytes::toUtf8).orElse("free");
+    public Theatre() {
+        super("theatre", SEATS);
+        onCommand(Book.class, (book, tx) -> SEATS.get(tx, book.seat()).orElseGet(() -> SEATS.put(tx, book)));
     }
 
     public static void main(String[] args) {
-        try (TestCluster cluster = TestCluster.start(Theatre::new)) {
-            ServiceClient<Seat, String> theatre = new ServiceClient<>(cluster.client(), SEATS);
-            System.out.println(theatre.call(new Seat(7, "alice")));
+        PinnedJar jar = PinnedJar.of("theatre", 1, Theatre::new);
+        try (TestCluster cluster = TestCluster.ofJars(jar).start()) {
+            TypedClient theatre = new TypedClient(cluster.client(), "theatre");
+            System.out.println(theatre.call(new Book(7, "alice")).guest());
             cluster.stop(0);
-            System.out.println(theatre.call(new Seat(7, "bob")));
+            System.out.println(theatre.call(new Book(7, "bob")).guest());
         }
     }
 }

@@ -2,10 +2,11 @@ package io.pbft.examples.bank;
 
 import io.pbft.client.ClientConfig;
 import io.pbft.client.PbftClient;
-import io.pbft.client.service.ServiceClient;
-import io.pbft.examples.bank.BankOperation.Balance;
-import io.pbft.examples.bank.BankOperation.Open;
-import io.pbft.examples.bank.BankOperation.Transfer;
+import io.pbft.client.service.TypedClient;
+import io.pbft.examples.bank.BankService.Account;
+import io.pbft.examples.bank.BankService.Get;
+import io.pbft.examples.bank.BankService.Open;
+import io.pbft.examples.bank.BankService.Transfer;
 import java.nio.file.Path;
 
 /**
@@ -17,14 +18,14 @@ public final class BankClient {
 
     public static void main(String[] args) {
         try (PbftClient client = PbftClient.connect(ClientConfig.fromDirectory(Path.of(args[0]), 0))) {
-            ServiceClient<BankOperation, Long> bank = new ServiceClient<>(client, BankOperation.BANK.named("bank"));
-            long amount = switch (args[1]) {
+            TypedClient bank = new TypedClient(client, "bank");
+            Account account = switch (args[1]) {
                 case "open" -> bank.call(new Open(args[2], Long.parseLong(args[3])));
                 case "transfer" -> bank.call(new Transfer(args[2], args[3], Long.parseLong(args[4])));
-                case "balance" -> bank.query(new Balance(args[2]));
+                case "balance" -> bank.query(new Get(args[2]));
                 default -> throw new IllegalArgumentException("expected open, transfer or balance, found " + args[1]);
             };
-            System.out.println(amount);
+            System.out.println(account.balance());
         }
     }
 }

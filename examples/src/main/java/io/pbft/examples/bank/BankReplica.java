@@ -21,7 +21,7 @@ public final class BankReplica {
         List<ReplicaServer> replicas = new ArrayList<>();
         try {
             for (String id : List.of(args).subList(1, args.length)) {
-                Services services = Services.of(new KvStateMachine()).with("bank", new BankProvider().create());
+                Services services = Services.of(new KvStateMachine()).with("bank", new BankService().create());
                 replicas.add(ReplicaServer.fromDirectory(directory, Integer.parseInt(id), services));
             }
             System.in.transferTo(OutputStream.nullOutputStream());

@@ -1,5 +1,2 @@
-/**
- * An example of a custom replicated service: its operations ({@link io.pbft.examples.bank.BankOperation}), its state
- * machine ({@link io.pbft.examples.bank.BankLedger}), and programs that run the replicas and a client.
- */
+/** The tutorial's {@linkplain io.pbft.examples.bank.BankService bank}, and programs that run its replicas and a client. */
 package io.pbft.examples.bank;

@@ -1,81 +1,84 @@
 package io.pbft.examples.registry;
 
-import io.pbft.checkpoint.State;
-import io.pbft.checkpoint.StateView;
-import io.pbft.crypto.Bytes;
-import io.pbft.examples.registry.RegistryOperation.Get;
-import io.pbft.examples.registry.RegistryOperation.Register;
-import io.pbft.examples.registry.RegistryOperation.Transfer;
-import io.pbft.protocol.service.Format;
-import io.pbft.replica.Operation;
-import io.pbft.replica.service.TypedStateMachine;
+import io.pbft.protocol.service.Command;
+import io.pbft.protocol.service.Query;
+import io.pbft.protocol.service.Rejection;
+import io.pbft.protocol.service.TypedOperation;
+import io.pbft.replica.service.Transaction;
+import io.pbft.replica.service.TypedService;
+import io.pbft.replica.table.Table;
+import java.util.List;
+import java.util.random.RandomGenerator;
 
-/** The registry's state machine. Assets belong to organizations, so they outlive the clients that created them. */
-public final class Registry extends TypedStateMachine<RegistryOperation, Asset> {
-    private static final Format<Asset> STORED = Format.strictJson(Asset.class);
+/** A registry of assets. They belong to organizations, so they outlive the clients that created them. */
+public final class Registry extends TypedService {
+    /** An asset and the organization that owns it. Each operation returns the asset as it is afterwards. */
+    public record Asset(String id, String owner) {}
+
+    /** Creates an asset that belongs to the caller's organization. */
+    public record Register(String id) implements Command<Asset> {
+        public Register {
+            require(
+                    id.matches("[a-z0-9-]{1,64}"),
+                    "INVALID_ID",
+                    "an ID has 1 to 64 lower-case letters, digits and hyphens");
+        }
+    }
+
+    /** Gives an asset to the organization {@code to}. */
+    public record Transfer(String id, String to) implements Command<Asset> {}
+
+    /** Reads an asset. */
+    public record Get(String id) implements Query<Asset> {}
+
+    private static final Table<String, Asset> ASSETS = Table.of("assets", Asset.class, String.class, Asset::id);
 
     public Registry() {
-        super(RegistryOperation.REGISTRY);
+        super("registry", ASSETS);
+        onCommand(Register.class, Registry::register);
+        onCommand(Transfer.class, Registry::transfer);
+        onQuery(Get.class, (get, view) -> ASSETS.require(view, get.id()));
     }
 
-    @Override
-    protected Asset apply(RegistryOperation request, Operation operation, State state) {
-        if (request instanceof Register) {
-            if (state.get(key(request.id())).isPresent()) {
-                throw new IllegalArgumentException(request.id() + " is already registered");
-            }
-            return store(new Asset(request.id(), caller(operation)), state);
-        }
-        if (request instanceof Transfer transfer) {
-            Asset asset = load(transfer.id(), state);
-            requireControl(asset, operation);
-            return store(new Asset(asset.id(), member(transfer.to(), operation)), state);
-        }
-        return query(request, operation, state);
+    private static Asset register(Register register, Transaction tx) {
+        require(ASSETS.get(tx, register.id()).isEmpty(), "ALREADY_EXISTS", register.id() + " is already registered");
+        return store(tx, new Asset(register.id(), organization(tx)));
     }
 
-    @Override
-    protected Asset query(RegistryOperation request, Operation operation, StateView state) {
-        if (request instanceof Get) {
-            return load(request.id(), state);
-        }
-        throw new IllegalArgumentException("only Get is a query");
+    private static Asset transfer(Transfer transfer, Transaction tx) {
+        Asset asset = controlled(transfer.id(), tx);
+        return store(tx, new Asset(asset.id(), member(transfer.to(), tx)));
     }
 
-    private static void requireControl(Asset asset, Operation operation) {
+    /** Returns an asset that the caller may change. */
+    private static Asset controlled(String id, Transaction tx) {
+        Asset asset = ASSETS.require(tx, id);
         String controller = asset.owner();
-        if (!controller.equals(caller(operation))) {
-            throw new IllegalArgumentException("only " + controller + " may change " + asset.id());
-        }
-    }
-
-    private static String caller(Operation operation) {
-        return operation
-                .organization()
-                .orElseThrow(() -> new IllegalArgumentException("this client belongs to no organization"));
-    }
-
-    private static String member(String name, Operation operation) {
-        if (!operation.organizations().contains(name)) {
-            throw new IllegalArgumentException(name + " is not a member");
-        }
-        return name;
-    }
-
-    private static Asset load(String id, StateView state) {
-        return state.get(key(id))
-                .map(STORED::decode)
-                .orElseThrow(() -> new IllegalArgumentException(id + " is not registered"));
-    }
-
-    private static Asset store(Asset asset, State state) {
-        Bytes value = STORED.encode(asset);
-        state.put(key(asset.id()), value);
-        state.emit(key(asset.id()), value);
+        require(controller.equals(organization(tx)), "NOT_ALLOWED", "only " + controller + " may change " + id);
         return asset;
     }
 
-    private static Bytes key(String id) {
-        return Bytes.utf8("asset/" + id);
+    /** The event has the row's key, so the same permissions cover both. */
+    private static Asset store(Transaction tx, Asset asset) {
+        tx.emit(ASSETS.rows(asset.id()).prefix().toUtf8(), asset);
+        return ASSETS.put(tx, asset);
+    }
+
+    private static String organization(Transaction tx) {
+        return tx.operation()
+                .organization()
+                .orElseThrow(() -> new Rejection("NOT_ALLOWED", "this client belongs to no organization"));
+    }
+
+    private static String member(String name, Transaction tx) {
+        require(tx.operation().organizations().contains(name), "NOT_A_MEMBER", name + " is not a member");
+        return name;
+    }
+
+    @Override
+    protected List<TypedOperation<?>> samples(RandomGenerator random, List<String> organizations) {
+        String id = "asset-" + random.nextInt(5);
+        String other = organizations.isEmpty() ? "nobody" : organizations.get(random.nextInt(organizations.size()));
+        return List.of(new Register(id), new Transfer(id, other), new Get(id));
     }
 }

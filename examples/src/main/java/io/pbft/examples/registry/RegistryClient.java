@@ -2,10 +2,11 @@ package io.pbft.examples.registry;
 
 import io.pbft.client.ClientConfig;
 import io.pbft.client.PbftClient;
-import io.pbft.client.service.ServiceClient;
-import io.pbft.examples.registry.RegistryOperation.Get;
-import io.pbft.examples.registry.RegistryOperation.Register;
-import io.pbft.examples.registry.RegistryOperation.Transfer;
+import io.pbft.client.service.TypedClient;
+import io.pbft.examples.registry.Registry.Asset;
+import io.pbft.examples.registry.Registry.Get;
+import io.pbft.examples.registry.Registry.Register;
+import io.pbft.examples.registry.Registry.Transfer;
 import java.nio.file.Path;
 
 /**
@@ -18,7 +19,7 @@ public final class RegistryClient {
     public static void main(String[] args) {
         ClientConfig config = ClientConfig.fromDirectory(Path.of(args[0]), Integer.parseInt(args[1]));
         try (PbftClient client = PbftClient.connect(config)) {
-            ServiceClient<RegistryOperation, Asset> registry = new ServiceClient<>(client, RegistryOperation.REGISTRY);
+            TypedClient registry = new TypedClient(client, "registry");
             Asset asset = switch (args[2]) {
                 case "register" -> registry.call(new Register(args[3]));
                 case "transfer" -> registry.call(new Transfer(args[3], args[4]));

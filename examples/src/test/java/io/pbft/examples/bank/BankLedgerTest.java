@@ -13,7 +13,7 @@ import io.pbft.testing.InMemoryState;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
-/** Tests the bank without a real cluster. The tutorial docs/tutorial/first-service.md quotes these tests. */
+/** Tests a service of the older API without a real cluster. */
 class BankLedgerTest {
     @Test
     void transferToUnknownAccountIsRolledBack() {

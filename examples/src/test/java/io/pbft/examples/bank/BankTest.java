@@ -28,7 +28,7 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
-/** Tests the example on four in-process replicas with real connections and signatures. */
+/** Tests a service of the older API on four in-process replicas with real connections and signatures. */
 @Timeout(180)
 class BankTest {
     @Test

@@ -174,9 +174,9 @@ class JarScanTest {
         try (Stream<Path> files = Files.walk(Path.of("../examples/src/main/java/io"))) {
             classes = compile(files.filter(Files::isRegularFile).toList());
         }
-        assertThat(scan(classes, "io.pbft.examples.bank.BankProvider", code -> code))
+        assertThat(scan(classes, "io.pbft.examples.bank.BankService", code -> code))
                 .isEmpty();
-        assertThat(scan(classes, "io.pbft.examples.registry.RegistryProvider", code -> code))
+        assertThat(scan(classes, "io.pbft.examples.registry.Registry", code -> code))
                 .isEmpty();
         assertThat(scan(classes, "io.pbft.examples.bank.BankReplica", code -> code))
                 .isNotEmpty();

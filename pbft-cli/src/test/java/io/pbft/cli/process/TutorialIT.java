@@ -79,8 +79,9 @@ class TutorialIT {
     @Timeout(600)
     void firstServiceTutorialWorksAsWritten(@TempDir Path temp) throws Exception {
         String page = page("first-service.md")
-                .replace("./pbft up ", "./pbft up --base-port " + ClusterFixture.reserveFourPorts() + " ");
-        assertThat(followInCheckout(page, temp.resolve("cluster"))).isEqualTo(1);
+                .replace("./pbft up ", "./pbft up --base-port " + ClusterFixture.reserveFourPorts() + " ")
+                .replace("\nmvn ", "\n" + Maven.command());
+        assertThat(followInCheckout(page, temp.resolve("cluster"))).isEqualTo(2);
         assertThat(servers).hasSize(1);
     }
 
@@ -183,7 +184,7 @@ class TutorialIT {
     private static String run(String commands, Path dir) throws Exception {
         try (PbftProcess process = shell(commands, dir)) {
             PbftProcess.Result result = process.result();
-            assertThat(result.exit()).as(commands + result.err()).isZero();
+            assertThat(result.exit()).as(commands + result.out() + result.err()).isZero();
             return result.out();
         }
     }

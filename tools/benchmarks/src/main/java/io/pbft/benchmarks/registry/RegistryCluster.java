@@ -46,7 +46,8 @@ record RegistryCluster(Path directory, int gatewayPort) {
         for (String client : List.of("client-0", "client-1")) {
             run("genesis install --dir @" + client + genesis);
             save("key", "key generate --dir @" + client);
-            run("client add --dir @acme --public-key @key --prefix asset/ --quota 1GiB --propose @add-" + client);
+            run("client add --dir @acme --public-key @key --prefix assets# --prefix _ --quota 1GiB --propose @add-"
+                    + client);
             run("proposal submit --dir @acme" + approve("proposal", "add-" + client));
             run("key install --dir @" + client + " " + client);
         }

@@ -61,7 +61,7 @@ record Writes(String route, IntFunction<CompletableFuture<?>> transfer, IntFunct
 
     private static Bytes encodePut(int id) {
         Bytes value = Bytes.utf8("{\"id\":\"a" + id + "\",\"owner\":\"acme\"}");
-        return new KvOperation.Put(Bytes.utf8("asset/a" + id), value).encode();
+        return new KvOperation.Put(Bytes.utf8("assets#a" + id + "#"), value).encode();
     }
 
     /** Throws if the response has an error status. */

@@ -10,7 +10,8 @@ import io.pbft.replica.Operation;
 import io.pbft.replica.service.TypedStateMachine;
 
 /**
- * The bank's state machine. An account cannot be overdrawn and can pay out at most {@link #DAILY_LIMIT} per day.
+ * A fixture that keeps the older API under test; new services follow {@link BankService}. An account cannot be overdrawn
+ * and can pay out at most {@link #DAILY_LIMIT} per day.
  *
  * <p>All data lives in the replicated {@link State}. The current day is derived from the operation's timestamp, which
  * is identical on all replicas. Throwing an exception rolls back the operation and returns the message to the client.

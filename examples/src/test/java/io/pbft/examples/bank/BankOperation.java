@@ -4,7 +4,7 @@ import io.pbft.protocol.service.Format;
 import io.pbft.protocol.service.Service;
 
 /**
- * The operations of the bank, shared by clients and replicas. Replicas run the constructors when they decode an
+ * The operations of the fixture {@link BankLedger}. Replicas run the constructors when they decode an
  * operation, so an operation that a constructor rejects is never executed.
  */
 public sealed interface BankOperation {
