@@ -103,7 +103,7 @@ public abstract class TypedService implements ServiceProvider {
     }
 
     @Override
-    public final Tables tables() {
+    public Tables tables() {
         return tables;
     }
 
