@@ -325,6 +325,7 @@ public final class RepairScenario {
                 vary(valid, "", 0).withApprovals(valid.approved().approvals()),
                 "the approvals of a different repair");
         requireRejected(1, vary(valid, SERVICE, 5), "a repair beyond its window");
+        requireRejected(1, vary(valid, SERVICE, 4), "a repair that ends at a regular checkpoint");
 
         // The Byzantine replica prepares a repair that would drop acknowledged writes without listing them.
         RepairFile empty = new RepairFile(valid.approved(), valid.base(), Map.of(), List.of());
@@ -379,6 +380,9 @@ public final class RepairScenario {
             if (random.nextBoolean()) {
                 cluster.restart(id);
             }
+            if (id == 1 && stop == Stop.DIVERGENCE) {
+                requireNoSignatureWithoutFile(repair);
+            }
         }
         long end = repair.repair().resumeSeq();
         cluster.runUntil("the repaired state", () -> online().stream().allMatch(id -> cluster.stableSeq(id) >= end));
@@ -389,6 +393,14 @@ public final class RepairScenario {
         require(cluster.await(call("suspended")).outcome() == Outcome.FAILED, "the suspended service still runs");
         enact(new Action.ChangeJar(cluster.jar(2, "").version(), Digest.ZERO));
         return repair;
+    }
+
+    /** Replica 3 has not checked its journal, so it must not complete the quorum of the f + 1 replicas with the repair. */
+    private void requireNoSignatureWithoutFile(RepairFile repair) {
+        cluster.restart(3);
+        cluster.sleep(8_000);
+        require(cluster.signed(3, repair.repair().resumeSeq()).isEmpty(), "replica 3 signs a repair that it lacks");
+        cluster.stop(3);
     }
 
     private void offerAgain(RepairFile repair) {

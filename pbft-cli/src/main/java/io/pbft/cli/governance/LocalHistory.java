@@ -9,6 +9,7 @@ import io.pbft.cli.support.CliException;
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Ed25519;
 import io.pbft.crypto.NativeProvider;
+import io.pbft.protocol.Administrators;
 import io.pbft.protocol.ClusterConfig;
 import io.pbft.protocol.Verifier;
 import io.pbft.protocol.codec.Codec;
@@ -18,7 +19,9 @@ import io.pbft.protocol.message.PreparedBatch;
 import io.pbft.protocol.message.Signed;
 import io.pbft.protocol.repair.KeptState;
 import io.pbft.protocol.repair.RepairFile;
+import io.pbft.protocol.service.JarVersion;
 import io.pbft.replica.core.replicated.RepairRules;
+import io.pbft.replica.core.replicated.StoredSettings;
 import io.pbft.replica.ledger.HeadFrames;
 import io.pbft.replica.ledger.LedgerException;
 import io.pbft.replica.ledger.LedgerReader;
@@ -28,6 +31,7 @@ import io.pbft.replica.server.ReplicaFolder;
 import io.pbft.replica.server.ReplicaStatus;
 import io.pbft.replica.server.disk.BackupHeaders;
 import io.pbft.replica.server.disk.BackupJournal;
+import io.pbft.replica.server.disk.RepairStore;
 import java.nio.file.Files;
 import java.util.ArrayList;
 import java.util.Comparator;
@@ -100,6 +104,17 @@ record LocalHistory(
                 .orElse(stable.seq());
     }
 
+    /** Returns whether the stable checkpoint pins a jar with this name, or a later batch may have activated one. */
+    boolean mayHavePinnedJar(String service) {
+        List<JarVersion> jars = systemEntry(stable, StoredSettings.KEY)
+                .map(entry -> StoredSettings.decode(entry).jars())
+                .orElse(cluster.era().genesisJars());
+        return JarVersion.find(jars, service).isPresent()
+                || prepared.stream()
+                        .flatMap(each -> each.batch().requests().stream())
+                        .anyMatch(request -> request.statement().client() >= Administrators.FIRST_ID);
+    }
+
     /** Returns why the replica would reject the repair, apart from its approvals. */
     Optional<String> problem(RepairFile file) {
         return RepairRules.fileProblem(
@@ -114,9 +129,10 @@ record LocalHistory(
     /** Returns whether the disk or the status shows that some replica has executed a batch that the repair drops. */
     boolean showsLoss(RepairFile file) {
         // A replica with a pending repair executes null requests in place of the dropped batches.
-        long executed = status.filter(running -> !running.state().equals("REJOINING"))
+        long reported = status.filter(running -> !running.state().equals("REJOINING"))
                 .map(ReplicaStatus::lastExecuted)
                 .orElse(0L);
+        long executed = Math.max(reported, new RepairStore(folder).executedBeforeStop());
         long lastPrepared =
                 stable.seq() + RepairFile.digests(stable.seq(), bySeq()).size();
         long checkpoint = signed.stream()

@@ -88,9 +88,10 @@ final class RepairPrepareCommand implements Callable<Integer> {
     @Override
     public Integer call() throws InterruptedException {
         LocalHistory replica = keep && at.isEmpty() ? awaitCheckpoint() : local.read();
-        if (!replica.cluster().administrators().exist()) {
-            throw CliException.failed(
-                    "cannot repair a cluster without administrators. Back it up, and restore a new one");
+        if (!replica.cluster().administrators().exist()
+                || replica.cluster().parameters().checkpointInterval() == 1) {
+            throw CliException.failed("cannot repair a cluster without administrators, or with a checkpoint"
+                    + " interval of 1. Back it up, and restore a new one");
         }
         Optional<RepairFile> earlier = earlierFile.map(path -> RepairReview.read(path, replica.cluster()));
         RepairFile file = build(replica, earlier);
@@ -142,6 +143,10 @@ final class RepairPrepareCommand implements Callable<Integer> {
                         replica.signed().stream().mapToLong(vote -> vote.seq() + 1))
                 .max()
                 .orElseThrow();
+        if (!RepairRules.mayEndAt(
+                resume, replica.cluster().era(), replica.cluster().parameters())) {
+            resume++;
+        }
         if (firstDropped <= kept.map(own -> own.state().seq()).orElse(base.seq()) || resume > last) {
             throw CliException.failed("cannot prepare a repair that drops the batches from " + firstDropped
                     + " and ends at " + resume + ", because only the sequence numbers after the checkpoint "
@@ -172,12 +177,17 @@ final class RepairPrepareCommand implements Callable<Integer> {
         if (!name.matches("[a-z0-9-]{0,32}")) {
             throw CliException.usage("--suspend: expected the name of a service, found " + ReviewText.escape(name));
         }
-        if (service.isPresent()
-                && !name.isEmpty()
-                && replica.status()
-                        .filter(status -> status.services().active().stream()
-                                .noneMatch(each -> each.name().equals(name)))
-                        .isPresent()) {
+        if (service.isEmpty() || name.isEmpty()) {
+            return;
+        }
+        if (replica.status().isEmpty() && !replica.mayHavePinnedJar(name)) {
+            throw CliException.usage("--suspend: replica " + replica.id() + " has no pinned jar " + name
+                    + ". Check the name. If the service is not a pinned jar, omit --suspend");
+        }
+        if (replica.status()
+                .filter(status -> status.services().active().stream()
+                        .noneMatch(each -> each.name().equals(name)))
+                .isPresent()) {
             throw CliException.usage("--suspend: replica " + replica.id() + " runs no service " + name
                     + ". List the services with 'pbft status'");
         }

@@ -10,6 +10,7 @@ import io.pbft.protocol.MalformedMessage;
 import io.pbft.protocol.ReplyLeaf;
 import io.pbft.protocol.governance.Organization;
 import io.pbft.protocol.ledger.FiredTimer;
+import io.pbft.protocol.ledger.LedgerFrontier;
 import io.pbft.protocol.message.Checkpoint;
 import io.pbft.protocol.message.PreparedBatch;
 import io.pbft.protocol.message.Signed;
@@ -72,7 +73,7 @@ final class RepairReview {
         }
         if (isUnverified()) {
             text.warn("The kept state is unverified, because no replica in this directory has a checkpoint to"
-                    + " compare it with.");
+                    + " compare it with. It could contain any change, also to the charter.");
         }
     }
 
@@ -107,15 +108,17 @@ final class RepairReview {
     static Signable signable(Path path, ClusterDirectory directory, boolean reviewedElsewhere) {
         ClusterConfig cluster = directory.readNewestConfig();
         RepairFile file = read(path, cluster);
-        RepairReview review = new RepairReview(
-                file,
-                LocalHistory.localReplicas(directory).stream()
-                        .map(id -> LocalHistory.read(directory, id))
-                        .toList());
-        Optional<String> obstacle = review.obstacle.or(() -> Optional.of(
-                        "its kept state is unverified. Run 'pbft proposal show' on your replica's machine, and"
-                                + " pass the digest of that review as --digest")
-                .filter(any -> review.isUnverified() && !reviewedElsewhere));
+        List<LocalHistory> replicas = LocalHistory.localReplicas(directory).stream()
+                .map(id -> LocalHistory.read(directory, id))
+                .toList();
+        RepairReview review = new RepairReview(file, replicas);
+        String remedy = replicas.isEmpty()
+                ? "Run 'pbft proposal show' on your replica's machine, and pass the digest of that review as"
+                        + " --digest if it has verified the state"
+                : "Ask for a repair that keeps a checkpoint which your replica has signed too";
+        boolean isWaived = reviewedElsewhere && replicas.isEmpty();
+        Optional<String> obstacle = review.obstacle.or(() -> Optional.of("its kept state is unverified. " + remedy)
+                .filter(any -> review.isUnverified() && !isWaived));
         byte[] payload = file.repair().signingPayload();
         return new Signable(
                 review.text,
@@ -181,6 +184,9 @@ final class RepairReview {
             return;
         }
         compared = true;
+        if (!entriesLeadTo(kept, replica)) {
+            refuse("its ledger entries do not lead to its kept state");
+        }
         if (own.equals(kept)) {
             text.line("Replica " + replica.id() + " has the kept state");
             return;
@@ -204,6 +210,19 @@ final class RepairReview {
             text.warn("Replica " + replica.id()
                     + " has no ledger of this state, so only the results that it still caches are compared.");
         }
+    }
+
+    /** The approvals cover the entries only through the frontier, so a file could show the reviewer different ones. */
+    private boolean entriesLeadTo(KeptState kept, LocalHistory replica) {
+        Bytes key = SystemEntry.LEDGER_FRONTIER.key();
+        LedgerFrontier base = replica.systemEntry(file.base(), key)
+                .map(LedgerFrontier::decode)
+                .orElse(LedgerFrontier.EMPTY);
+        LedgerFrontier reached = base;
+        for (RepairFile.KeptEntry next : file.keptEntries()) {
+            reached = reached.append(next.entry().leafHash());
+        }
+        return kept.system().getOrDefault(key, Optional.of(base.encode())).equals(Optional.of(reached.encode()));
     }
 
     private static Stream<Bytes> differingKeys(Map<Bytes, Optional<Bytes>> kept, Map<Bytes, Optional<Bytes>> own) {
@@ -282,8 +301,11 @@ final class RepairReview {
     }
 
     private void forbid(String subject) {
-        String reason = "its kept state changes " + subject
-                + ", which a service cannot affect. Keep the state of a different replica";
+        refuse("its kept state changes " + subject + ", which a service cannot affect");
+    }
+
+    private void refuse(String problem) {
+        String reason = problem + ". Keep the state of a different replica";
         text.warn("The repair must not be used, because " + reason + ".");
         obstacle = Optional.of(reason);
     }

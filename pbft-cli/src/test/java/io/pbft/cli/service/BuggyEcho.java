@@ -10,7 +10,7 @@ import java.util.UUID;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 
-/** The only class of the jar from {@link TestJars#buggy}. It has an endless loop and a non-deterministic operation. */
+/** The only class of the jar from {@link TestJars#buggy}. Its operations loop, differ or exhaust the heap. */
 public final class BuggyEcho implements ServiceProvider, StateMachine {
     /** The system property that ends the loop. */
     static final String RELEASED = "pbft.test.released";
@@ -29,6 +29,9 @@ public final class BuggyEcho implements ServiceProvider, StateMachine {
     public Bytes apply(Operation operation, State state) {
         if (operation.payload().toUtf8().equals("differ")) {
             state.put(Bytes.utf8("order"), Bytes.utf8(UUID.randomUUID().toString()));
+        }
+        if (operation.payload().toUtf8().equals("exhaust")) {
+            throw new OutOfMemoryError("simulated");
         }
         return query(operation, state);
     }

@@ -3,6 +3,8 @@ package io.pbft.cli.service;
 import static io.pbft.cli.ClusterFixture.run;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.pbft.checkpoint.journal.JournalEntry;
+import io.pbft.checkpoint.journal.SegmentJournal;
 import io.pbft.checkpoint.store.MemoryStateStore;
 import io.pbft.cli.ClusterFixture;
 import io.pbft.cli.CommandRun;
@@ -14,7 +16,9 @@ import io.pbft.cli.support.Exit;
 import io.pbft.client.ClientConfig;
 import io.pbft.client.PbftClient;
 import io.pbft.crypto.Bytes;
+import io.pbft.crypto.Digest;
 import io.pbft.protocol.ClusterConfig;
+import io.pbft.protocol.codec.Codec;
 import io.pbft.protocol.repair.ApprovedRepair;
 import io.pbft.protocol.repair.KeptState;
 import io.pbft.protocol.repair.Repair;
@@ -26,9 +30,11 @@ import io.pbft.replica.core.replicated.SystemEntry;
 import io.pbft.replica.kv.KvStateMachine;
 import io.pbft.replica.server.ReplicaServer;
 import io.pbft.replica.server.ReplicaStatus;
+import io.pbft.replica.server.disk.BackupJournal;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -105,8 +111,7 @@ class RepairCommandTest {
                 () -> run("proposal", "show", "--dir", dir, repair).split("echoorder\" is ", -1).length == 4);
 
         RepairFile file = RepairFile.decode(Bytes.wrap(Files.readAllBytes(repair)));
-        assertThat(failure("proposal", "approve", "--dir", dir, withThreshold(file)))
-                .contains("which a service cannot affect");
+        requireReviewToRejectForgeries(file);
         requireReplayToReject(file.approved());
         Path elsewhere = Files.createDirectory(temp.resolve("elsewhere"));
         Files.copy(dir.resolve("cluster.json"), elsewhere.resolve("cluster.json"));
@@ -149,6 +154,55 @@ class RepairCommandTest {
         correctAndAudit();
     }
 
+    @Test
+    void haltedReplicaRejectsAnEarlyPositionAndAMisspelledService() {
+        run("put", "--dir", dir, "acknowledged", "kept");
+        try (PbftClient client = PbftClient.connect(ClientConfig.fromDirectory(dir, 0))) {
+            var unused = client.submit(Service.prefix("echo").concat(Bytes.utf8("exhaust")));
+            Eventually.holds("the halt", () -> haltedReplica().isPresent());
+            client.close(Duration.ofMillis(1));
+        }
+        int id = haltedReplica().orElseThrow();
+        replicas.values().forEach(ReplicaServer::close);
+
+        // On a slow machine, a stable checkpoint may already cover the write.
+        long early = preparedSeq(id, "acknowledged").orElse(1L);
+        assertThat(failure("repair", "prepare", "--dir", dir, "--id", id, "--at", early, repair))
+                .containsAnyOf("would drop batches that were executed", "Check --at");
+        long at = preparedSeq(id, "exhaust").orElseThrow();
+        assertThat(failure("repair", "prepare", "--dir", dir, "--id", id, "--at", at, "--suspend", "ecko", repair))
+                .contains("no pinned jar ecko");
+        run("repair", "prepare", "--dir", dir, "--id", id, "--at", at, "--suspend", "echo", repair);
+    }
+
+    private Optional<Long> preparedSeq(int id, String text) {
+        List<JournalEntry> journal = SegmentJournal.readWithoutLock(dir.resolve("replica-" + id), loss -> {});
+        return BackupJournal.preparedAfter(0, cluster.era(), journal).stream()
+                .filter(each -> Bytes.wrap(Codec.encode(each.batch()))
+                        .toHex()
+                        .contains(Bytes.utf8(text).toHex()))
+                .map(each -> each.certificate().seq())
+                .findFirst();
+    }
+
+    private Optional<Integer> haltedReplica() {
+        return replicas.keySet().stream()
+                .filter(id -> replicas.get(id).status().state().equals("HALTED"))
+                .findFirst();
+    }
+
+    private void requireReviewToRejectForgeries(RepairFile file) throws IOException {
+        assertThat(failure("proposal", "approve", "--dir", dir, withThreshold(file)))
+                .contains("which a service cannot affect");
+        RepairFile withoutEntries = new RepairFile(file.approved(), file.base(), file.batches(), List.of());
+        assertThat(failure("repair", "prepare", "--dir", dir, "--id", 0, "--from", write(withoutEntries), repair))
+                .contains("do not lead to its kept state");
+        RepairFile unknown = keeping(file, new KeptState(file.repair().baseSeq() + 1, Digest.ZERO, Map.of(), Map.of()));
+        String digest = unknown.repair().digest().toHex();
+        assertThat(failure("proposal", "approve", "--dir", dir, "--digest", digest, write(unknown)))
+                .contains("its kept state is unverified");
+    }
+
     private void requireReplayToReject(ApprovedRepair unapproved) {
         ReplayDriver driver = new ReplayDriver(
                 cluster, cluster, new MemoryStateStore(new MemoryStateStore.Disk()), new KvStateMachine());
@@ -158,10 +212,14 @@ class RepairCommandTest {
 
     /** Writes the repair of a Byzantine replica, whose kept state changes the number of necessary approvals. */
     private Path withThreshold(RepairFile file) throws IOException {
-        Repair old = file.repair();
-        KeptState kept = old.kept().orElseThrow();
+        KeptState kept = file.repair().kept().orElseThrow();
         Map<Bytes, Optional<Bytes>> system = new TreeMap<>(kept.system());
         system.put(SystemEntry.CONFIGURATION_NUMBER.key(), Optional.of(Bytes.wrap(new byte[12])));
+        return write(keeping(file, new KeptState(kept.seq(), kept.root(), system, kept.application())));
+    }
+
+    private static RepairFile keeping(RepairFile file, KeptState kept) {
+        Repair old = file.repair();
         Repair forged = new Repair(
                 old.clusterId(),
                 old.era(),
@@ -170,12 +228,12 @@ class RepairCommandTest {
                 old.resumeSeq(),
                 old.service(),
                 old.batches(),
-                Optional.of(new KeptState(kept.seq(), kept.root(), system, kept.application())));
-        return Files.write(
-                temp.resolve("forged"),
-                new RepairFile(new ApprovedRepair(forged, List.of()), file.base(), file.batches(), file.keptEntries())
-                        .encode()
-                        .toByteArray());
+                Optional.of(kept));
+        return new RepairFile(new ApprovedRepair(forged, List.of()), file.base(), file.batches(), file.keptEntries());
+    }
+
+    private Path write(RepairFile forged) throws IOException {
+        return Files.write(temp.resolve("forged"), forged.encode().toByteArray());
     }
 
     private void correctAndAudit() {

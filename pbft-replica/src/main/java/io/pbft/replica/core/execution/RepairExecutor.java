@@ -81,9 +81,7 @@ final class RepairExecutor {
                     ? Optional.empty()
                     : Optional.of(RepairRules.NOT_APPROVED);
         } else {
-            if (!state.config.isCheckpoint(repair.resumeSeq())) {
-                execution.takeExtraSnapshot(out);
-            }
+            execution.takeExtraSnapshot(out);
             end(file, "executed the repair, and waiting for a quorum with the same repair and approvals", out);
         }
         return Optional.empty();

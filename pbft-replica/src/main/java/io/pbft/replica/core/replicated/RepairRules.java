@@ -62,10 +62,18 @@ public final class RepairRules {
         if (file.repair().resumeSeq() > resumeSeqMax(file.base(), parameters)) {
             return Optional.of("it ends beyond the window or the era of its stable checkpoint");
         }
+        if (!mayEndAt(file.repair().resumeSeq(), era, parameters)) {
+            return Optional.of("it ends at a regular checkpoint");
+        }
         return file.firstGap().stream()
                 .mapToObj(seq -> "it lacks the batch at sequence number " + seq
                         + ". Prepare it again on a different replica, with --from")
                 .findFirst();
+    }
+
+    /** Replicas copy and sign a regular checkpoint that only f + 1 peers have signed, so no repair may end at one. */
+    public static boolean mayEndAt(long seq, Era era, ProtocolParameters parameters) {
+        return (seq - era.base().seq()) % parameters.checkpointInterval() != 0;
     }
 
     /** A plan that is adopted after {@code base} ends the era only after the window. */

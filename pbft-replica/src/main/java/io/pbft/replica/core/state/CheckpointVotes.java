@@ -157,7 +157,7 @@ public final class CheckpointVotes {
     }
 
     /**
-     * Returns the highest checkpoint in ({@code above}, {@code end}] that f + 1 peers, and thus a correct one, have
+     * Returns the highest regular checkpoint in ({@code above}, {@code end}] that f + 1 peers, and thus a correct one, have
      * signed. Returns null if there is none, or if two states have f + 1 votes at that sequence number. The result does
      * not prove stability and must not be stored or sent as a certificate.
      */
@@ -170,6 +170,8 @@ public final class CheckpointVotes {
         bySender.values()
                 .forEach(votes ->
                         numbers.addAll(votes.subMap(above, false, end, true).keySet()));
+        // Any other checkpoint may be the end of a repair that fails (rule: repair needs a quorum of journals).
+        numbers.removeIf(seq -> !isRegular(seq));
         for (long seq : numbers) {
             List<CheckpointCertificate> found = certificatesAt(seq, weak, self);
             if (!found.isEmpty()) {

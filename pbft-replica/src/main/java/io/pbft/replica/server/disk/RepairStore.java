@@ -35,6 +35,30 @@ public record RepairStore(ReplicaFolder folder) {
         return folder.journal().resolve("repair");
     }
 
+    private Path executed() {
+        return folder.path().resolve("repair.executed");
+    }
+
+    /** Records the last executed batch when a service stops the replica, because the journal has only its votes. */
+    public void recordStop(long lastExecuted) {
+        try {
+            if (lastExecuted > executedBeforeStop()) {
+                DurableFile.write(executed(), Bytes.utf8(lastExecuted + "\n").toByteArray());
+            }
+        } catch (StorageFailure e) {
+            LOG.warn("cannot record the last executed batch for a repair: {}", e.getMessage());
+        }
+    }
+
+    /** Returns the highest argument of {@link #recordStop}, or 0 if there is no readable one. */
+    public long executedBeforeStop() {
+        try {
+            return Long.parseLong(Files.readString(executed()).strip());
+        } catch (IOException | NumberFormatException e) {
+            return 0;
+        }
+    }
+
     public void offer(RepairFile file) {
         DurableFile.write(offered(), file.encode().toByteArray());
     }

@@ -7,6 +7,7 @@ import io.pbft.replica.ledger.VoterLedger;
 import io.pbft.replica.server.ReplicaFolder;
 import io.pbft.replica.server.ServerOptions;
 import io.pbft.replica.server.admin.RecentEvents;
+import io.pbft.replica.server.disk.RepairStore;
 import io.pbft.replica.server.net.Inbox;
 import io.pbft.replica.server.net.MessageCounters;
 import io.pbft.replica.server.status.LocalStatus;
@@ -58,7 +59,7 @@ final class EraContext {
         this.services = services;
         this.driver = driver;
         this.resources = new OpenResources(id);
-        this.watchdog = resources.add(new ServiceWatchdog(id));
+        this.watchdog = resources.add(new ServiceWatchdog(id, new RepairStore(directory)::recordStop));
         this.localStatus = new LocalStatus(id, cluster, counters, connectedMembers);
     }
 

@@ -10,6 +10,7 @@ import java.util.Optional;
 import java.util.concurrent.Executors;
 import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.TimeUnit;
+import java.util.function.LongConsumer;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
@@ -29,6 +30,7 @@ public final class ServiceWatchdog implements AutoCloseable {
             "(java|jdk|sun|jnr|com\\.kenai|org\\.lmdbjava|io\\.pbft\\.(checkpoint|crypto|protocol|replica))\\.");
 
     private final int id;
+    private final LongConsumer onStuck;
     private final ScheduledExecutorService scheduler;
     private volatile @Nullable Report report;
 
@@ -38,8 +40,10 @@ public final class ServiceWatchdog implements AutoCloseable {
 
     private record Report(ServiceCallTracker tracker, Call call, StuckCall stuck) {}
 
-    public ServiceWatchdog(int id) {
+    /** @param onStuck receives the last sequence number that was executed before a stuck call */
+    public ServiceWatchdog(int id, LongConsumer onStuck) {
         this.id = id;
+        this.onStuck = onStuck;
         this.scheduler = Executors.newSingleThreadScheduledExecutor(task -> {
             Thread thread = new Thread(task, "pbft-" + id + "-watchdog");
             thread.setDaemon(true);
@@ -91,6 +95,7 @@ public final class ServiceWatchdog implements AutoCloseable {
         StuckCall stuck = describe(call, thread.getStackTrace());
         // The stack belongs to the call only if the call is still running.
         if (isRunning(tracker, call)) {
+            onStuck.accept(call.kind() == ServiceCallTracker.Kind.QUERY ? call.seq() : call.seq() - 1);
             report = new Report(tracker, call, stuck);
             LOG.error(
                     "replica {} is stuck: {}. It cannot vote or reply until the call returns. Stack: {}",
