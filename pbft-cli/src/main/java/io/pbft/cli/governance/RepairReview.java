@@ -36,6 +36,9 @@ import java.util.stream.Stream;
 
 /** Describes a repair, and compares its kept state with the states of the reviewer's own replicas. Single use. */
 final class RepairReview {
+    /** Leaves ample room for a kept state, two copies of a full log, and their outcomes. */
+    private static final int FILE_BYTES_MAX = 1 << 30;
+
     private final RepairFile file;
     private final Repair repair;
     private final ReviewText text = new ReviewText();
@@ -92,7 +95,10 @@ final class RepairReview {
     static RepairFile read(Path path, ClusterConfig cluster) {
         InputFile input = new InputFile(path);
         try (InputStream in = input.open()) {
-            RepairFile file = RepairFile.decode(Bytes.wrap(in.readAllBytes()));
+            if (input.isRegularFile() && Files.size(path) > FILE_BYTES_MAX) {
+                throw TextBlock.error(path, "a repair file has at most 1 GiB. Check the name, or ask for a new copy");
+            }
+            RepairFile file = RepairFile.decode(Bytes.wrap(in.readNBytes(FILE_BYTES_MAX)));
             if (!file.repair().clusterId().equals(cluster.clusterId())) {
                 throw CliException.failed("cannot use " + path + ", because it repairs a different cluster");
             }
