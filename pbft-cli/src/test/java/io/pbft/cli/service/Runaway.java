@@ -184,7 +184,7 @@ public final class Runaway implements ServiceProvider, StateMachine {
                         .toList()
                         .toString());
             }
-            case "newMethod", "newReference", "newType" -> {
+            case "newMethod", "newReference", "newType", "testKit" -> {
                 return Bytes.utf8(useNewApi(bug, operation));
             }
             default -> {}
@@ -323,11 +323,15 @@ public final class Runaway implements ServiceProvider, StateMachine {
 
     private static String useNewApi(String kind, Operation operation) {
         try {
+            if (kind.equals("testKit")) {
+                Class.forName("io.pbft.testing.InMemoryState", false, Runaway.class.getClassLoader());
+                return "ok";
+            }
             Supplier<?> use = kind.equals("newReference")
                     ? operation::newRandom
                     : () -> kind.equals("newType") ? WorkLimits.DEFAULT : operation.newRandom();
             return use.get() == null ? "null" : "ok";
-        } catch (LinkageError e) {
+        } catch (LinkageError | ClassNotFoundException e) {
             return e.getClass().getSimpleName();
         }
     }

@@ -230,9 +230,10 @@ class WorkLimitsTest {
         Bytes half = request("half");
         assertThat(replica.apply(Bundle.of(List.of(half, half, half))).failure())
                 .isEmpty();
-        List<String> uses = List.of("newMethod", "newReference", "newType");
+        List<String> uses = List.of("newMethod", "newReference", "newType", "testKit");
         assertThat(uses.stream().map(use -> text(replica.apply(request(use)))))
-                .containsExactly("NoSuchMethodError", "NoSuchMethodError", "NoClassDefFoundError");
+                .containsExactly(
+                        "NoSuchMethodError", "NoSuchMethodError", "NoClassDefFoundError", "ClassNotFoundException");
 
         replica.activate(second.version(), Optional.empty());
         assertThat(uses.stream().map(use -> text(replica.apply(request(use))))).containsOnly("ok");

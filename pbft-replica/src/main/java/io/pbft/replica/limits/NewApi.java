@@ -45,7 +45,8 @@ public final class NewApi {
     }
 
     public static boolean isNewClass(String className) {
-        return NAMES.contains(className.replace('.', '/'));
+        // Release 0.5.0 has the test kit, but its pbft.jar does not.
+        return NAMES.contains(className.replace('.', '/')) || className.startsWith("io.pbft.testing.");
     }
 
     /** Returns the name of the first new type or member that a class refers to. */
