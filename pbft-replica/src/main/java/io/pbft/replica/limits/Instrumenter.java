@@ -213,9 +213,10 @@ public final class Instrumenter {
             code.add(new VarInsnNode(Opcodes.ILOAD, local + dimension));
             code.add(listOf(new InsnNode(Opcodes.I2F), new InsnNode(Opcodes.FMUL)));
         }
-        int bytes = switch (array.desc.charAt(array.dims)) {
-            case 'B', 'Z' -> 1;
-            case 'J', 'D' -> Long.BYTES;
+        Type element = Type.getType(array.desc.substring(array.dims));
+        int bytes = switch (element.getSort()) {
+            case Type.BYTE, Type.BOOLEAN -> 1;
+            case Type.LONG, Type.DOUBLE -> Long.BYTES;
             default -> Integer.BYTES;
         };
         code.add(probe("allocate", "II", new InsnNode(Opcodes.F2I), push(bytes)));
