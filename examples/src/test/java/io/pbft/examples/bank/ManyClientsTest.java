@@ -31,13 +31,22 @@ class ManyClientsTest {
                         .withClients(MODEST + 1)
                         .start();
                 ClientThreads threads = ClientThreads.of(1)) {
+            // The clients connect one at a time, because 240 concurrent handshakes can outlast a deadline on a busy
+            // machine.
+            List<KvClient> clients = new ArrayList<>();
+            for (int i = 0; i < MODEST; i++) {
+                KvClient client = new KvClient(PbftClient.connect(cluster.clientConfig(i), threads));
+                assertThat(increments(client, Bytes.utf8("connected"), 1).join())
+                        .isEqualTo(i + 1);
+                clients.add(client);
+            }
             Greedy greedy = new Greedy(PbftClient.connect(cluster.clientConfig(MODEST), threads));
             greedy.start();
+            greedy.firstReply.get();
 
             List<CompletableFuture<Long>> modest = new ArrayList<>();
             for (int i = 0; i < MODEST; i++) {
-                KvClient client = new KvClient(PbftClient.connect(cluster.clientConfig(i), threads));
-                modest.add(increments(client, Bytes.utf8("modest/" + i), EACH));
+                modest.add(increments(clients.get(i), Bytes.utf8("modest/" + i), EACH));
             }
             // The greedy client runs until all other clients finish, so starvation would make the test time out.
             for (CompletableFuture<Long> one : modest) {
@@ -63,6 +72,7 @@ class ManyClientsTest {
         private final KvClient client;
         private final AtomicBoolean stopping = new AtomicBoolean();
         private final AtomicLong served = new AtomicLong();
+        private final CompletableFuture<Void> firstReply = new CompletableFuture<>();
         private final List<CompletableFuture<Void>> loops = new ArrayList<>();
 
         Greedy(PbftClient client) {
@@ -78,6 +88,7 @@ class ManyClientsTest {
         private CompletableFuture<Void> loop(Bytes key) {
             return client.incrementAsync(key, 1).thenCompose(answer -> {
                 served.incrementAndGet();
+                firstReply.complete(null);
                 return stopping.get() ? CompletableFuture.completedFuture(null) : loop(key);
             });
         }
