@@ -68,6 +68,8 @@ class TryLargeStateIT {
                 TrialJars.pinned(temp, provider, "notes", 2),
                 "--backup=" + temp.resolve("backup"),
                 "--work-dir=" + temp,
+                // By default, the work limits stop the migration before it exhausts this heap.
+                "--max-steps=100000000",
                 "--max-pause=" + Integer.MAX_VALUE)) {
             return process.result();
         }
