@@ -97,7 +97,7 @@ final class ServiceTrial {
                 Run second = activateAndQuery();
                 // In the second run the service's code is as cold as on a replica, and the code of pbft is warm.
                 reportPause(second.pause(), pauseMillisMax);
-                // A sample that does not end in the other JVMs must not run in this one.
+                // This JVM cannot interrupt a sample, so it runs only samples that ended in the other JVMs.
                 if (reportDeterminism(first.replicatedEffects().equals(second.replicatedEffects()))
                         && compareJvms(first)) {
                     jar.pinned().ifPresent(this::reportWork);

@@ -10,8 +10,8 @@ import org.jspecify.annotations.Nullable;
  *
  * <p>There are two counts, and the step limit applies to each. The <i>variable</i> count receives all work that may differ
  * between replicas: callbacks from a library, methods that fill a cache or test a log level, and the sizes of strings and arrays.
- * The <i>exact</i> count receives the rest. A comparator that one JDK calls more often than another therefore cannot move an
- * operation across the limit, unless the variable work reaches the limit by itself.
+ * The <i>exact</i> count receives the rest. If JDKs call a comparator a different number of times, the operation
+ * therefore has the same outcome, unless the variable work reaches the limit by itself.
  */
 public final class WorkMeter {
     /** A migration runs only once, and has to visit all data. */
@@ -81,7 +81,7 @@ public final class WorkMeter {
         return meter.logging;
     }
 
-    /** @throws LimitExceededException if the code exceeds a limit, regardless of what it returns or throws afterwards */
+    /** @throws LimitExceededException if the code exceeds a limit, even if it later returns or throws */
     public static <T> T run(WorkLimits limits, Supplier<T> code) {
         return new WorkMeter(limits.steps(), limits.depth()).run(code);
     }
