@@ -120,7 +120,7 @@ final class LocalCluster {
 
             @Override
             public Bytes query(Operation same, StateView target) {
-                return machine.query(same, counter.wrap((State) target));
+                return machine.query(same, counter.wrapView(target));
             }
         };
         Bytes result = switch (command.mode()) {
