@@ -64,7 +64,7 @@ public final class InMemoryState implements State {
     private final Map<Integer, Rights> permissions = new TreeMap<>();
     private final Set<Integer> revoked = new TreeSet<>();
     private int appliedCount;
-    private WorkLimits limits = WorkLimits.DEFAULT;
+    private Optional<WorkLimits> limits = Optional.empty();
 
     private int timerBatchCount;
 
@@ -75,12 +75,21 @@ public final class InMemoryState implements State {
     public InMemoryState() {}
 
     /**
-     * Replaces the default limits of each operation and query. Accesses to the state always count. Loops and calls count only if
-     * the state machine comes from a {@link io.pbft.replica.service.PinnedJar#read jar} or from {@link
+     * Limits the work of each operation, query and timer. Without this call, a {@link TypedService} has the default limits, and a
+     * {@link StateMachine} has none, as on an embedded replica. Accesses to the state always count. Loops and calls count only if
+     * the code comes from a {@link io.pbft.replica.service.PinnedJar#read jar} or from {@link
      * io.pbft.replica.service.PinnedJar#ofClass}.
      */
     public void setLimits(WorkLimits limits) {
-        this.limits = limits;
+        this.limits = Optional.of(limits);
+    }
+
+    private StateMachine limited(StateMachine machine) {
+        return limits.isPresent() ? new LimitedMachine(machine, limits.get()) : machine;
+    }
+
+    private StateMachine machineOf(TypedService service) {
+        return limits.isPresent() ? service.create() : new LimitedMachine(service.create(), WorkLimits.DEFAULT);
     }
 
     /** Adds organizations. From now on, this state supplies the organizations and the client's owner to each operation. */
@@ -150,7 +159,7 @@ public final class InMemoryState implements State {
 
     /** Like {@link #advanceTo(StateMachine, long)}, for a typed service. The time starts at {@link Instant#EPOCH}. */
     public void advanceTo(TypedService service, Instant time) {
-        advanceTo(service.create(), time.toEpochMilli());
+        advanceTo(machineOf(service), time.toEpochMilli());
     }
 
     private Optional<ScheduledTimer> earliestTimer() {
@@ -161,15 +170,14 @@ public final class InMemoryState implements State {
         Operation context = next.withRights(Rights.ALL)
                 .withResultBytesMax(Limits.RESULT_BYTES_MAX)
                 .nested(-1 - ++timerBatchCount);
-        DueTimers.fire(
-                context, this::earliestTimer, new LimitedMachine(machine, limits)::apply, (index, timer, work) -> {
-                    try {
-                        return new Input.Result(Outcome.EXECUTED, runOnWholeState(true, work));
-                    } catch (RuntimeException e) {
-                        failures.add(e);
-                        return new Input.Result(Outcome.FAILED, Bytes.utf8(FailureText.describe(e)));
-                    }
-                });
+        DueTimers.fire(context, this::earliestTimer, limited(machine)::apply, (index, timer, work) -> {
+            try {
+                return new Input.Result(Outcome.EXECUTED, runOnWholeState(true, work));
+            } catch (RuntimeException e) {
+                failures.add(e);
+                return new Input.Result(Outcome.FAILED, Bytes.utf8(FailureText.describe(e)));
+            }
+        });
     }
 
     /**
@@ -181,7 +189,7 @@ public final class InMemoryState implements State {
         fireDueTimers(machine, ordered, new ArrayList<>());
         return runOnWholeState(true, state -> {
             State own = new StateWithTimers(state, ordered.timeMillis(), ordered.client(), () -> {});
-            return OperationView.requireResultWithinLimit(new LimitedMachine(machine, limits).apply(ordered, own));
+            return OperationView.requireResultWithinLimit(limited(machine).apply(ordered, own));
         });
     }
 
@@ -189,8 +197,7 @@ public final class InMemoryState implements State {
     public Bytes query(StateMachine machine, Operation operation) {
         return runAtomically(
                 false,
-                state -> OperationView.requireResultWithinLimit(
-                        new LimitedMachine(machine, limits).query(inContext(operation), state)));
+                state -> OperationView.requireResultWithinLimit(limited(machine).query(inContext(operation), state)));
     }
 
     /** Executes a command or query of a typed service as client 0, and returns its result as a client would decode it. */
@@ -210,7 +217,7 @@ public final class InMemoryState implements State {
 
     private <R> R call(TypedService service, int client, TypedOperation<R> operation) {
         Bytes result = apply(
-                service.create(),
+                machineOf(service),
                 Operation.of(TypedOperations.encode(operation)).withClient(client));
         return TypedOperations.results(operation).decode(result);
     }

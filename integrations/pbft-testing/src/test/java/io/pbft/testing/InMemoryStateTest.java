@@ -90,9 +90,21 @@ class InMemoryStateTest {
         assertThatThrownBy(() -> state.query(reloaded, longLoop)).hasMessageContaining("1000000 steps");
     }
 
+    /** An embedded state machine has no limits on a replica, and had none in the test kit of release 0.5.0. */
+    @Test
+    void stateMachineHasNoWorkLimitsUnlessTheTestSetsThem() {
+        Operation manyReads = Operation.of(Bytes.utf8("60000000"));
+        assertThat(state.apply(new Counter(), manyReads)).isEqualTo(Bytes.EMPTY);
+        assertThat(state.query(new Counter(), manyReads)).isEqualTo(Bytes.EMPTY);
+
+        state.setLimits(WorkLimits.DEFAULT);
+        assertThatThrownBy(() -> state.apply(new Counter(), manyReads)).hasMessageContaining("10000000 steps");
+    }
+
     /** Without a replica's schedule, the layer fires its timers inside the next operation. */
     @Test
     void timerInsideAnOperationHasItsOwnLimitAndAFreeRollback() {
+        state.setLimits(WorkLimits.DEFAULT);
         StateMachine layer = Timers.over(new StateMachine() {
             @Override
             public Bytes apply(Operation operation, State own) {

@@ -16,6 +16,7 @@ import io.pbft.protocol.service.Query;
 import io.pbft.protocol.service.Rejection;
 import io.pbft.protocol.service.Service;
 import io.pbft.protocol.service.TypedOperation;
+import io.pbft.protocol.service.WorkLimits;
 import io.pbft.replica.Operation;
 import io.pbft.replica.service.PinnedJar;
 import io.pbft.replica.service.TypedService;
@@ -68,6 +69,7 @@ class TypedServiceTest {
                     case 4 -> throw new IllegalArgumentException("\ud800" + "x".repeat(600));
                     case 5 -> tx.emit("\ud800", new Read());
                     case 6 -> throw new RuntimeException("no funds");
+                    case 7 -> IntStream.range(0, 30_000).forEach(each -> tx.delete(KEY));
                     default -> {}
                 }
                 return null;
@@ -100,6 +102,13 @@ class TypedServiceTest {
                         .decode(state.events().get(1).body()))
                 .isEqualTo(note);
         assertThat(state.call(notes, new Notes.Fail(-1))).isNull();
+    }
+
+    @Test
+    void defaultWorkLimitsApplyUntilTheTestReplacesThem() {
+        assertThatThrownBy(() -> state.call(notes, new Notes.Fail(7))).hasMessageContaining("10000000 steps");
+        state.setLimits(new WorkLimits(20_000_000, 500));
+        assertThat(state.call(notes, new Notes.Fail(7))).isNull();
     }
 
     private void assertRejected(int way, String message) {
