@@ -36,16 +36,12 @@ import picocli.CommandLine.Spec;
             MemberWaitCommand.class
         })
 public final class MemberCommand extends CommandGroup {
-    private static final String OLD_CLIENTS_WARNING =
-            "Upgrade clients of release 0.1.0 first, because they do not follow membership changes.";
-
     /** {@code pbft member add}. */
     @Command(
             name = "add",
             description = {
                 "Add a replica and print its ID, K. It becomes a member once it has copied the state.",
-                "With --public-key, start it from D/packs/replica-K.pack. Otherwise, its key is in D/replica-K.",
-                OLD_CLIENTS_WARNING
+                "With --public-key, start it from D/packs/replica-K.pack. Otherwise, its key is in D/replica-K."
             },
             footer = {"Example:", "  pbft member add --dir D --host 10.0.0.5 --port 7000 --public-key KEY"})
     static final class Add implements Callable<Integer> {
@@ -97,8 +93,7 @@ public final class MemberCommand extends CommandGroup {
             description = {
                 "Replace a replica with a new one in a single step, and print the new ID.",
                 "Use this after a machine or disk is lost, or if a key may be compromised.",
-                "The old replica remains a member until the new one has copied the state.",
-                OLD_CLIENTS_WARNING
+                "The old replica remains a member until the new one has copied the state."
             },
             footer = {
                 "Examples:",
@@ -170,8 +165,7 @@ public final class MemberCommand extends CommandGroup {
             name = "move",
             description = {
                 "Change the agreed address of a member, which keeps its key and data.",
-                "A running replica then listens there. To move it to another machine, stop it first.",
-                OLD_CLIENTS_WARNING
+                "A running replica then listens there. To move it to another machine, stop it first."
             },
             footer = {"Example:", "  pbft member move --dir D 2 --host 10.0.0.9"})
     static final class Move implements Callable<Integer> {
@@ -217,8 +211,7 @@ public final class MemberCommand extends CommandGroup {
     @Command(
             name = "remove",
             description = {
-                "Remove a member, or withdraw a replica that has not joined yet. Stop its process afterwards.",
-                OLD_CLIENTS_WARNING
+                "Remove a member, or withdraw a replica that has not joined yet. Stop its process afterwards."
             },
             footer = {"Example:", "  pbft member remove --dir D 4"})
     static final class Remove implements Callable<Integer> {

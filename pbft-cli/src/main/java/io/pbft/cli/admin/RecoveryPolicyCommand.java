@@ -59,7 +59,7 @@ public final class RecoveryPolicyCommand {
             name = "enable",
             description = {
                 "Register recovery keys and set the schedule of proactive recovery.",
-                "Upgrade all replicas and clients first, because releases up to 0.2.0 cannot "
+                "Upgrade all replicas and clients first, because outdated ones cannot "
                         + "follow the cluster afterwards. Repeat the command to replace a recovery key or "
                         + "change a setting. Omitted values stay as they are."
             },
@@ -106,8 +106,8 @@ public final class RecoveryPolicyCommand {
 
         @Option(
                 names = "--prune-history",
-                description = "Remove old key renewals from the replicated state from now on, as clusters created by "
-                        + "release 0.4.0 or later always do. Replicas cannot be downgraded afterwards.")
+                description = "Remove old key renewals from the replicated state from now on, as a new cluster "
+                        + "always does. Replicas cannot be downgraded afterwards.")
         private boolean pruneHistory;
 
         @Override

@@ -80,7 +80,7 @@ public final class UpgradeCommand extends CommandGroup {
                 "Activate a new service or protocol version after a rolling upgrade.",
                 "With --service, all replicas switch to that version at the same operation. This cannot be undone."
                         + " Under a charter, add --propose.",
-                "Without --service, move a cluster of release 0.1.0 to protocol version 2 and create its administrator."
+                "Without --service, move a cluster from protocol version 1 to 2 and create its administrator."
                         + " Data and clients are preserved. The replicas must be all running or all stopped, and the"
                         + " command fails if one is missing or runs an older build."
             },
@@ -112,7 +112,7 @@ public final class UpgradeCommand extends CommandGroup {
         @Option(
                 names = "--service",
                 paramLabel = "NAME=VERSION",
-                description = "Activate this version of a built-in service or of one with Releases."
+                description = "Activate this feature level, or this version of a built-in or unpinned service."
                         + " For a pinned jar, see 'pbft service activate'.")
         private @Nullable String service;
 

@@ -60,7 +60,7 @@ public final class TryCommand implements Callable<Integer> {
     @Spec
     private CommandSpec spec;
 
-    @Parameters(index = "0", paramLabel = "FILE.jar", description = "The new jar, which is pinned or has Releases.")
+    @Parameters(index = "0", paramLabel = "FILE.jar", description = "The jar with the new version.")
     private Path jarFile;
 
     @Option(names = "--backup", paramLabel = "FILE", description = "Use this state, or start the replay from it.")
