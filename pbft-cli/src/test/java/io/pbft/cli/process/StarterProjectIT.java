@@ -3,6 +3,7 @@ package io.pbft.cli.process;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.pbft.cli.ClusterFixture;
 import io.pbft.cli.PbftProcess;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -10,11 +11,12 @@ import java.nio.file.Path;
 import java.util.jar.JarEntry;
 import java.util.jar.JarFile;
 import java.util.regex.Pattern;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** Builds the project of {@code pbft service new} with Maven. {@link TutorialIT} also runs such a jar on a cluster. */
+/** Builds the project of {@code pbft service new} with Maven, and runs it with the commands of the README. */
 @Tag("slow")
 class StarterProjectIT {
     private static final String JAR = "target/land-registry-1.jar";
@@ -34,6 +36,7 @@ class StarterProjectIT {
                 .containsPattern("Tests run: 2, Failures: 0, Errors: 0, Skipped: 0.*LandRegistryServiceTest")
                 .containsPattern("Tests run: 1, Failures: 0, Errors: 0, Skipped: 0.*SimulationIT");
         assertThat(first.resolve("pom.xml")).content().doesNotContain(temp.toString());
+        runAsTheReadmeShows(first);
 
         // The second "package" finds the files of the first.
         Path second = withLibrary(create("second project"));
@@ -65,6 +68,35 @@ class StarterProjectIT {
         assertThat(build.exit()).isOne();
         assertThat(build.out()).contains("Tests run: 2, Failures: 1");
         assertThat(project.resolve(JAR)).doesNotExist();
+    }
+
+    private void runAsTheReadmeShows(Path project) throws Exception {
+        String up = readmeLine("./pbft (up --dir my-notes .*)") + " --base-port " + ClusterFixture.reserveFourPorts();
+        try (PbftProcess cluster = PbftProcess.start(arguments(up, project))) {
+            cluster.awaitErr(line -> line.contains("4 replicas are up"));
+            PbftProcess.Result call = PbftProcess.run(arguments(readmeLine("./pbft (call .*)"), project));
+            assertThat(call.out().strip()).as(call.err()).isEqualTo(readmeLine("# (.*)"));
+        }
+    }
+
+    /** Returns the pattern's group in the first indented line that matches. */
+    private static String readmeLine(String pattern) throws IOException {
+        return Pattern.compile("(?m)^    " + pattern)
+                .matcher(Files.readString(Path.of("..", "README.md")))
+                .results()
+                .findFirst()
+                .orElseThrow()
+                .group(1);
+    }
+
+    /** Splits a command of the README, and substitutes the directories and the service of this test. */
+    private Object[] arguments(String command, Path project) {
+        return Stream.of(command.replace("'", "")
+                        .replace("notes", "land-registry")
+                        .split(" "))
+                .map(word ->
+                        word.startsWith("my-") ? temp.resolve(word) : word.replace("land-registry/", project + "/"))
+                .toArray();
     }
 
     private Path create(String directory) throws Exception {
