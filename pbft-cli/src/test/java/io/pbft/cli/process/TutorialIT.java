@@ -88,7 +88,8 @@ class TutorialIT {
     @Test
     @Timeout(600)
     void severalOrganizationsTutorialWorksAsWritten(@TempDir Path temp) throws Exception {
-        String page = page("several-organizations.md");
+        // The second page continues on the cluster of the first.
+        String page = page("several-organizations.md") + page("change-and-audit.md");
         List<Integer> ports = FreePorts.reserveOn("127.0.0.1", 7);
         page = page.replace("127.0.0.1:8080", "127.0.0.1:" + ports.get(5));
         page = page.replace("127.0.0.1:8700", "127.0.0.1:" + ports.get(6));
