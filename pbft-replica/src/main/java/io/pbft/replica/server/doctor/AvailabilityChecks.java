@@ -51,7 +51,8 @@ final class AvailabilityChecks {
                 "If the call is only slow, wait. Otherwise stop that client, keep the data directories, and give the"
                         + " stack to the service's developers. A restart executes an ordered call again, and clients"
                         + " resend an unanswered query as an ordered call. If the replicas stay stuck, run pbft"
-                        + " repair prepare. See \"Repair a stopped cluster\" in the manual.");
+                        + " repair prepare. If a repair has already resumed the cluster, only restart this replica."
+                        + " See \"Repair a stopped cluster\" in the manual.");
     }
 
     /** Returns findings for missing connections between running replicas. */
