@@ -19,6 +19,7 @@ import io.pbft.replica.server.disk.BackupFile;
 import io.pbft.replica.server.disk.BackupHeaders;
 import io.pbft.replica.server.disk.CertifiedCheckpoint;
 import io.pbft.replica.server.disk.CommitHorizon;
+import io.pbft.replica.server.disk.RepairStore;
 import java.io.IOException;
 import java.io.PrintWriter;
 import java.nio.file.Files;
@@ -78,6 +79,16 @@ record BackupSource(int replica, BackupFile.Header header, StateSnapshot state, 
         err.println("pbft: warning: replica " + id + " " + problem + ", so the backup has its last certified"
                 + " checkpoint and its journal, and may lack acknowledged writes. If the cluster is lost, back up"
                 + " every surviving replica, and combine the backups with --other-backup.");
+        // The dropped batches stay in the backup, because a cluster that continued without the repair acknowledged
+        // them.
+        new RepairStore(replicaFolder)
+                .findAccepted()
+                .filter(repair ->
+                        repair.resumeSeq() > source.header().checkpoint().seq())
+                .ifPresent(repair -> err.println("pbft: warning: the backup lacks the repair that replica " + id
+                        + " has accepted, so a restore neither suspends a service nor keeps a chosen state. To leave"
+                        + " out the batches that the repair drops, restore with --replay-until "
+                        + (repair.firstDroppedSeq() - 1) + ". If the cluster resumes, back up again."));
         return source;
     }
 

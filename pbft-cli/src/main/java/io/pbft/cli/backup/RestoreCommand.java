@@ -21,6 +21,7 @@ import io.pbft.replica.server.disk.BackupFile;
 import io.pbft.replica.server.disk.ClusterRestorer;
 import io.pbft.replica.server.doctor.CharterChecks;
 import io.pbft.replica.server.doctor.Finding;
+import io.pbft.replica.timer.TimerTable;
 import java.io.BufferedInputStream;
 import java.io.IOException;
 import java.io.InputStream;
@@ -34,6 +35,8 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 import java.util.OptionalLong;
+import java.util.Set;
+import java.util.TreeSet;
 import java.util.concurrent.Callable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
@@ -98,6 +101,8 @@ public final class RestoreCommand implements Callable<Integer> {
     @Parameters(index = "0", paramLabel = "FILE", description = "The backup: a file, a pipe, or - for standard input.")
     private Path file;
 
+    private final Set<Integer> clientsWithTimers = new TreeSet<>();
+
     /** The restored backup and the sequence number at which the new cluster starts, and etcd's revision if it advanced. */
     private record RestoreResult(BackupCheck.VerifiedBackup backup, long startSeq, OptionalLong etcdRevision) {}
 
@@ -124,6 +129,7 @@ public final class RestoreCommand implements Callable<Integer> {
                         .backup()
                         .warnings()
                         .forEach(text -> spec.commandLine().getErr().println("pbft: warning: " + text));
+                warnOfClientTimers();
                 if (source.charter().exists()) {
                     reportDroppedCharter(clusterDir);
                 }
@@ -150,6 +156,9 @@ public final class RestoreCommand implements Callable<Integer> {
     private ClusterConfig check(FileChannel backup, Optional<KnownEras> known) throws IOException {
         List<StateView.Entry> system = new ArrayList<>();
         BackupCheck.VerifiedBackup verified = readAndVerify(backup, known, "checked", entry -> {
+            if (!entry.system()) {
+                TimerTable.waitingClient(entry.key()).ifPresent(clientsWithTimers::add);
+            }
             // The other known entries need no check, and the cached replies among them can be large.
             if (entry.system()
                     && (SystemEntry.SETTINGS.matches(entry.key())
@@ -159,6 +168,18 @@ public final class RestoreCommand implements Callable<Integer> {
         });
         SystemEntry.requireKnown(system);
         return verified.header().cluster();
+    }
+
+    private void warnOfClientTimers() {
+        if (!clientsWithTimers.isEmpty()) {
+            spec.commandLine()
+                    .getErr()
+                    .println("pbft: warning: the old clients " + clientsWithTimers
+                            + " have waiting timers, which will act for the new clients with the same IDs, even"
+                            + " if the old clients were revoked. Give each of these IDs to its earlier holder, or"
+                            + " run 'pbft timer cancel'. Timers that are already due fire as soon as the cluster"
+                            + " runs.");
+        }
     }
 
     private void reportDroppedCharter(ClusterDirectory clusterDir) {

@@ -20,6 +20,7 @@ import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
+import java.util.OptionalInt;
 
 /**
  * Stores the timers that clients set through a timer layer. From feature level 4 on, each table has an <i>alarm</i>, which is a
@@ -119,6 +120,17 @@ public final class TimerTable {
         return failed
                 ? new Standing(Timer.Phase.FAILED, timeMillis, content.toUtf8())
                 : new Standing(Timer.Phase.WAITING, timeMillis, "");
+    }
+
+    /** Returns the client whose waiting timer has this key in the index of any table, or empty for all other keys. */
+    public static OptionalInt waitingClient(Bytes key) {
+        boolean inService = key.size() > 1 && key.get(0) == Service.NAMED && key.get(1) != Service.NAMED;
+        int start = inService ? 2 + Byte.toUnsignedInt(key.get(1)) : 0;
+        int clientAt = start + BY_DUE_TIME_PREFIX.size() + Long.BYTES;
+        return key.size() >= clientAt + Integer.BYTES
+                        && key.view(start, clientAt).startsWith(BY_DUE_TIME_PREFIX)
+                ? OptionalInt.of(key.asReadOnlyBuffer().getInt(clientAt))
+                : OptionalInt.empty();
     }
 
     static boolean isAlarm(ScheduledTimer timer) {

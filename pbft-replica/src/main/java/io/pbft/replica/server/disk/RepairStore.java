@@ -7,6 +7,7 @@ import io.pbft.crypto.Ed25519;
 import io.pbft.crypto.io.DurableFiles;
 import io.pbft.protocol.MalformedMessage;
 import io.pbft.protocol.Verifier;
+import io.pbft.protocol.repair.Repair;
 import io.pbft.protocol.repair.RepairFile;
 import io.pbft.replica.core.Config;
 import io.pbft.replica.core.Recovered;
@@ -66,6 +67,15 @@ public record RepairStore(ReplicaFolder folder) {
     /** Returns whether the replica has accepted exactly this repair with these approvals, and not yet archived it. */
     public boolean hasAccepted(RepairFile file) {
         return Files.exists(accepted()) && read(accepted()).approved().equals(file.approved());
+    }
+
+    /** Returns the accepted repair, unless it is archived or unreadable. The replica may be running. */
+    public Optional<Repair> findAccepted() {
+        try {
+            return Optional.of(read(accepted()).repair());
+        } catch (StorageFailure e) {
+            return Optional.empty();
+        }
     }
 
     /** Decides on the offered repair, and returns {@code recovered} with the accepted repair if that is still pending. */
