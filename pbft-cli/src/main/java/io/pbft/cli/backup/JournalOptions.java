@@ -37,10 +37,10 @@ public final class JournalOptions {
         return copy;
     }
 
-    /** Returns a copy that executes the batches up to {@code seq}. */
-    JournalOptions until(long seq) {
+    /** Returns a copy that executes the batches up to {@code seq}, unless the operator has set a limit. */
+    JournalOptions withDefaultLimit(long seq) {
         JournalOptions copy = with(List.of(), List.of());
-        copy.lastSeq = Optional.of(seq);
+        copy.lastSeq = Optional.of(lastSeq.orElse(seq));
         return copy;
     }
 

@@ -80,8 +80,8 @@ public record SuccessorState(
         try (DataInputStream in = new DataInputStream(new InputFile(backup).open())) {
             BackupFile.Header header = readHeader(in, genesis);
             Optional<Predecessor> named = genesis.era().predecessor();
-            JournalOptions options =
-                    named.map(old -> sources.journal().until(old.lastSeq())).orElse(sources.journal());
+            JournalOptions options = named.map(old -> sources.journal().withDefaultLimit(old.lastSeq()))
+                    .orElse(sources.journal());
             JournalPlan plan = trusted.isPresent()
                     ? JournalPlan.verify(header, trusted, options)
                     : JournalPlan.of(header, List.of(header.cluster()), options);
@@ -140,7 +140,7 @@ public record SuccessorState(
             throw CliException.failed("the journals do not match the genesis. They hold "
                     + (held.isEmpty() ? "no operations" : RecoveredBatches.describe(held)) + ", but it continues "
                     + named.describe() + ". The builder and every founder must pass the backups of all survivors,"
-                    + " with --other-backup");
+                    + " with --other-backup. Only the builder needs --replay-until, and a different value fails here");
         }
     }
 

@@ -282,6 +282,16 @@ class SuccessorTest {
     }
 
     @Test
+    void founderWithADifferentLimitDoesNotApprove() throws Exception {
+        long checkpoint = backUpKilledReplicas().required("seq").asLong();
+        Path draft = orgs.mail(orgs.run("acme", "genesis build --threshold 3", sources(), describeFounders()));
+
+        assertThat(orgs.fail("birch1", "genesis approve", draft, sources(), "--replay-until", checkpoint))
+                .contains("do not match the genesis", "--replay-until");
+        orgs.run("birch1", "genesis approve", draft, sources(), "--replay-until", Long.MAX_VALUE);
+    }
+
+    @Test
     void foundersAndAuditorsLearnWhatTheBuilderLeftOut() throws Exception {
         JsonNode report = backUpKilledReplicas();
         buildOptions = List.of("--replay-until", report.required("seq").asLong());
