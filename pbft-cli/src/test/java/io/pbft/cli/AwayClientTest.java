@@ -16,6 +16,8 @@ import io.pbft.replica.kv.KvStateMachine;
 import io.pbft.replica.server.ReplicaServer;
 import io.pbft.replica.server.ServerOptions;
 import io.pbft.replica.server.net.FreePorts;
+import java.io.IOException;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
@@ -51,7 +53,7 @@ class AwayClientTest {
 
     /** A client whose configuration has the new key rejects a plan signed with the old key. */
     @Test
-    void keptPendingPlanIsSignedWithTheNewKey() {
+    void keptPendingPlanIsSignedWithTheNewKey() throws IOException {
         Path dir = temp.resolve("cluster");
         ClusterDirectory folder = new ClusterDirectory(dir);
         ClusterConfig old = start(folder, 1);
@@ -76,6 +78,22 @@ class AwayClientTest {
             }
             assertThat(client.cluster().replicas()).hasSize(5);
         }
+        assertThat(CommandRun.of("upgrade", "status", "--dir", outdatedCopy(dir, given, "status"))
+                        .out())
+                .containsPattern("(?m)^4 ");
+        Path operator = outdatedCopy(dir, given, "activation");
+        assertThat(CommandRun.of("upgrade", "activate", "--dir", operator, "--service", "bank=2")
+                        .err())
+                .contains("replica 4");
+    }
+
+    private Path outdatedCopy(Path dir, ClusterConfig config, String name) throws IOException {
+        Path copy = temp.resolve(name);
+        Files.copy(
+                dir.resolve("admin-0/key.pem"),
+                Files.createDirectories(copy.resolve("admin-0")).resolve("key.pem"));
+        Files.writeString(copy.resolve("cluster.json"), config.toJson());
+        return copy;
     }
 
     /** To an outdated client, a replica with a rotated key is equivalent to a replaced replica. */

@@ -43,7 +43,7 @@ final class ServiceUpgrade {
      * @return the previously active version
      */
     int run(ClusterDirectory directory, List<Path> admins, boolean dryRun) {
-        ClusterConfig cluster = directory.readNewestConfig();
+        ClusterConfig cluster = StatusCollector.currentConfig(directory);
         Map<Integer, ReplicaSummary> summaries = new TreeMap<>();
         Map<Integer, String> problems = new TreeMap<>();
         for (ProbeResult seen : StatusCollector.collect(directory, cluster).replicas()) {

@@ -61,7 +61,7 @@ public final class UpgradeCommand extends CommandGroup {
         @Override
         public Integer call() {
             ClusterDirectory directory = dir.clusterDirectory();
-            UpgradeReadiness readiness = UpgradeReadiness.of(directory, StatusCollector.configToQuery(directory));
+            UpgradeReadiness readiness = UpgradeReadiness.of(directory, StatusCollector.currentConfig(directory));
             PrintWriter out = spec.commandLine().getOut();
             if (json) {
                 Json.print(out, readiness.toJson());

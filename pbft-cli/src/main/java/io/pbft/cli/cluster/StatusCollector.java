@@ -105,6 +105,12 @@ public final class StatusCollector {
                 : known;
     }
 
+    /** Like {@link #configToQuery}, but also searches without a charter, for commands that must not miss a member. */
+    public static ClusterConfig currentConfig(ClusterDirectory folder) {
+        ClusterConfig known = configToQuery(folder);
+        return known.administrators().exist() && !known.charter().exists() ? discoverConfig(folder, known) : known;
+    }
+
     /**
      * Returns the newest configuration that the replicas can prove, or {@code known} if no key is available to query
      * them. In an administrator's directory, the result is also recorded in {@code cluster.json}, so that later commands
