@@ -2,8 +2,10 @@ package io.pbft.replica.server.doctor;
 
 import io.pbft.checkpoint.io.CopyOnWrite;
 import io.pbft.protocol.ClusterConfig;
+import io.pbft.protocol.Era;
 import io.pbft.protocol.Quorum;
 import io.pbft.protocol.membership.Members;
+import io.pbft.protocol.membership.RecoveryPolicy;
 import io.pbft.replica.core.Concern;
 import io.pbft.replica.core.CoreEvent;
 import io.pbft.replica.server.ReplicaStatus;
@@ -12,6 +14,7 @@ import io.pbft.replica.server.status.HealthReport;
 import io.pbft.replica.server.status.ProbeResult;
 import io.pbft.replica.server.status.Readiness;
 import io.pbft.replica.server.status.SettingsStatus;
+import java.time.Instant;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
@@ -79,6 +82,7 @@ public final class Diagnosis {
         diagnosis.checkDivergence();
         diagnosis.checkStateSize();
         diagnosis.checkLearners();
+        diagnosis.checkRenewals(cluster.era());
         diagnosis.runningReplicas.forEach(seen -> diagnosis.findings.addAll(LedgerChecks.of(seen)));
         diagnosis.findings.addAll(PeerReportChecks.of(cluster, diagnosis.runningReplicas));
         diagnosis.findings.addAll(CharterChecks.of(cluster.charter(), cluster.quorum()));
@@ -487,6 +491,24 @@ public final class Diagnosis {
                             + " certified checkpoint, but cannot replace a pinned jar. For that, run pbft"
                             + " repair prepare --keep before any restart. See \"Repair a stopped cluster\" in"
                             + " the manual.");
+        }
+    }
+
+    /** Every renewal starts an era, so f + 1 replicas must still be in this era after one and a half periods. */
+    private void checkRenewals(Era era) {
+        for (RecoveryPolicy.Agent agent : era.recovery().agents()) {
+            long overdueMillis = agent.renewedMillis() + era.recovery().periodMillis() * 3 / 2;
+            long witnesses = runningReplicas.stream()
+                    .flatMap(seen -> Stream.ofNullable(seen.news()))
+                    .filter(report -> report.status().era() == era.number() && report.timeMillis() > overdueMillis)
+                    .count();
+            if (witnesses >= quorum.weak()) {
+                addFinding(
+                        false,
+                        Kind.RECOVERY_OVERDUE.summary(agent.replica()),
+                        "Its key has not been renewed since " + Instant.ofEpochMilli(agent.renewedMillis()) + ".",
+                        "Read the log of its agent: journalctl -u pbft-recover@" + agent.replica());
+            }
         }
     }
 

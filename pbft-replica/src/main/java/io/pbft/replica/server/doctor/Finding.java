@@ -59,6 +59,7 @@ public record Finding(String code, boolean blocks, String what, String how, Stri
         LEDGER_GAPS("Replica I lacks parts of the ledger."),
         LEDGER_CORRUPT("Replica I has found corrupt data in its ledger."),
         DISK_FAILING("Replica I has a disk that corrupts data."),
+        RECOVERY_OVERDUE("Replica I has missed its proactive recovery."),
         CLOCK_SKEW("Replica I has a skewed clock."),
         LOCAL_CLOCK_SKEW("This machine has a skewed clock."),
         CONFIG_MISMATCH("Replica I runs with a different cluster.json."),

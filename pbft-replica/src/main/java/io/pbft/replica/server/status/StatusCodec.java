@@ -1,11 +1,17 @@
 package io.pbft.replica.server.status;
 
+import com.fasterxml.jackson.core.JsonParser;
+import com.fasterxml.jackson.databind.DeserializationContext;
 import com.fasterxml.jackson.databind.DeserializationFeature;
+import com.fasterxml.jackson.databind.JsonDeserializer;
 import com.fasterxml.jackson.databind.ObjectMapper;
+import com.fasterxml.jackson.databind.deser.std.StringDeserializer;
+import com.fasterxml.jackson.databind.module.SimpleModule;
 import io.pbft.crypto.Bytes;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.util.Optional;
+import java.util.regex.Pattern;
 
 /**
  * Encodes status requests and responses. They share the protocol's authenticated connections but are not protocol
@@ -23,7 +29,20 @@ public final class StatusCodec {
     private static final int RESPONSE_BYTES_MAX = 1 << 20;
     private static final ObjectMapper JSON = new ObjectMapper()
             .disable(DeserializationFeature.FAIL_ON_UNKNOWN_PROPERTIES)
-            .enable(DeserializationFeature.READ_UNKNOWN_ENUM_VALUES_AS_NULL);
+            .enable(DeserializationFeature.READ_UNKNOWN_ENUM_VALUES_AS_NULL)
+            .registerModule(new SimpleModule().addDeserializer(String.class, new SingleLineDeserializer()));
+
+    /** Replaces control characters, with which a faulty replica could forge lines in the output of a command. */
+    private static final class SingleLineDeserializer extends JsonDeserializer<String> {
+        private static final Pattern CONTROL_CHARACTERS = Pattern.compile("[\\p{Cc}\\p{Cf}\\p{Zl}\\p{Zp}]");
+
+        @Override
+        public String deserialize(JsonParser parser, DeserializationContext context) throws IOException {
+            return CONTROL_CHARACTERS
+                    .matcher(StringDeserializer.instance.deserialize(parser, context))
+                    .replaceAll(" ");
+        }
+    }
 
     /** A decoded response. */
     public record Response(long nonce, HealthReport report) {}

@@ -6,8 +6,10 @@ import com.fasterxml.jackson.databind.ObjectMapper;
 import io.pbft.crypto.Ed25519;
 import io.pbft.crypto.PublicKey;
 import io.pbft.protocol.ClusterConfig;
+import io.pbft.protocol.Era;
 import io.pbft.protocol.governance.Descriptor;
 import io.pbft.protocol.governance.Genesis;
+import io.pbft.protocol.membership.RecoveryPolicy;
 import io.pbft.replica.server.NewCluster;
 import io.pbft.replica.server.ReplicaStatus;
 import io.pbft.replica.server.doctor.Finding.Kind;
@@ -103,6 +105,38 @@ class FindingTest {
                 Kind.LEDGER_CORRUPT,
                 "'corruptions':1");
         says(3, "'state':'NORMAL','ledger':{" + fields.get(kind) + "}");
+    }
+
+    /** Gives replica 3 an agent with a period of 100 s, and sets the clocks of the first {@code count} replicas. */
+    private void timeSinceRenewal(int count, long millis) {
+        Era old = cluster.era();
+        RecoveryPolicy policy = new RecoveryPolicy(100, 0, List.of(new RecoveryPolicy.Agent(3, newKey(), 0)));
+        Era era = new Era(0, old.id(), old.base(), old.members(), old.leader(), policy);
+        cluster = new ClusterConfig(
+                cluster.clusterId(),
+                cluster.replicas(),
+                cluster.clients(),
+                cluster.parameters(),
+                cluster.administrators(),
+                era);
+        each(
+                count,
+                id -> seen.set(
+                        id,
+                        ProbeResult.of(
+                                id,
+                                "host" + id,
+                                new HealthReport(
+                                        Diagnosis.status(seen.get(id)), true, "", "1", millis, 1L << 40, List.of()),
+                                0,
+                                2)));
+    }
+
+    @Test
+    void neitherASlightDelayNorOneClockMakesARecoveryOverdue() {
+        timeSinceRenewal(4, 149_000);
+        timeSinceRenewal(1, 1_000_000);
+        assertThat(Diagnosis.of(cluster, seen)).isEmpty();
     }
 
     private void away(int id) {
@@ -255,6 +289,7 @@ class FindingTest {
                     case COPY_ON_WRITE -> after(() -> reports(3, new SettingsStatus(1, 100, 0, List.of()), "zfs"), 3);
                     case DISK_FAILING ->
                         after(() -> says(3, "'state':'NORMAL','disk':{'damaged':1,'repaired':1,'journal':[]}"), 3);
+                    case RECOVERY_OVERDUE -> after(() -> timeSinceRenewal(2, 151_000), 3);
                     case CLOCK_SKEW -> after(() -> withClock(3, 60_000), 3);
                     case LOCAL_CLOCK_SKEW -> after(() -> each(4, id -> withClock(id, 60_000)));
                     case CONFIG_MISMATCH ->
