@@ -49,6 +49,7 @@ tests:
       - {series: 'pbft_clock_ahead_seconds{instance="a", peer="1"}', values: '-5x80'}
       - {series: 'pbft_disk_free_bytes{instance="a"}', values: '5e8x80'}
       - {series: 'pbft_disk_damaged_total{instance="a"}', values: '2x80'}
+      - {series: 'pbft_timers_failed_total{instance="a"}', values: '0x40 1x40'}
       - {series: 'pbft_events_total{instance="a", event="EQUIVOCATION"}', values: '1x80'}
       - {series: 'pbft_events_total{instance="a", event="STATES_DIFFER"}', values: '0x40 1x40'}
       - {series: 'pbft_build_info{instance="a", version="1", configuration="x"}', values: '1x80'}
@@ -66,6 +67,7 @@ tests:
           - {labels: '{alertname="PbftClockOff"}', value: 1}
           - {labels: '{alertname="PbftDiskFull"}', value: 1}
           - {labels: '{alertname="PbftDiskDamaged"}', value: 1}
+          - {labels: '{alertname="PbftTimerFailed"}', value: 1}
           - {labels: '{alertname="PbftReplicaLies"}', value: 1}
   - name: a stuck service is named with its call
     interval: 15s

@@ -104,6 +104,12 @@ groups:
         annotations:
           summary: "Replica {{ $labels.member }} has missed its proactive recovery."
           todo: "Read the log of its agent with journalctl -u pbft-recover@{{ $labels.member }}."
+      - alert: PbftTimerFailed
+        expr: max without (alertname, severity) (increase(pbft_timers_failed_total[1h]) > 0)
+        labels: {severity: ticket}
+        annotations:
+          summary: "{{ $labels.instance }} reports a timer that failed and will not be retried."
+          todo: "Find the timer with pbft timer list --dir D, and its error in the replica's log."
       - alert: PbftDiskFull
         expr: max without (alertname, severity) (pbft_disk_free_bytes >= 0 < 1e9)
         for: 1m

@@ -1,11 +1,13 @@
 package io.pbft.cli.ledger;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.pbft.checkpoint.State;
 import io.pbft.checkpoint.StateView;
 import io.pbft.cli.CommandRun;
 import io.pbft.cli.Eventually;
+import io.pbft.cli.cluster.LocalAdminClient;
 import io.pbft.cli.run.BuiltInServices;
 import io.pbft.client.ClientConfig;
 import io.pbft.client.PbftClient;
@@ -27,6 +29,7 @@ import io.pbft.replica.service.ServiceProvider;
 import io.pbft.replica.service.Timers;
 import java.io.IOException;
 import java.io.InputStream;
+import java.io.UncheckedIOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -67,6 +70,9 @@ class TimerLedgerTest {
         @Override
         public Bytes apply(Operation operation, State state) {
             String text = operation.payload().toUtf8();
+            if (text.equals("fail")) {
+                throw new IllegalArgumentException("the deposit is gone");
+            }
             if (text.equals("repeat")) {
                 state.timers().set("repeat", operation.timeMillis() + 200, operation.payload());
             }
@@ -137,6 +143,7 @@ class TimerLedgerTest {
         create(dir, jar);
         try (PbftClient client = PbftClient.connect(ClientConfig.fromDirectory(dir, 0))) {
             new ServiceClient<>(client, ESCROW).call("repeat");
+            new ServiceClient<>(client, ESCROW).setTimer("rent", Duration.ofDays(1), "paid");
         }
         run("backup", "--dir", dir, temp.resolve("backup"));
         stop();
@@ -145,11 +152,33 @@ class TimerLedgerTest {
         List<Object> restore =
                 new ArrayList<>(List.of("restore", "--dir", restored, "--replay-service", jar, temp.resolve("backup")));
         FreePorts.reserveOn("127.0.0.1", 4).forEach(port -> restore.add("--replica=127.0.0.1:" + port));
-        run(restore.toArray());
+        assertThat(CommandRun.of(restore.toArray()).err()).contains("the old clients [0] have waiting timers");
         start(restored, jar);
 
         assertThat(run("watch", "--dir", restored, "--service=escrow", "--json", "--limit=1"))
                 .contains("\"timer\":true");
+    }
+
+    @Test
+    void metricsCountAFailedTimerButNoFailedOperation() throws IOException {
+        Path dir = temp.resolve("cluster");
+        create(dir, writeJar());
+        try (PbftClient client = PbftClient.connect(ClientConfig.fromDirectory(dir, 0))) {
+            ServiceClient<String, String> escrow = new ServiceClient<>(client, ESCROW);
+            assertThatThrownBy(() -> escrow.call("fail")).hasMessageContaining("the deposit is gone");
+            escrow.setTimer("rent", Duration.ofMillis(1), "fail");
+        }
+        Eventually.holds(
+                "the timer fails", () -> run("timer", "list", "--dir", dir).contains("FAILED"));
+        Eventually.holds("the metric has one failure", () -> metrics().contains("pbft_timers_failed_total 1.0"));
+    }
+
+    private String metrics() {
+        try {
+            return LocalAdminClient.getText(servers.get(0).adminPort(), "/metrics", Duration.ofMinutes(1));
+        } catch (IOException e) {
+            throw new UncheckedIOException(e);
+        }
     }
 
     private void create(Path dir, Path jar) throws IOException {

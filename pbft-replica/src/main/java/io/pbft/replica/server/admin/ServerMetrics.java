@@ -106,6 +106,9 @@ public final class ServerMetrics implements AutoCloseable {
         FunctionCounter.builder("pbft.votes.spent", counters, MessageCounters::obsoleteVoteCount)
                 .description("Votes discarded without verification because their quorum was already complete")
                 .register(registry);
+        FunctionCounter.builder("pbft.timers.failed", counters, MessageCounters::failedTimerCount)
+                .description("Timers that failed when they fired. They are not retried")
+                .register(registry);
         for (Rejection reason : Rejection.values()) {
             registerRejectionCounter(reason.name());
         }

@@ -9,8 +9,8 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.LongAdder;
 
 /**
- * Counts rejected messages by sender and reason, and core events, since the server started its current era. Memory is
- * bounded by the number of nodes times the number of reasons. Thread-safe.
+ * Counts rejected messages by sender and reason, core events and failed timers, since the server started its current
+ * era. Memory is bounded by the number of nodes times the number of reasons. Thread-safe.
  */
 public final class MessageCounters {
     /** Dropped without decoding, because the sender has too many pending messages. */
@@ -36,6 +36,7 @@ public final class MessageCounters {
 
     private final Map<NodeId, Map<String, LongAdder>> rejections = new ConcurrentHashMap<>();
     private final Map<CoreEvent, LongAdder> events = new EnumMap<>(CoreEvent.class);
+    private final LongAdder failedTimers = new LongAdder();
     private final LongAdder accepted = new LongAdder();
     private final LongAdder obsoleteVoteCount = new LongAdder();
 
@@ -65,6 +66,14 @@ public final class MessageCounters {
 
     public long obsoleteVoteCount() {
         return obsoleteVoteCount.sum();
+    }
+
+    public void countFailedTimer() {
+        failedTimers.increment();
+    }
+
+    public long failedTimerCount() {
+        return failedTimers.sum();
     }
 
     public void countEvent(CoreEvent event) {

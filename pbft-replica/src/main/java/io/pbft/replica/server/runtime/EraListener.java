@@ -71,6 +71,9 @@ final class EraListener implements DriverListener {
     @Override
     public void onOperationFailed(OperationFailure failure) {
         failureLog.log(failure);
+        if (failure.kind() == OperationFailure.Kind.TIMER) {
+            context.counters.countFailedTimer();
+        }
     }
 
     @Override
