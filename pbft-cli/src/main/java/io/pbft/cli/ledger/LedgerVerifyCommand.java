@@ -92,7 +92,14 @@ final class LedgerVerifyCommand implements Callable<Integer> {
         ClusterConfig genesis = ledger.genesis(scheme);
         PredecessorOptions.Report origin = checkPredecessor(genesis);
         Optional<CheckpointCertificate> known = ledger.knownHead();
-        Optional<ResumeFile> resume = resumeFile.map(ResumeFile::new);
+        Optional<ResumeFile> resume = resumeFile.map(file -> new ResumeFile(file, firstEntry));
+        long skipped = resume.map(ResumeFile::skippedBefore).orElse(0L);
+        if (skipped > 0) {
+            spec.commandLine()
+                    .getErr()
+                    .println("pbft: warning: an earlier audit used --from-entry " + skipped
+                            + ", so the saved head includes entries that were never checked.");
+        }
         LedgerVerifier.Start start = new LedgerVerifier.Start(
                 resume.flatMap(ResumeFile::head), resume.flatMap(file -> file.era(genesis, scheme)), firstEntry);
         savedHeadFile.ifPresent(file -> checkReplaceable(file, known, start.audited()));

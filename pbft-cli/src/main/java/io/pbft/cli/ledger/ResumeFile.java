@@ -9,6 +9,7 @@ import io.pbft.protocol.message.CheckpointCertificate;
 import io.pbft.replica.ledger.DiskLedgerFiles;
 import io.pbft.replica.ledger.HeadFrames;
 import io.pbft.replica.ledger.LedgerReader;
+import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Objects;
@@ -17,14 +18,19 @@ import java.util.Optional;
 /**
  * The head up to which earlier audits have checked a ledger. A second file next to it has the configuration of that
  * head's era, so that the next audit need not verify the earlier transitions again. That file may be missing or older.
+ * A third file exists if an audit has skipped entries, and has the number of the entry after them.
  */
 final class ResumeFile {
     private final Path file;
     private final Path eraFile;
+    private final Path skippedFile;
+    private final long firstEntry;
     private Optional<CheckpointCertificate> head = Optional.empty();
 
-    ResumeFile(Path file) {
+    ResumeFile(Path file, long firstEntry) {
         this.file = file;
+        this.firstEntry = firstEntry;
+        this.skippedFile = Path.of(file + ".skipped");
         this.eraFile = Path.of(file + ".era.json");
         if (Files.exists(file)) {
             head = Optional.of(HeadFile.read(file));
@@ -54,9 +60,27 @@ final class ResumeFile {
                 : Optional.empty();
     }
 
-    /** Saves a head whose entries are all checked, unless the file has a later one. */
+    /** Returns the {@code --from-entry} with which an earlier audit skipped entries, or 0. */
+    long skippedBefore() {
+        try {
+            return head.isPresent() && Files.exists(skippedFile)
+                    ? Long.parseLong(Files.readString(skippedFile).strip())
+                    : 0;
+        } catch (IOException | NumberFormatException e) {
+            throw CliException.usage(
+                    "--resume: cannot read " + skippedFile + ". To audit from the start, delete " + file, e);
+        }
+    }
+
+    /** Saves a head whose entries are all checked or skipped on purpose, unless the file has a later one. */
     void advance(LedgerReader.VerifiedHead audited) {
         if (head.isEmpty() || head.get().seq() <= audited.certificate().seq()) {
+            boolean skips = firstEntry
+                    > head.map(saved -> HeadFrames.tree(saved).size()).orElse(0L);
+            // A new audit must not inherit the number of a deleted one.
+            if (skips || (head.isEmpty() && Files.exists(skippedFile))) {
+                replace(skippedFile, Bytes.utf8(firstEntry + "\n"));
+            }
             replace(file, HeadFrames.encode(audited.certificate()));
             head = Optional.of(audited.certificate());
             replace(eraFile, Bytes.utf8(audited.config().toJson()));

@@ -125,6 +125,27 @@ class LedgerVerifyCommandTest {
     }
 
     @Test
+    void laterAuditsRecallThatEntriesWereSkipped() throws IOException {
+        verify("--from-entry", 1, "--resume", head);
+        ledger.put("c", "3").checkpoint(20);
+        assertThat(verify("--resume", head).err()).contains("an earlier audit used --from-entry 1");
+        assertThat(verify("--resume", head, "--json").err()).contains("never checked");
+
+        Files.delete(head);
+        verify("--resume", head);
+        verify("--from-entry", 2, "--resume", head);
+        assertThat(verify("--resume", head).err()).doesNotContain("never checked");
+    }
+
+    @Test
+    void headWhoseEraProofIsNotStoredYetIsNotAForgery() throws IOException {
+        ledger.addReplica(20, "administrator").put("c", "3").checkpoint(30);
+        Files.delete(copy.resolve("eras/0/1"));
+
+        assertUnverifiable("missing");
+    }
+
+    @Test
     void changedBodyIsAForgeryEvenIfTheCopyHasOtherProblems() throws IOException {
         markPruned(1);
         flipLastByte("bodies/0/0");
