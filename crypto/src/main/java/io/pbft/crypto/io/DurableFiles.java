@@ -133,9 +133,20 @@ public final class DurableFiles {
             // There is no way to sync a directory on Windows, or a directory that this user may write but not read.
         } catch (IOException e) {
             // Some network and shared file systems fail with EINVAL, which Java reports only in the message.
-            if (!String.valueOf(e.getMessage()).contains("Invalid argument")) {
+            String message = String.valueOf(e.getMessage());
+            if (!message.contains("Invalid argument") && !isTranslatedEinval(message)) {
                 throw e;
             }
+        }
+    }
+
+    /** The C library translates its messages, so this provokes EINVAL for comparison. Linux cannot fsync /dev/null. */
+    private static boolean isTranslatedEinval(String message) {
+        try {
+            force(Path.of("/dev/null"), StandardOpenOption.READ);
+            return false;
+        } catch (IOException e) {
+            return message.equals(e.getMessage());
         }
     }
 

@@ -5,6 +5,8 @@ import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import io.pbft.cli.PbftProcess;
 import io.pbft.cli.cluster.ClusterDirectory;
+import io.pbft.crypto.io.DurableFiles;
+import java.io.IOException;
 import java.net.InetAddress;
 import java.net.ServerSocket;
 import java.nio.file.Path;
@@ -42,6 +44,27 @@ class LocaleIT {
         PbftProcess.Result closed = run("mkfifo " + pipe + "; exec 3<> " + pipe + " > " + pipe + " 3<&-", "--help");
         assertThat(closed.exit()).as(closed.err()).isZero();
         assertThat(run("exec > /dev/full", "--help").err()).contains("cannot write to standard output");
+    }
+
+    /** Like some network file systems, procfs fails the fsync of a directory with EINVAL. */
+    public static final class SyncProcfs {
+        private SyncProcfs() {}
+
+        public static void main(String[] args) throws IOException {
+            DurableFiles.syncDirectory(Path.of("/proc/self"));
+        }
+    }
+
+    @Test
+    void fileSystemWithoutDirectorySyncIsAccepted() throws Exception {
+        String command = "'%s/bin/java' -cp '%s' '%s'"
+                .formatted(
+                        System.getProperty("java.home"),
+                        System.getProperty("java.class.path"),
+                        SyncProcfs.class.getName());
+        try (PbftProcess process = PbftProcess.shell(german + "; " + command)) {
+            assertThat(process.result().exit()).as(process.err()).isZero();
+        }
     }
 
     @Test
