@@ -9,6 +9,7 @@ import io.pbft.checkpoint.store.StateStore;
 import io.pbft.checkpoint.tree.StateEntry;
 import io.pbft.cli.service.Runaway;
 import io.pbft.cli.service.TestJars;
+import io.pbft.cli.support.Json;
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Digest;
 import io.pbft.crypto.Ed25519;
@@ -21,6 +22,8 @@ import io.pbft.replica.server.NewCluster;
 import io.pbft.replica.server.ReplicaFolder;
 import io.pbft.replica.server.ReplicaServer;
 import io.pbft.replica.server.disk.ClusterRestorer;
+import io.pbft.replica.service.JarStore;
+import io.pbft.replica.service.Services;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -61,11 +64,8 @@ class FeatureActivationTest {
 
     @Test
     void clusterOfRelease050ActivatesOnlyALevelThatAllReplicasReport() throws IOException {
-        String id = NewCluster.local(4).in(dir).clusterId().toHex();
-        Path file = dir.resolve("cluster.json");
-        Files.writeString(file, Files.readString(file).replace(id, id.substring(0, id.length() - 2) + "03"));
+        createClusterOfRelease050();
         for (int replica = 0; replica < 4; replica++) {
-            ReplicaFolder.of(dir, replica).keepFirstCluster(ClusterConfig.read(file, new Ed25519()));
             start(replica);
         }
         ClusterFixture.awaitEra(servers, 0);
@@ -85,6 +85,37 @@ class FeatureActivationTest {
                 () -> run("upgrade", "status", "--dir", dir).contains("pbft-features"));
         Eventually.holds(
                 "the warning ends", () -> !CommandRun.of(activateJar).err().contains("below feature level"));
+    }
+
+    @Test
+    void statusNamesAJarWithoutLimitsUntilItsNextVersion(@TempDir Path jars) throws IOException {
+        createClusterOfRelease050();
+        Path first = TestJars.pinned(jars, 1, "one");
+        Path second = TestJars.pinned(jars, 2, "two");
+        for (int replica = 0; replica < 4; replica++) {
+            servers.add(ReplicaServer.fromDirectory(
+                    dir, replica, Services.of(new KvStateMachine()).withJars(JarStore.of(jars))));
+        }
+        ClusterFixture.awaitEra(servers, 0);
+        run("service", "activate", "--dir", dir, first);
+        assertThat(activate(FeatureLevel.NEWEST).exit()).isZero();
+        Eventually.holds(
+                "the status names the jar",
+                () -> run("status", "--dir", dir).contains("service echo has no work limits"));
+        assertThat(Json.parse(run("status", "--dir", dir, "--json")).path("servicesWithoutLimits"))
+                .hasToString("[\"echo\"]");
+
+        run("service", "activate", "--dir", dir, second);
+        Eventually.holds("the note ends", () -> !run("status", "--dir", dir).contains("no work limits"));
+    }
+
+    private void createClusterOfRelease050() throws IOException {
+        String id = NewCluster.local(4).in(dir).clusterId().toHex();
+        Path file = dir.resolve("cluster.json");
+        Files.writeString(file, Files.readString(file).replace(id, id.substring(0, id.length() - 2) + "03"));
+        for (int replica = 0; replica < 4; replica++) {
+            ReplicaFolder.of(dir, replica).keepFirstCluster(ClusterConfig.read(file, new Ed25519()));
+        }
     }
 
     @Test

@@ -37,7 +37,7 @@ import org.jspecify.annotations.Nullable;
  * <p>The size is tracked only while there is a limit, because tracking costs a lookup for each write. When a limit is
  * first set, each batch measures a bounded part of the existing state. Until that ends, the size is too low.
  *
- * <p>Only {@link #get}, {@link #jars}, {@link #featureLevel} and {@link #quotas} are thread-safe.
+ * <p>Only {@link #get}, {@link #jars}, {@link #limits}, {@link #featureLevel} and {@link #quotas} are thread-safe.
  */
 final class ActiveSettings {
     /** The entries and bytes after which one batch stops measuring. They affect the replicated state. */

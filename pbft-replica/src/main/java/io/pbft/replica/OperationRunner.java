@@ -116,7 +116,9 @@ final class OperationRunner {
         if (pinned != null || !settings.jars().isEmpty()) {
             retryWithJar(() -> {
                 requirePinnedServices().use(settings.jars(), settings.limits());
-                requirePinnedServices().setBundlesActive(settings.isActive(Feature.JAR_BUNDLES));
+                requirePinnedServices()
+                        .setFeatures(
+                                settings.isActive(Feature.JAR_BUNDLES), settings.isActive(Feature.SUSPENSION_TEXT));
                 return true;
             });
         }

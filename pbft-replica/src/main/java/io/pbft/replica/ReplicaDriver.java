@@ -44,6 +44,7 @@ import java.util.Deque;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.Set;
 import java.util.TreeMap;
 import java.util.concurrent.Executor;
 import java.util.function.Supplier;
@@ -284,6 +285,11 @@ public final class ReplicaDriver {
     /** Returns the pinned jars as of the last executed operation. Thread-safe. */
     public List<JarVersion> jars() {
         return settings.jars();
+    }
+
+    /** Returns the services with work limits as of the last executed operation. Thread-safe. */
+    public Set<String> limitedServices() {
+        return settings.limits().keySet();
     }
 
     /** Returns the feature level as of the last executed operation. Thread-safe. */

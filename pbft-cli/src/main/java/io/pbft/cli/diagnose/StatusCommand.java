@@ -20,6 +20,7 @@ import io.pbft.replica.StuckCall;
 import io.pbft.replica.TransferReport;
 import io.pbft.replica.server.ReplicaStatus;
 import java.io.PrintWriter;
+import java.util.Collections;
 import java.util.List;
 import java.util.Locale;
 import java.util.concurrent.Callable;
@@ -91,6 +92,9 @@ public final class StatusCommand implements Callable<Integer> {
             services(quorum, rows).stream()
                     .filter(service -> !service.kind().equals(ServiceReport.BUILT_IN))
                     .forEach(service -> out.println(ServiceListing.describe(service)));
+            servicesWithoutLimits(quorum, rows)
+                    .forEach(name -> out.println("service " + name
+                            + " has no work limits until you activate its next version at feature level 4"));
             if (preferred != null) {
                 out.println("preferred primary: replica " + preferred
                         + (cluster.replica(preferred).isEmpty() ? ", which is not a member" : ""));
@@ -113,6 +117,18 @@ public final class StatusCommand implements Callable<Integer> {
                 quorum);
     }
 
+    private static List<String> servicesWithoutLimits(Quorum quorum, List<StatusResult> rows) {
+        List<String> reported = rows.stream()
+                .filter(row -> row.status() != null)
+                .flatMap(row ->
+                        row.requireStatus().services().withoutLimits().stream().distinct())
+                .toList();
+        return services(quorum, rows).stream()
+                .map(ServiceReport.Entry::name)
+                .filter(name -> Collections.frequency(reported, name) >= quorum.weak())
+                .toList();
+    }
+
     private static ObjectNode toJson(Quorum quorum, List<StatusResult> rows) {
         ObjectNode document = Json.object();
         document.put("quorum", quorum.quorum());
@@ -121,6 +137,7 @@ public final class StatusCommand implements Callable<Integer> {
                 "reachable", rows.stream().filter(row -> row.status() != null).count());
         long furthest = highestExecuted(rows);
         ServiceListing.addTo(document.putArray("services"), services(quorum, rows));
+        servicesWithoutLimits(quorum, rows).forEach(document.putArray("servicesWithoutLimits")::add);
         ArrayNode replicas = document.putArray("replicas");
         for (StatusResult row : rows) {
             ObjectNode node = replicas.addObject();

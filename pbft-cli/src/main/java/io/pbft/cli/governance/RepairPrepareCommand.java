@@ -63,8 +63,9 @@ final class RepairPrepareCommand implements Callable<Integer> {
     @Option(
             names = "--at",
             paramLabel = "SEQ",
-            description = "Drop the batches from this sequence number on (default: the one that the replica is stuck"
-                    + " in, or the one after the kept state).")
+            description = "Drop the batch with this sequence number and all later batches. A halted replica logs the"
+                    + " number. By default, the repair drops the batch in which the replica is stuck or, with"
+                    + " --keep, the batches after the kept state.")
     private Optional<Long> at = Optional.empty();
 
     @Option(names = "--keep", description = "After a divergence, make this replica's state the state of the cluster.")

@@ -46,6 +46,8 @@ public final class StallRisks {
                     500,
                     ANY,
                     "If a request takes longer, replicas keep replacing correct primaries."),
+            new SafeRange(
+                    "checkpointInterval", 2, ANY, "If a bug in a service stops the cluster, it cannot be repaired."),
             new SafeRange("statusIntervalMillis", 10, ANY, "Status messages can overload the replicas."),
             new SafeRange(
                     "resultBytesMax",

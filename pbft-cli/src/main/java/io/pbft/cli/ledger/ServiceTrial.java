@@ -353,6 +353,13 @@ final class ServiceTrial {
     }
 
     private static String describe(Exception failure) {
+        if (failure instanceof LimitExceededException) {
+            // The message has the remedy, and the cause has the location.
+            return failure
+                    + (failure.getCause() == null
+                            ? ""
+                            : " (" + failure.getCause().getMessage() + ")");
+        }
         return String.valueOf(failure.getCause() instanceof Error error ? error : failure);
     }
 

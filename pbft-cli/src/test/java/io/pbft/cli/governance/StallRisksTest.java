@@ -18,7 +18,6 @@ import org.junit.jupiter.params.provider.ValueSource;
 class StallRisksTest {
     /** The parameters whose valid values can slow a cluster down, but cannot prevent their own correction. */
     private static final List<String> HARMLESS = List.of(
-            "checkpointInterval",
             "window",
             "pipelineDepth",
             "batchOperationsMax",
@@ -43,6 +42,15 @@ class StallRisksTest {
     }
 
     @Test
+    void checkpointIntervalThatPreventsRepairsCausesAWarning() {
+        assertThat(StallRisks.of(
+                        ProtocolParameters.builder().checkpointInterval(1).build()))
+                .singleElement()
+                .asString()
+                .contains("cannot be repaired", "at least 2");
+    }
+
+    @Test
     void defaultsCauseNoWarning() {
         assertThat(StallRisks.of(ProtocolParameters.NEW_CLUSTER)).isEmpty();
     }
@@ -51,7 +59,7 @@ class StallRisksTest {
     @ParameterizedTest
     @ValueSource(
             strings = {
-                "checkpointInterval=1,window=2,pipelineDepth=1,batchOperationsMax=1,batchBytesMax=1,sessionWindow=1,"
+                "checkpointInterval=2,window=4,pipelineDepth=1,batchOperationsMax=1,batchBytesMax=1,sessionWindow=1,"
                         + "sessionsPerClient=1,preferredPrimary=0",
                 "tickMillis=1,disconnectedTimeoutMillis=2,fairnessTimeoutMillis=500,viewChangeTimeoutMillis=2,"
                         + "statusIntervalMillis=10",

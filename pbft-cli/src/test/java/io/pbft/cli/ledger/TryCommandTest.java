@@ -222,7 +222,10 @@ class TryCommandTest {
         onBackup(version2(TrialJars.Throws.class), "ACTIVATION");
         onBackup(TrialJars.pinned(temp, TrialJars.Converts.class, "notes", 3), "ACTIVATION");
         onBackup(version2(TrialJars.Shop.class), "ACTIVATION");
-        onBackup(version2(TrialJars.Recurses.class), "ACTIVATION");
+        assertThat(onBackup(version2(TrialJars.Recurses.class), "ACTIVATION")
+                        .at("/faults/0/message")
+                        .asText())
+                .contains("raise --max-steps", "Recurses.migrate");
         onBackup(version2(TrialJars.MatchesDeeply.class), "HALTS");
         onBackup(version2(TrialJars.WritesTheClock.class), "NONDETERMINISTIC");
         onBackup(version2(TrialJars.EmitsTheClock.class), "NONDETERMINISTIC");

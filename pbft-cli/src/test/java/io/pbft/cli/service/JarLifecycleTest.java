@@ -3,6 +3,10 @@ package io.pbft.cli.service;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import ch.qos.logback.classic.Level;
+import ch.qos.logback.classic.Logger;
+import ch.qos.logback.classic.spi.ILoggingEvent;
+import ch.qos.logback.core.read.ListAppender;
 import com.fasterxml.jackson.databind.JsonNode;
 import io.pbft.cli.CommandRun;
 import io.pbft.cli.Eventually;
@@ -44,6 +48,7 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
+import org.slf4j.LoggerFactory;
 import picocli.CommandLine;
 
 /** Takes services through their versions with the commands, on real replicas in this process. */
@@ -126,7 +131,7 @@ class JarLifecycleTest {
         running.remove(2).close();
         assertThat(call()).isEqualTo("two");
         assertThat(submit(propose("service", "retire", "echo")).exit()).isZero();
-        assertThat(call()).isEqualTo("the service echo was retired");
+        assertThat(call()).startsWith("the service echo was retired, or a repair has suspended it");
         assertThat(run("proposal", "status", "--dir", a, proposal)).startsWith("accepted");
         assertThat(System.getProperty(PinnedEcho.RAN + "unapproved")).isNull();
 
@@ -269,6 +274,46 @@ class JarLifecycleTest {
                 .err();
 
         assertThat(pinned + unreachable).contains("runs from a pinned jar", "replica 3: connection refused");
+    }
+
+    @Test
+    void learnerDoesNotWarnAboutTheJarOfTheGenesis() throws IOException {
+        found(TestJars.pinned(temp, 1, "one"));
+        Path dir = temp.resolve("a");
+        ReplicaFolder folder = ReplicaFolder.of(dir, 4);
+        Files.createDirectory(folder.path());
+        KeyFiles.writePrivate(folder.key(), Digest.of(Bytes.utf8("learner")).toBytes());
+        folder.markNew();
+        folder.markJoining("127.0.0.1:" + FreePorts.reserveOn("127.0.0.1", 1).get(0));
+        Path noJars = Files.createDirectory(jars(4));
+
+        assertThat(logOfStart(dir, 4, noJars)).contains("is joining").doesNotContain("lacks the jar");
+    }
+
+    @Test
+    void replicaWarnsThatItsClusterCannotBeRepaired() {
+        NewCluster.local(4)
+                .withParameters(
+                        ProtocolParameters.builder().checkpointInterval(1).build())
+                .in(temp);
+
+        assertThat(logOfStart(temp, 0)).contains("checkpointInterval=1 cannot be repaired");
+    }
+
+    private String logOfStart(Path dir, int id, Path... services) {
+        Logger logger = (Logger) LoggerFactory.getLogger("io.pbft.replica.server");
+        ListAppender<ILoggingEvent> lines = new ListAppender<>();
+        lines.list = new CopyOnWriteArrayList<>();
+        lines.start();
+        logger.addAppender(lines);
+        logger.setLevel(Level.INFO);
+        try {
+            start(dir, id, services);
+            return lines.list.toString();
+        } finally {
+            logger.setLevel(null);
+            logger.detachAppender(lines);
+        }
     }
 
     @Test

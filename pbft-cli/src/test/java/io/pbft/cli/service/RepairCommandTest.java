@@ -155,7 +155,7 @@ class RepairCommandTest {
     }
 
     @Test
-    void haltedReplicaRejectsAnEarlyPositionAndAMisspelledService() {
+    void haltedReplicaRejectsAnEarlyPositionAndAMisspelledService() throws IOException {
         run("put", "--dir", dir, "acknowledged", "kept");
         try (PbftClient client = PbftClient.connect(ClientConfig.fromDirectory(dir, 0))) {
             var unused = client.submit(Service.prefix("echo").concat(Bytes.utf8("exhaust")));
@@ -173,6 +173,22 @@ class RepairCommandTest {
         assertThat(failure("repair", "prepare", "--dir", dir, "--id", id, "--at", at, "--suspend", "ecko", repair))
                 .contains("no pinned jar ecko");
         run("repair", "prepare", "--dir", dir, "--id", id, "--at", at, "--suspend", "echo", repair);
+        requireBackupToNameTheDroppedBatches(id, at);
+    }
+
+    private void requireBackupToNameTheDroppedBatches(int id, long at) throws IOException {
+        apply(id, Files.writeString(temp.resolve("approval"), run("proposal", "approve", "--dir", dir, repair)));
+        replicas.get(id).close();
+        Path backup = temp.resolve("pending.backup");
+        String advice = "--replay-until " + (at - 1);
+
+        assertThat(CommandRun.of("backup", "--dir", dir, "--id", id, backup).err())
+                .contains("lacks the repair", advice);
+
+        assertThat(failure("restore", "--dir", temp.resolve("new"), "--replay-service", jars, backup))
+                .contains("halts a replica", advice);
+        assertThat(run("export", "--dir", dir, "--backup", backup, "--replay-service", jars, "--replay-until", at - 1))
+                .contains("acknowledged");
     }
 
     private Optional<Long> preparedSeq(int id, String text) {
@@ -239,7 +255,7 @@ class RepairCommandTest {
     private void correctAndAudit() {
         String effect = "keeps the state";
         assertThat(failure("call", "--dir", dir, "--service", "echo", "--encoding", "text", "call"))
-                .contains("retired");
+                .contains("a repair has suspended it");
         run("service", "activate", "--dir", dir, jars.resolve("echo-2.jar"));
         assertThat(run("call", "--dir", dir, "--service", "echo", "--encoding", "text", "call"))
                 .contains("corrected");

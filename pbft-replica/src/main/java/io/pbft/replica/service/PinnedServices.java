@@ -44,6 +44,7 @@ public final class PinnedServices {
     private Map<String, WorkLimits> limitsInUse = Map.of();
 
     private boolean bundlesActive = true;
+    private boolean suspensionTextActive;
 
     PinnedServices(JarStore store) {
         this.store = store;
@@ -108,11 +109,12 @@ public final class PinnedServices {
         limitsInUse = limits;
     }
 
-    /** Internal. Sets whether {@link Services} executes the bundles for these jars, which release 0.5.0 does not. */
+    /** Internal. Sets whether {@link Services} executes the bundles for these jars, and whether errors mention repairs. */
     @ApiStatus.Internal
     @SuppressWarnings("exports")
-    public void setBundlesActive(boolean active) {
-        bundlesActive = active;
+    public void setFeatures(boolean bundles, boolean suspensionText) {
+        bundlesActive = bundles;
+        suspensionTextActive = suspensionText;
     }
 
     /** Is false until the first activation, so that replicas can add {@link Services#withJars} one at a time. */
@@ -122,14 +124,13 @@ public final class PinnedServices {
 
     private StateMachine load(JarVersion version, Optional<WorkLimits> limits) {
         if (version.isRetired()) {
-            return new JarMachine(version, null, PinnedServices.class.getClassLoader());
+            return new RetiredMachine(version.service());
         }
         PinnedJar jar = store.require(version);
         try {
             ServiceProvider provider = newProvider(jar, limits);
             ClassLoader loader = provider.getClass().getClassLoader();
-            StateMachine machine =
-                    new JarMachine(version, JarCode.run(loader, () -> create(version, jar, provider)), loader);
+            StateMachine machine = new JarMachine(JarCode.run(loader, () -> create(version, jar, provider)), loader);
             return limits.isPresent() ? new LimitedMachine(machine, limits.get()) : machine;
         } catch (RuntimeException e) {
             // The jar has worked at its activation, so the cause may be local and must not become a result.
@@ -233,24 +234,37 @@ public final class PinnedServices {
 
     private record LoadedService(JarVersion jar, Optional<WorkLimits> limits, StateMachine machine) {}
 
-    /** A service's state machine, which is null if the service was retired. */
-    private record JarMachine(JarVersion jar, @Nullable StateMachine machine, ClassLoader loader)
-            implements StateMachine {
+    private record JarMachine(StateMachine machine, ClassLoader loader) implements StateMachine {
         @Override
         public Bytes apply(Operation operation, State state) {
-            return JarCode.run(loader, () -> requireActive().apply(operation, state));
+            return JarCode.run(loader, () -> machine.apply(operation, state));
         }
 
         @Override
         public Bytes query(Operation operation, StateView state) {
-            return JarCode.run(loader, () -> requireActive().query(operation, state));
+            return JarCode.run(loader, () -> machine.query(operation, state));
+        }
+    }
+
+    /** Fails every call. The state does not record whether a proposal or a repair has retired the service. */
+    private final class RetiredMachine implements StateMachine {
+        private final String service;
+
+        RetiredMachine(String service) {
+            this.service = service;
         }
 
-        private StateMachine requireActive() {
-            if (machine == null) {
-                throw new IllegalArgumentException("the service " + jar.service() + " was retired");
-            }
-            return machine;
+        @Override
+        public Bytes apply(Operation operation, State state) {
+            return query(operation, state);
+        }
+
+        @Override
+        public Bytes query(Operation operation, StateView state) {
+            throw new IllegalArgumentException("the service " + service + " was retired"
+                    + (suspensionTextActive
+                            ? ", or a repair has suspended it until its next version is activated"
+                            : ""));
         }
     }
 }

@@ -49,6 +49,8 @@ public enum Feature {
     /** Services set their own timers, and all timers fire at the start of a batch, also in an idle cluster. */
     SERVICE_TIMERS(Release.V0_6),
 
+    /** The error of a retired service also names a repair as a possible cause. */
+    SUSPENSION_TEXT(Release.V0_6),
     /** The activation of a pinned jar records limits for its work. Only such a jar can use the API of release 0.6.0. */
     WORK_LIMITS(Release.V0_6);
 

@@ -8,6 +8,7 @@ import java.util.Comparator;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Optional;
 import java.util.TreeMap;
 import java.util.function.BinaryOperator;
@@ -18,9 +19,10 @@ import java.util.function.BinaryOperator;
  * @param active the services that have versions, as of the replica's last executed operation
  * @param jars the pinned jars that the replica holds, except those of past versions
  * @param hostsJars whether the replica's state machine can run pinned jars
+ * @param withoutLimits the services whose active pinned jar has no work limits. Releases before 0.6.0 report none
  */
 @JsonIgnoreProperties(ignoreUnknown = true)
-public record ServiceReport(List<Entry> active, List<Entry> jars, boolean hostsJars) {
+public record ServiceReport(List<Entry> active, List<Entry> jars, boolean hostsJars, List<String> withoutLimits) {
     /** The report of a release before 0.5.0. */
     public static final ServiceReport NONE = new ServiceReport(List.of(), List.of(), false);
 
@@ -70,6 +72,12 @@ public record ServiceReport(List<Entry> active, List<Entry> jars, boolean hostsJ
     public ServiceReport {
         active = List.copyOf(active);
         jars = List.copyOf(jars);
+        withoutLimits = List.copyOf(Objects.requireNonNullElse(withoutLimits, List.of()));
+    }
+
+    /** Creates a report that names no jar without work limits. */
+    public ServiceReport(List<Entry> active, List<Entry> jars, boolean hostsJars) {
+        this(active, jars, hostsJars, List.of());
     }
 
     /** Returns the active services whose pinned jar the replica lacks. */

@@ -89,7 +89,9 @@ final class EraMonitoring {
                 peerConfigs.differences(),
                 context.ledger.map(VoterLedger::status),
                 context.services.report(
-                        context.driver().jars(), context.driver().featureLevel()),
+                        context.driver().jars(),
+                        context.driver().limitedServices(),
+                        context.driver().featureLevel()),
                 context.watchdog.stuckCall());
     }
 

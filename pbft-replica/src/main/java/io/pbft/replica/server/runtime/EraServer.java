@@ -212,8 +212,18 @@ public final class EraServer implements AutoCloseable {
 
     private void logStartup(String signatures) {
         ReplicaReport report = core.loop().report();
-        for (ServiceReport.Entry jar : status().services().missingJars()) {
-            LOG.warn("replica {} lacks the jar with {}. Put it where --service finds it", context.id, jar.describe());
+        // A learner's empty state names the jars of the genesis, which the cluster may have replaced.
+        if (!context.isLearner()) {
+            for (ServiceReport.Entry jar : status().services().missingJars()) {
+                LOG.warn(
+                        "replica {} lacks the jar with {}. Put it where --service finds it",
+                        context.id,
+                        jar.describe());
+            }
+        }
+        if (context.cluster.parameters().checkpointInterval() == 1) {
+            LOG.warn("a cluster with checkpointInterval=1 cannot be repaired after a bug in a service."
+                    + " Choose at least 2");
         }
         if (context.isLearner()) {
             LOG.info(

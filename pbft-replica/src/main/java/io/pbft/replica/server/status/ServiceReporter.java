@@ -14,6 +14,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.Set;
 import java.util.TreeMap;
 import java.util.stream.Stream;
 import org.slf4j.Logger;
@@ -63,8 +64,8 @@ public final class ServiceReporter {
                 service.name(), version, builtIn ? ServiceReport.BUILT_IN : ServiceReport.RELEASES, digest.orElse(""));
     }
 
-    /** Reports the services, with the pinned jars and the feature level that the state names. */
-    public ServiceReport report(List<JarVersion> pinned, int featureLevel) {
+    /** Reports the services, with the pinned jars, the services with work limits and the feature level of the state. */
+    public ServiceReport report(List<JarVersion> pinned, Set<String> limited, int featureLevel) {
         Map<String, Entry> active = new TreeMap<>();
         if (featureLevel > FeatureLevel.BASE) {
             active.put(FeatureLevel.SERVICE, new Entry(FeatureLevel.SERVICE, featureLevel, ServiceReport.BUILT_IN, ""));
@@ -78,7 +79,11 @@ public final class ServiceReporter {
                 .limit(JARS_MAX)
                 .map(Entry::of)
                 .toList();
+        List<String> withoutLimits = pinned.stream()
+                .filter(jar -> !jar.isRetired() && !limited.contains(jar.service()))
+                .map(JarVersion::service)
+                .toList();
         return new ServiceReport(
-                List.copyOf(active.values()), jars, machine.pinnedServices().isPresent());
+                List.copyOf(active.values()), jars, machine.pinnedServices().isPresent(), withoutLimits);
     }
 }

@@ -16,6 +16,7 @@ import io.pbft.replica.kv.KvStateMachine;
 import io.pbft.replica.server.config.JarServices;
 import io.pbft.replica.service.Services;
 import java.util.List;
+import java.util.Set;
 import org.junit.jupiter.api.Test;
 
 class ServiceReporterTest {
@@ -31,7 +32,7 @@ class ServiceReporterTest {
 
         reporter.readVersions(state);
 
-        assertThat(reporter.report(List.of(pinned), FeatureLevel.BASE).active())
+        assertThat(reporter.report(List.of(pinned), Set.of(), FeatureLevel.BASE).active())
                 .containsExactly(Entry.of(pinned), new Entry("shop", 3, "releases", ""));
     }
 }
