@@ -20,6 +20,9 @@ final class RequestInFlight {
     /** Whether the request was sent to all replicas rather than only to the primary. */
     boolean sentToAll;
 
+    /** Whether the backups time the request from its start, see {@link RequestSender}. */
+    boolean isSample;
+
     /** The era that the client knew when it first sent these operations. */
     long era;
 

@@ -12,11 +12,13 @@ import java.util.function.Supplier;
  * primary breaks, the same signed bytes are broadcast, which makes the backups monitor the primary. The timeout is four
  * times the recent latency, within the bounds in {@link ClientCoreConfig}, and doubles with each retransmission.
  *
- * <p>Backups can time the primary only on requests that they know (rule: slow primary). A small request is therefore sent
- * to the backups as soon as it is overdue. The primary could exploit any adaptation, so that delay ignores the recent latency.
- * Larger requests are only sampled. A request of at least {@link ClientCoreConfig#broadcastBytesMin} is spread to all replicas
- * instead of being sent to the primary. Spreading does not make the backups monitor the primary, so it does not count as a
- * broadcast.
+ * <p>Backups can time the primary only on requests that they know (rule: slow primary), so the client reveals an overdue
+ * request to them. Under overload, every request would be overdue. The client therefore follows an overdue request with a
+ * <em>sample</em>, which goes to all replicas immediately, and learns to tolerate the latency of slow samples. The backups time a
+ * sample from its start, so a primary cannot delay it for free. The latency of other requests must not raise the tolerance.
+ *
+ * <p>A request of at least {@link ClientCoreConfig#broadcastBytesMin} is spread to all replicas instead of being sent to the
+ * primary. Spreading does not make the backups monitor the primary, so it does not count as a broadcast.
  */
 final class RequestSender {
     /** While latency is at least the minimum retransmission timeout, one in this many large requests is broadcast. */
@@ -33,6 +35,12 @@ final class RequestSender {
     /** Across distant sites, a request takes this many message delays, each of half a round trip. */
     private static final int DISTANT_MESSAGE_DELAYS = 5;
 
+    /** A slow sample adds its latency divided by this value to the tolerance. Two whole delay budgets thus add 62 ms. */
+    private static final double TOLERANCE_DIVISOR = 64;
+
+    /** The time constant of the tolerance's decay, in minimum retransmission timeouts. It is five minutes by default. */
+    private static final int TOLERANCE_DECAY_TIMEOUTS = 600;
+
     private final Supplier<ClientCoreConfig> config;
     private final ReplicaTracker replicas;
     private final ViewEstimator viewEstimator;
@@ -42,6 +50,10 @@ final class RequestSender {
     /** The moving average of the reply latency in ticks, scaled by eight. */
     private long scaledMeanLatencyTicks;
 
+    /** The time after sending in which a request is not overdue. */
+    private double toleranceTicks;
+
+    private boolean isSampleDue;
     private long lateRequestCount;
     private long retransmissions;
 
@@ -65,7 +77,13 @@ final class RequestSender {
     /** Sends a request for the first time. */
     void send(RequestInFlight inFlight, Effects out) {
         Request request = inFlight.request;
-        if (replicas.connected[viewEstimator.primary()] && !shouldSample(request)) {
+        if (isSampleDue && inFlight.operationBytes <= SMALL_REQUEST_BYTES_MAX) {
+            // An earlier request that the backups do not know would extend the sample's deadline.
+            outstanding.requests().stream().filter(other -> other != inFlight).forEach(other -> reveal(other, out));
+            isSampleDue = false;
+            inFlight.isSample = true;
+            sendToAll(inFlight, out);
+        } else if (replicas.connected[viewEstimator.primary()] && !shouldBroadcastLarge(request)) {
             out.add(
                     config.get().isLargeRequest(request)
                             ? new Effect.BroadcastLargeRequest(replicas.connectedIds(), request)
@@ -75,17 +93,14 @@ final class RequestSender {
         }
     }
 
-    private boolean shouldSample(Request request) {
+    private boolean shouldBroadcastLarge(Request request) {
         return request.operationBytes() > SMALL_REQUEST_BYTES_MAX
                 && scaledMeanLatencyTicks / 8 >= config.get().retransmitTicks()
                 && ++lateRequestCount % LATE_BROADCAST_INTERVAL == 0;
     }
 
-    private void alertBackupsIfOverdue(RequestInFlight inFlight, long tick, Effects out) {
-        if (inFlight.sentToAll
-                || inFlight.exceedsWindow
-                || inFlight.operationBytes > SMALL_REQUEST_BYTES_MAX
-                || tick - inFlight.queuedAtTick < overdueTicks()) {
+    private void reveal(RequestInFlight inFlight, Effects out) {
+        if (inFlight.sentToAll || inFlight.exceedsWindow || inFlight.operationBytes > SMALL_REQUEST_BYTES_MAX) {
             return;
         }
         inFlight.sentToAll = true;
@@ -118,15 +133,28 @@ final class RequestSender {
     /** Stops retransmitting a request whose outcomes are all agreed, and measures its latency. */
     void closeRequest(RequestInFlight inFlight, long tick, Effects out) {
         if (outstanding.closeRequest(inFlight, out)) {
-            long sample = Math.min(tick - inFlight.sentAtTick, config.get().retransmitTicksMax());
-            scaledMeanLatencyTicks += sample - scaledMeanLatencyTicks / 8;
+            long latency = Math.min(tick - inFlight.sentAtTick, config.get().retransmitTicksMax());
+            scaledMeanLatencyTicks += latency - scaledMeanLatencyTicks / 8;
+            // Across distant sites, even the deadline of an idle cluster is longer than the time until a request is
+            // overdue.
+            if (latency > overdueTicks() && replicas.distanceMillis() == 0) {
+                if (inFlight.isSample && 1.5 * latency > toleranceTicks) {
+                    toleranceTicks += latency / TOLERANCE_DIVISOR;
+                }
+                isSampleDue |= latency > toleranceTicks
+                        && outstanding.requests().stream().noneMatch(other -> other.isSample);
+            }
         }
     }
 
     void tick(long tick, Effects out) {
+        toleranceTicks -=
+                toleranceTicks / TOLERANCE_DECAY_TIMEOUTS / config.get().retransmitTicks();
         for (RequestInFlight inFlight : outstanding.requests()) {
             retransmitWhenDue(inFlight, tick, out);
-            alertBackupsIfOverdue(inFlight, tick, out);
+            if (tick - inFlight.queuedAtTick >= overdueTicks() && tick - inFlight.sentAtTick >= toleranceTicks) {
+                reveal(inFlight, out);
+            }
         }
         RequestInFlight probe = session.probeRequest();
         if (probe != null) {
@@ -177,6 +205,8 @@ final class RequestSender {
 
     /** Redirects requests that only the old primary received. The backups forward broadcast requests. */
     void onNewPrimary(Effects out) {
+        toleranceTicks = 0;
+        isSampleDue = false;
         int primary = viewEstimator.primary();
         for (RequestInFlight inFlight : outstanding.requests()) {
             if (!inFlight.sentToAll) {

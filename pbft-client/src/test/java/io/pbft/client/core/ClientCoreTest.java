@@ -29,13 +29,19 @@ import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.Collections;
 import java.util.HashSet;
+import java.util.LinkedHashMap;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
+import java.util.Random;
 import java.util.Set;
 import java.util.function.UnaryOperator;
 import java.util.stream.IntStream;
 import java.util.stream.LongStream;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /** Feeds inputs to the core and checks its effects. Replies go through real signing, encoding and verification. */
 class ClientCoreTest {
@@ -111,15 +117,87 @@ class ClientCoreTest {
         return config.retransmitTicks() / RequestSender.OVERDUE_DIVISOR;
     }
 
+    /** The primary serves each sample just in time, and delays all other requests. */
     @Test
     void overdueRequestGoesToTheBackupsHoweverSlowEarlierRepliesWere() {
-        for (int i = 1; i <= 20; i++) {
+        for (int i = 1; i <= 200; i += 2) {
             Request request = onlyRequest(submit(i, OP));
             assertThat(ticks(overdueTicks() - 1)).isEmpty();
-            assertThat(ticks(1)).containsExactly(new Effect.SendRequest(List.of(1, 2, 3), request));
+            assertThat(ticks(1)).containsExactly(toBackups(request));
             assertThat(ticks(config.retransmitTicks() / 2)).isEmpty();
             answer(request, 0, 1);
+
+            List<Effect> sample = submit(i + 1, OP);
+            assertThat(sample).containsExactly(toAll(onlyRequest(sample)));
+            ticks(overdueTicks());
+            answer(onlyRequest(sample), 0, 1);
         }
+    }
+
+    private static Effect toAll(Request request) {
+        return new Effect.SendRequest(List.of(0, 1, 2, 3), request);
+    }
+
+    @Test
+    void sampleRevealsTheRequestsBeforeIt() {
+        Request slow = onlyRequest(submit(1, OP));
+        ticks(overdueTicks() + 1);
+        Request earlier = onlyRequest(submit(2, OP));
+        answer(slow, 0, 1);
+        List<Effect> out = submit(3, OP);
+        assertThat(out).containsExactly(toBackups(earlier), toAll(requests(out).get(1)));
+    }
+
+    private long lastTicket;
+
+    /** Keeps requests in flight whose latencies vary by a third around the mean, and counts those that reach the backups. */
+    private long revealedUnderLoad(int inFlight, int meanTicks, int seconds) {
+        Random random = new Random(1);
+        Map<Request, Integer> dueTicks = new LinkedHashMap<>();
+        long revealed = 0;
+        for (int tick = 0; tick < 100 * seconds || !dueTicks.isEmpty(); tick++) {
+            List<Effect> out = new ArrayList<>(ticks(1));
+            for (Request request : List.copyOf(dueTicks.keySet())) {
+                if (dueTicks.remove(request, tick)) {
+                    answer(request, 0, 1);
+                }
+            }
+            if (tick < 100 * seconds && dueTicks.size() < inFlight) {
+                out.addAll(submit(++lastTicket, OP));
+                int latency = 2 * meanTicks / 3 + random.nextInt(2 * meanTicks / 3 + 1);
+                dueTicks.put(requests(out).get(requests(out).size() - 1), tick + latency);
+            }
+            revealed += out.stream()
+                    .filter(effect -> effect instanceof Effect.SendRequest sent
+                            && sent.to().contains(1))
+                    .count();
+        }
+        return revealed;
+    }
+
+    /** Without the tolerance, every request would be overdue, and three to thirteen per second would reach the backups. */
+    @ParameterizedTest
+    @CsvSource({"1, 12", "1, 30", "4, 30"})
+    void overloadedClientRevealsFewRequestsPerSecond(int inFlight, int meanTicks) {
+        revealedUnderLoad(inFlight, meanTicks, 40);
+        long revealed = revealedUnderLoad(inFlight, meanTicks, 40);
+        assertThat(revealed).isBetween(1L, 40L * inFlight);
+    }
+
+    @ParameterizedTest
+    @ValueSource(booleans = {true, false})
+    void toleranceEndsWithTimeOrWithThePrimary(boolean isReplaced) {
+        revealedUnderLoad(1, 30, 15);
+        if (isReplaced) {
+            Request last = onlyRequest(submit(++lastTicket, OP));
+            receive(1, cluster.reply(1, 4, last, 7, MACHINE, true));
+            receive(2, cluster.reply(2, 4, last, 7, MACHINE, true));
+        } else {
+            answer(onlyRequest(submit(++lastTicket, OP)), 0, 1);
+            ticks(40_000);
+        }
+        Request request = onlyRequest(submit(++lastTicket, OP));
+        assertThat(ticks(overdueTicks())).containsExactly(toBackups(request));
     }
 
     @Test
@@ -577,7 +655,7 @@ class ClientCoreTest {
         }
         Request request = onlyRequest(submit(100, OP));
 
-        assertThat(ticks(100)).containsExactly(toBackups(request));
+        assertThat(ticks(100)).isEmpty();
         assertThat(ticks(60)).containsExactly(new Effect.SendRequest(List.of(0, 1, 2, 3), request));
     }
 

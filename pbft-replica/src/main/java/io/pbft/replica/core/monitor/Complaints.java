@@ -51,18 +51,19 @@ public final class Complaints {
 
     /** Returns whether this replica should send a complaint. */
     public boolean shouldComplain() {
-        return state.isNormal()
-                && !state.isTransferringState()
-                && slowPrimary.isPrimarySlow()
-                && mayComplainAbout(state.primary());
+        if (!state.isNormal() || state.isTransferringState() || !slowPrimary.isPrimarySlow()) {
+            return false;
+        }
+        long excess = excessSlowPrimaries();
+        return excess <= 0 || slowPrimary.budgetsChargedInView() >= 1L << (2 * excess);
     }
 
-    private boolean mayComplainAbout(int primary) {
+    /** Returns how many correct primaries were recently replaced as slow, at least, if the current one is faulty. */
+    long excessSlowPrimaries() {
         long others = slowPrimaryConcerns().stream()
-                .filter(concern -> concern.replica() != primary)
+                .filter(concern -> concern.replica() != state.primary())
                 .count();
-        long excess = others + 1 - state.quorum.faulty();
-        return excess <= 0 || slowPrimary.budgetsChargedInView() >= 1L << (2 * excess);
+        return others + 1 - state.quorum.faulty();
     }
 
     /** Records a complaint from {@code replica} about the primary of {@code view}. */

@@ -49,6 +49,9 @@ final class DelayAllowance {
     /** The ticks that each unexecuted batch has spent in that phase. */
     private final Map<Long, Integer> commitPhaseTicks = new TreeMap<>();
 
+    /** Whether a correct primary has proved too slow without time for the transit of small requests. */
+    boolean assumesSlowLinks;
+
     private long averagedUpToSeq;
     private long lastTick = Long.MIN_VALUE;
     private long lastWallMillis;
@@ -135,14 +138,15 @@ final class DelayAllowance {
     }
 
     /**
-     * Returns the time by which {@code request} may delay the requests behind it. It takes up a share of a batch, and a full
-     * batch may be in transit for half the request timeout (rule: slow links).
+     * Returns the time by which {@code request} may delay the requests behind it, which is its share of a batch. On a slow
+     * link, a full batch may also be in transit for half the request timeout (rule: slow links).
      */
     long turnMicros(Request request) {
         long bytes = request.operationBytes();
+        long transitMicros = assumesSlowLinks || state.isLargeMessage(bytes) ? timeoutMicros() / 2 : 0;
         int operationsMax = state.parameters.batchOperationsMax();
         return batchMicros() * Math.min(request.operations().size(), operationsMax) / operationsMax
-                + (batchMicros() + timeoutMicros() / 2) * bytes / state.parameters.batchBytesMax()
+                + (batchMicros() + transitMicros) * bytes / state.parameters.batchBytesMax()
                 + roundTripMicros() * bytes / BYTES_PER_ROUND_TRIP;
     }
 

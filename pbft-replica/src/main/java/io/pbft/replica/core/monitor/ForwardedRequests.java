@@ -2,12 +2,9 @@ package io.pbft.replica.core.monitor;
 
 import io.pbft.crypto.Digest;
 import io.pbft.protocol.message.Batch;
-import io.pbft.protocol.message.PrePrepare;
 import io.pbft.protocol.message.RequestNotice;
-import io.pbft.protocol.message.Signed;
 import io.pbft.protocol.message.client.Request;
 import io.pbft.replica.core.state.ReplicaState;
-import io.pbft.replica.core.state.Slot;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Deque;
@@ -28,16 +25,14 @@ final class ForwardedRequests {
     /** A client has one turn per round, and three more of its requests may already be in transit. */
     private static final int TURNS_PER_ROUND = 4;
 
-    /** The most requests that a correct client has in flight. */
-    private static final int TIMED_PER_CLIENT_MAX = 16;
+    /** The most requests that a correct client has in flight. No more are timed, or remembered as served. */
+    private static final int CLIENT_REQUESTS_MAX = 16;
 
     /**
      * Lateness counts this many times, up to the whole wait. Otherwise, a primary could make all requests slightly late for a
      * long time, because concurrent requests report their delay only once.
      */
     private static final int LATENESS_WEIGHT = 3;
-
-    private static final int SERVED_REMEMBERED_MAX = 256;
 
     private static final long NEVER = Long.MAX_VALUE;
 
@@ -111,7 +106,7 @@ final class ForwardedRequests {
             return;
         }
         List<Wait> waits = waitsByClient.computeIfAbsent(request.client(), client -> new ArrayList<>());
-        if (waits.size() < TIMED_PER_CLIENT_MAX && !contains(waits, request)) {
+        if (waits.size() < CLIENT_REQUESTS_MAX && !contains(waits, request)) {
             waits.add(new Wait(request));
         }
     }
@@ -120,13 +115,13 @@ final class ForwardedRequests {
         return waits.stream().anyMatch(wait -> wait.request.digest().equals(request.digest()));
     }
 
-    /** Extends the deadlines for an accepted proposal. {@code requests} are those of its requests that need execution. */
+    /** Extends the deadlines for an accepted proposal. {@code requests} omits settled and repeated requests. */
     void onProposed(long seq, Batch batch, List<Request> requests) {
         if (waitsByClient.isEmpty()) {
             turnsByClient.clear();
             return;
         }
-        startRoundsOfServedClients(seq, requests);
+        requests.forEach(this::startRoundsOfClient);
         TreeMap<Long, Long> extensions = extensionsByRoundStart(requests);
         long nullMicros = batch.requests().isEmpty() ? allowance.nullRequestMicros() : 0;
         for (List<Wait> waits : waitsByClient.values()) {
@@ -141,50 +136,25 @@ final class ForwardedRequests {
         nextProposal++;
     }
 
-    private void startRoundsOfServedClients(long seq, List<Request> requests) {
-        Set<Digest> proposedBefore = null;
-        for (Request request : requests) {
-            List<Wait> waits = waitsByClient.getOrDefault(request.client(), List.of());
-            for (Wait wait : waits) {
-                boolean isLater =
-                        request.epoch() == wait.request.epoch() && request.firstNumber() >= wait.request.firstNumber();
-                if (isLater || wait.servedInProposal == nextProposal || wait.served.contains(request.digest())) {
-                    continue;
-                }
-                proposedBefore = proposedBefore == null ? requestsInOtherSlots(seq) : proposedBefore;
-                if (!proposedBefore.contains(request.digest())) {
-                    startRound(wait, request, contains(waits, request));
-                }
+    private void startRoundsOfClient(Request served) {
+        List<Wait> waits = waitsByClient.getOrDefault(served.client(), List.of());
+        for (Wait wait : waits) {
+            boolean isLater =
+                    served.epoch() == wait.request.epoch() && served.firstNumber() >= wait.request.firstNumber();
+            if (isLater || wait.servedInProposal == nextProposal || !wait.served.add(served.digest())) {
+                continue;
+            }
+            wait.servedInProposal = nextProposal;
+            wait.roundStart = nextProposal;
+            wait.outOfTurnSeq = NEVER;
+            if (!contains(waits, served)) {
+                // The client has a backlog on the primary, which may need one batch for every few requests.
+                wait.extensionMicros += allowance.ownMicros(served);
+            }
+            if (wait.served.size() > CLIENT_REQUESTS_MAX) {
+                wait.served.clear();
             }
         }
-    }
-
-    private void startRound(Wait wait, Request served, boolean wasTimed) {
-        wait.servedInProposal = nextProposal;
-        wait.roundStart = nextProposal;
-        wait.outOfTurnSeq = NEVER;
-        if (!wasTimed) {
-            // The client has a backlog on the primary, which may need one batch for every few requests.
-            wait.extensionMicros += allowance.ownMicros(served);
-        }
-        if (wait.served.size() == SERVED_REMEMBERED_MAX) {
-            wait.served.clear();
-        }
-        wait.served.add(served.digest());
-    }
-
-    private Set<Digest> requestsInOtherSlots(long seq) {
-        Set<Digest> digests = new TreeSet<>();
-        for (Slot slot : state.log.unexecutedSlots()) {
-            Signed<PrePrepare> accepted = slot.prePrepareAcceptedIn(state.view());
-            if (accepted != null && slot.seq != seq) {
-                slot.proposal(accepted).batch().requests().stream()
-                        .filter(request ->
-                                waitsByClient.containsKey(request.statement().client()))
-                        .forEach(request -> digests.add(request.statement().digest()));
-            }
-        }
-        return digests;
     }
 
     /**

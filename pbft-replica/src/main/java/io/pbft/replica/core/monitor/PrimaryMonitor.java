@@ -80,7 +80,7 @@ public final class PrimaryMonitor {
     public void onViewStarted() {
         idleSinceTick = state.currentTick();
         idleTicks = 0;
-        slowPrimary.onViewStarted();
+        slowPrimary.onViewStarted(complaints.excessSlowPrimaries() > 0);
         complaints.onViewStarted();
     }
 

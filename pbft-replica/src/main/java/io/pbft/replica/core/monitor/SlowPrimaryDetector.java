@@ -1,5 +1,6 @@
 package io.pbft.replica.core.monitor;
 
+import io.pbft.crypto.Digest;
 import io.pbft.protocol.message.Batch;
 import io.pbft.protocol.message.client.Request;
 import io.pbft.replica.core.checkpoint.Checkpoints;
@@ -7,6 +8,8 @@ import io.pbft.replica.core.state.PeerProgress;
 import io.pbft.replica.core.state.ReplicaState;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
+import java.util.TreeMap;
 
 /**
  * Detects a primary that delays requests by less than the timeouts (rule: slow primary). Not thread-safe.
@@ -23,12 +26,12 @@ public final class SlowPrimaryDetector {
     /** The budget refills by the elapsed time divided by this value. */
     static final int REFILL_DIVISOR = 500;
 
-    /** A pause of this many slacks would have made a request late if this replica had been the primary. */
-    private static final int LONG_PAUSE_SLACKS = 3;
-
     private final ReplicaState state;
     private final DelayAllowance allowance;
     private final ForwardedRequests forwarded;
+
+    /** The sequence number of each request that was recently proposed in this view. */
+    private final Map<Digest, Long> proposedSeqs = new TreeMap<>();
 
     /** The used part of each replica's budget. It can reach twice the budget. */
     private final long[] usedMicros;
@@ -45,22 +48,29 @@ public final class SlowPrimaryDetector {
         this.usedMicros = new long[state.members.idLimit()];
     }
 
-    /** Records that {@code request} was forwarded to the primary. It does not count while the cluster is starting. */
+    /** Records that {@code request} was forwarded to the primary or proposed. It does not count while the cluster is starting. */
     public void onForwarded(Request request) {
         if (!state.arrivals.isPrimaryOrQuorumAbsent(state.primary())) {
             forwarded.add(request);
         }
     }
 
+    /** Returns whether {@code request} is in an accepted proposal that awaits execution. */
+    public boolean isProposed(Request request) {
+        return proposedSeqs.getOrDefault(request.digest(), 0L) > state.lastExecuted();
+    }
+
     /** Records that this replica accepted a proposal. */
     public void onProposed(long seq, Batch batch) {
+        proposedSeqs.values().removeIf(earlier -> earlier <= state.lastExecuted());
         List<Request> unsettled = new ArrayList<>();
         for (int i = 0; i < batch.requests().size(); i++) {
             // A request under a key other than its client's is never executed, and the primary may have forged it.
             if (state.registry.isSignedWithCurrentKey(seq, batch, i)) {
                 Request request = batch.requests().get(i).statement();
                 state.queue.onProposed(request);
-                if (!forwarded.isEmpty() && !state.clientTable.isSettled(request)) {
+                boolean isNew = proposedSeqs.putIfAbsent(request.digest(), seq) == null;
+                if (isNew && !forwarded.isEmpty() && !state.clientTable.isSettled(request)) {
                     unsettled.add(request);
                 }
             }
@@ -74,8 +84,8 @@ public final class SlowPrimaryDetector {
         for (int replica = 0; replica < usedMicros.length; replica++) {
             refill(replica, allowance.tickMicros() / REFILL_DIVISOR);
         }
-        // The primary may pause twice as much as this replica does, for example to collect garbage.
-        if (allowance.pauseMicros() >= LONG_PAUSE_SLACKS * allowance.slackMicros()) {
+        // This pause would have made a request late on the primary, which may collect garbage for twice as long.
+        if (allowance.pauseMicros() >= allowance.slackMicros()) {
             refill(state.primary(), 2 * allowance.pauseMicros());
         }
         if (state.isTransferringState()) {
@@ -90,8 +100,10 @@ public final class SlowPrimaryDetector {
         charge(forwarded.clear());
     }
 
-    void onViewStarted() {
+    void onViewStarted(boolean assumesSlowLinks) {
+        allowance.assumesSlowLinks = assumesSlowLinks;
         forwarded.clear();
+        proposedSeqs.clear();
         slowUntilTick = 0;
         chargedInViewMicros = 0;
     }

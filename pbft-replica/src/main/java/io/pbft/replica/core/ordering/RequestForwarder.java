@@ -32,9 +32,6 @@ public final class RequestForwarder {
      */
     public static final int NOTICE_DELAY_DIVISOR = 8;
 
-    /** On a local network, a fetch costs less than copies of requests above this size. */
-    private static final int LOCAL_COPY_BYTES_MAX = 4 << 10;
-
     private final ReplicaState state;
     private final SlowPrimaryDetector slowPrimary;
 
@@ -57,15 +54,16 @@ public final class RequestForwarder {
         return state.isNormal() && !state.isPrimary();
     }
 
-    /** Forwards or announces a request that just arrived from its client. */
+    /** Forwards or announces a request that just arrived from its client, unless the primary has proposed it. */
     void onClientRequest(Signed<Request> request, Effects out) {
         if (!isBackup()) {
             return;
         }
-        if (state.queue.size() == 1 || !(isLarge(request) || isCheaperAsNotice(request))) {
+        if (slowPrimary.isProposed(request.statement())) {
+            state.queue.onProposed(request.statement());
+            slowPrimary.onForwarded(request.statement());
+        } else if (state.queue.size() == 1 || !isLarge(request)) {
             forwardInFull(request, out);
-        } else if (!isLarge(request)) {
-            sendNotice(request, out);
         } else {
             long ticks = state.toTicks(state.parameters.requestTimeoutMillis() / NOTICE_DELAY_DIVISOR);
             delayedNotices.add(new DelayedNotice(RequestNotice.of(request.statement()), state.currentTick() + ticks));
@@ -151,13 +149,6 @@ public final class RequestForwarder {
         noticeSentTicks.put(request.statement().digest(), state.currentTick());
         slowPrimary.onForwarded(request.statement());
         out.add(new Effect.Send(ReplicaState.replicaNode(state.primary()), RequestNotice.of(request.statement())));
-    }
-
-    /** Under overload, clients send most requests to the backups too. Full copies would add to the primary's load. */
-    private boolean isCheaperAsNotice(Signed<Request> request) {
-        return request.statement().operationBytes() > LOCAL_COPY_BYTES_MAX
-                && state.connections.distanceTicks() == 0
-                && state.supportsProtocolVersion2();
     }
 
     private void forwardInFull(Signed<Request> request, Effects out) {

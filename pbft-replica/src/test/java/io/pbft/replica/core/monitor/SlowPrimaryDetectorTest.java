@@ -18,6 +18,7 @@ import io.pbft.protocol.message.client.Request;
 import io.pbft.replica.core.CoreHarness;
 import io.pbft.replica.core.GenesisRegistry;
 import io.pbft.replica.core.Input;
+import io.pbft.replica.core.state.LogSize;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
@@ -221,6 +222,14 @@ class SlowPrimaryDetectorTest {
     }
 
     @Test
+    void smallRequestsOfManyClientsDoNotHideTheDelay() {
+        world = new CoreHarness(
+                4, CoreHarness.PARAMETERS.toBuilder().batchBytesMax(16 << 10).build());
+        assertThat(viewAfterDelaysBehind(tick -> batch(next(1 + tick % 7, 1, 1_000))))
+                .isEqualTo(1);
+    }
+
+    @Test
     void laterRequestsOfTheSameClientDoNotHideTheDelay() {
         assertDelayIsNotHiddenBy(() -> batch(next(0)));
     }
@@ -369,6 +378,22 @@ class SlowPrimaryDetectorTest {
         assertThat(view()).isEqualTo(1);
     }
 
+    @Test
+    void proposedRequestIsTimedButNotForwarded() {
+        world.node(0).up = false;
+        for (int i = 0; i < 5 && view() == 0; i++) {
+            Signed<Request> request = next(0);
+            long gap = ++lastSeq;
+            propose(batch(request));
+            send(request, 1, 2, 3);
+            world.tick(40);
+            propose(gap, Batch.NULL);
+            world.tick(10);
+        }
+        assertThat(view()).isEqualTo(1);
+        assertThat(world.sent).noneMatch(letter -> letter.to() == 0 && CoreHarness.carries(letter, Request.class));
+    }
+
     // The following tests have a correct primary.
 
     @Test
@@ -376,6 +401,24 @@ class SlowPrimaryDetectorTest {
         world.delay = letter -> letter.from().isReplica() ? 8 : 0;
         sendRequests(60, 30);
         assertNoComplaint();
+    }
+
+    /** Every primary needs half the request timeout to send a full batch. */
+    @Test
+    void slowLinksWithSmallRequestsCostOneViewChange() {
+        world = new CoreHarness(
+                4, CoreHarness.PARAMETERS.toBuilder().batchBytesMax(16 << 10).build());
+        world.delay = letter -> letter.message() instanceof Proposal proposal
+                ? (int) (25 * LogSize.batchBytes(proposal.batch()) / (16 << 10))
+                : 0;
+        for (int round = 0; round < 40; round++) {
+            for (int i = 0; i < 14; i++) {
+                send(next(1 + i % 7, 1, 1_000), (int) view() % 4);
+            }
+            send(next(0), world.all());
+            world.tick(30);
+        }
+        assertThat(view()).isEqualTo(1);
     }
 
     @Test
