@@ -38,7 +38,7 @@ jobs:
       - name: Permit the sandbox of the browser tests
         run: sudo sysctl -w kernel.apparmor_restrict_unprivileged_userns=0
       - run: .ci/run
-      - uses: actions/upload-artifact@v4
+      - uses: actions/upload-artifact@v6
         if: failure()
         with:
           name: test-reports-${{ matrix.java }}
