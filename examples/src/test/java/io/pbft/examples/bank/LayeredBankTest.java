@@ -27,6 +27,7 @@ import io.pbft.testing.TestCluster;
 import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
+import java.util.function.BooleanSupplier;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
@@ -68,17 +69,23 @@ class LayeredBankTest {
     void lockIsReleasedWhenItsLeaseExpires(TestCluster cluster) {
         ServiceClient<Timer, Timer.Standing> holder = new ServiceClient<>(cluster.client(0), Timer.SERVICE);
         Bytes free = new KvOperation.Delete(LOCK).encode();
-        Timer renewal = new Timer.Set("lock", Duration.ofMillis(500), free);
+        // This lease outlasts the test, so the lock is held for the next checks even on a slow machine.
+        Timer lease = new Timer.Set("lock", Duration.ofHours(1), free);
         Bytes take = new KvOperation.Put(LOCK, Bytes.utf8("client 0")).encode();
-        cluster.client(0).call(Bundle.of(List.of(take, Timer.SERVICE.encode(renewal))));
+        cluster.client(0).call(Bundle.of(List.of(take, Timer.SERVICE.encode(lease))));
         long first = holder.call(new Timer.Ask("lock")).timeMillis();
-        assertThat(holder.call(renewal).timeMillis()).isGreaterThan(first);
+        assertThat(holder.call(lease).timeMillis()).isGreaterThan(first);
 
         KvClient other = new KvClient(cluster.client(1));
-        Optional<Bytes> before = other.get(LOCK);
-        while (!other.compareAndSet(LOCK, Optional.empty(), Bytes.utf8("client 1"))) {
-            assertThat(before).contains(Bytes.utf8("client 0"));
+        BooleanSupplier acquire = () -> other.compareAndSet(LOCK, Optional.empty(), Bytes.utf8("client 1"));
+        assertThat(acquire.getAsBoolean()).isFalse();
+        assertThat(other.get(LOCK)).contains(Bytes.utf8("client 0"));
+
+        holder.call(new Timer.Set("lock", Duration.ofMillis(500), free));
+        while (!acquire.getAsBoolean()) {
+            // Each attempt waits for the cluster, and the class's timeout ends the test if the lease never expires.
         }
+        assertThat(other.get(LOCK)).contains(Bytes.utf8("client 1"));
         assertThat(holder.call(new Timer.Ask("lock"))).isEqualTo(Timer.Standing.NONE);
     }
 

@@ -42,9 +42,11 @@ class LicencesTest {
         }
         assertThat(missing).isEmpty();
 
-        Matcher text = Pattern.compile("\\]\\(([\\w.-]+\\.txt)\\)").matcher(page);
-        while (text.find()) {
-            assertThat(repository.files()).containsKey(FOLDER + text.group(1));
-        }
+        assertThat(Pattern.compile("\\]\\(([\\w.-]+\\.txt)\\)")
+                        .matcher(page)
+                        .results()
+                        .map(text -> FOLDER + text.group(1)))
+                .isNotEmpty()
+                .isSubsetOf(repository.files().keySet());
     }
 }
