@@ -16,7 +16,7 @@ import java.util.function.UnaryOperator;
 /** Builds the reconfiguration plans that administrators submit. Not thread-safe. */
 final class EraPlanBuilder {
     /** The validity period of a change, which exceeds any simulated clock error. */
-    static final long VALIDITY_PERIOD_MILLIS = 4 * 3_600_000L;
+    private static final long VALIDITY_PERIOD_MILLIS = 4 * 3_600_000L;
 
     private static final int FIRST_PORT = 7_000;
 
@@ -27,6 +27,11 @@ final class EraPlanBuilder {
 
     EraPlanBuilder(World world) {
         this.world = world;
+    }
+
+    /** Returns the expiry of a change or proposal that is signed now. */
+    static long expiryMillis(World world) {
+        return World.START_WALL_MILLIS + world.now() / 1_000 + VALIDITY_PERIOD_MILLIS;
     }
 
     private ReplicaInfo replicaInfo(int replica) {
@@ -108,13 +113,12 @@ final class EraPlanBuilder {
         long chance = world.keyedRandom().randomBits(RandomDecisionKind.KEY, SplitMix64.mix(6, now.number()), about);
         int leader = staying.get((int) Long.remainderUnsigned(chance, staying.size()))
                 .id();
-        long until = World.START_WALL_MILLIS + world.now() / 1_000 + VALIDITY_PERIOD_MILLIS;
         return new Plan(
                 now.number() + 1,
                 replicas,
                 parameters,
                 leader,
-                until,
+                expiryMillis(world),
                 recoveryPolicy(now).restrictedTo(replicas));
     }
 }

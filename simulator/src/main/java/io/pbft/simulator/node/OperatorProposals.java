@@ -48,7 +48,7 @@ final class OperatorProposals {
 
     AdminOperation propose(List<Action> actions) {
         Charter charter = world.firstConfig().charter();
-        long expiry = World.START_WALL_MILLIS + world.now() / 1_000 + EraPlanBuilder.VALIDITY_PERIOD_MILLIS;
+        long expiry = EraPlanBuilder.expiryMillis(world);
         Proposal proposal = new Proposal(world.clusterId(), charter.id(), ++nonce, expiry, actions);
         return new AdminOperation.SubmitProposal(
                 new Proposal.Approved(proposal, world.consortium().approve(proposal, charter)));
