@@ -6,6 +6,7 @@ import io.pbft.guest.wire.GuestRequest;
 import io.pbft.protocol.ClusterConfig;
 import io.pbft.protocol.Rights;
 import io.pbft.protocol.governance.Action;
+import io.pbft.protocol.governance.ActionType;
 import io.pbft.protocol.governance.ClientRecord;
 import java.util.ArrayList;
 import java.util.HashSet;
@@ -46,40 +47,79 @@ final class AccessReview {
     }
 
     void describe(Action action) {
-        if (action instanceof Action.AddClient add) {
-            compare(new Scope(add.client().owner(), "a new client", add.client().rights()));
-        } else if (action instanceof Action.SetGrant set) {
-            compare(new Scope(
-                    set.grant().organization(), "the new grant", set.grant().rights()));
-        } else if (action instanceof Action.UpdateClient update) {
-            ClientRecord before = update.before();
-            ClientRecord after = update.after();
-            String client = "client-" + update.id();
-            if (!before.owner().equals(after.owner())) {
-                text.warn("Client " + update.id() + " and its data pass from " + name(before.owner()) + " to "
-                        + name(after.owner()) + ".");
+        switch (action.kind()) {
+            case ERA -> describeEraAction(action);
+            case CLIENT -> describeClientAction(action);
+            case SERVICE -> {
+                if (activatesCode(action)) {
+                    text.warn("The new code can read, change and disclose" + ALL_DATA);
+                }
             }
-            if (!before.key().equals(after.key()) || !before.owner().equals(after.owner())) {
-                text.warn("The holder of the key " + after.key() + " will act for " + name(after.owner())
-                        + " and have access to its data.");
-            }
-            compare(new Scope(after.owner(), client, after.rights()));
-        } else if (action instanceof Action.AddReplica add) {
-            text.warn("Even before it is a member, replica " + add.replica().id() + " of " + add.owner() + " copies"
-                    + ALL_DATA);
-        } else if (action instanceof Action.SetReplicaKey || action instanceof Action.SetRecoveryAgent) {
-            text.warn("The holder of a replica's key or recovery key can copy" + ALL_DATA);
-        } else if (action instanceof Action.SetKeys set) {
-            text.warn("The holder of these keys votes for " + set.name() + " and controls its clients.");
-        } else if (action instanceof Action.ActivateService
-                || (action instanceof Action.ChangeJar change && !change.next().isRetired())) {
-            text.warn("The new code can read, change and disclose" + ALL_DATA);
-        } else if (action instanceof Action.SetParameter set
-                && set.name().equals("ledger")
-                && set.value() > 0
-                && !cluster.parameters().hasLedger()) {
-            text.warn("The ledger retains deleted values, and lets every registered observer read" + ALL_DATA);
         }
+    }
+
+    private void describeEraAction(Action action) {
+        switch ((ActionType.Era) action.type()) {
+            case ADD_REPLICA -> {
+                Action.AddReplica add = (Action.AddReplica) action;
+                text.warn("Even before it is a member, replica " + add.replica().id() + " of " + add.owner() + " copies"
+                        + ALL_DATA);
+            }
+            case SET_REPLICA_KEY, SET_RECOVERY_AGENT ->
+                text.warn("The holder of a replica's key or recovery key can copy" + ALL_DATA);
+            case SET_KEYS ->
+                text.warn("The holder of these keys votes for " + ((Action.SetKeys) action).name()
+                        + " and controls its clients.");
+            case SET_PARAMETER -> {
+                Action.SetParameter set = (Action.SetParameter) action;
+                if (set.name().equals("ledger")
+                        && set.value() > 0
+                        && !cluster.parameters().hasLedger()) {
+                    text.warn("The ledger retains deleted values, and lets every registered observer read" + ALL_DATA);
+                }
+            }
+            case ADMIT, EXPEL, SET_THRESHOLD, REMOVE_REPLICA, MOVE_REPLICA, SET_RECOVERY, REMOVE_RECOVERY_AGENT -> {}
+        }
+    }
+
+    private void describeClientAction(Action action) {
+        switch ((ActionType.Client) action.type()) {
+            case ADD_CLIENT -> {
+                Action.AddClient add = (Action.AddClient) action;
+                compare(new Scope(
+                        add.client().owner(), "a new client", add.client().rights()));
+            }
+            case SET_GRANT -> {
+                Action.SetGrant set = (Action.SetGrant) action;
+                compare(new Scope(
+                        set.grant().organization(), "the new grant", set.grant().rights()));
+            }
+            case UPDATE_CLIENT -> describeUpdate((Action.UpdateClient) action);
+            case REVOKE_CLIENT, SET_QUOTA, SET_LEDGER_BUDGET, WITHDRAW_GRANT, RESTORE_IDENTITY, USE_GRANT -> {}
+        }
+    }
+
+    private static boolean activatesCode(Action action) {
+        return switch ((ActionType.Service) action.type()) {
+            case ACTIVATE_SERVICE -> true;
+            case CHANGE_JAR -> !((Action.ChangeJar) action).next().isRetired();
+            case CHANGE_SETTINGS, CANCEL_TIMERS -> false;
+        };
+    }
+
+    private void describeUpdate(Action.UpdateClient update) {
+        ClientRecord before = update.before();
+        ClientRecord after = update.after();
+        String client = "client-" + update.id();
+        if (!before.owner().equals(after.owner())) {
+            text.warn("Client " + update.id() + " and its data pass from " + name(before.owner()) + " to "
+                    + name(after.owner()) + ".");
+        }
+        if (!before.key().equals(after.key()) || !before.owner().equals(after.owner())) {
+            text.warn("The holder of the key " + after.key() + " will act for " + name(after.owner())
+                    + " and have access to its data.");
+        }
+        compare(new Scope(after.owner(), client, after.rights()));
     }
 
     /** Reports one overlap per organization, so that many clients cannot bury the other warnings. */

@@ -13,6 +13,7 @@ import io.pbft.protocol.ProtocolParameters;
 import io.pbft.protocol.Quorum;
 import io.pbft.protocol.Rights;
 import io.pbft.protocol.governance.Action;
+import io.pbft.protocol.governance.ActionType;
 import io.pbft.protocol.governance.ClientRecord;
 import io.pbft.protocol.governance.EraConfig;
 import io.pbft.protocol.governance.Organization;
@@ -89,44 +90,109 @@ final class ProposalReview {
     }
 
     private void describe(Action action) {
-        if (action instanceof Action.Admit admit) {
-            text.line("Admit the organization " + admit.name());
-            text.value("approval key", newKey(admit.approvalKey()));
-            text.value("operator key", newKey(admit.operatorKey()));
-            new ReservationReview(cluster, lastConfig).describeNewcomer(admit.name(), text);
-        } else if (action instanceof Action.Expel expel) {
-            text.line("Expel the organization " + expel.name());
-            text.value(
-                    "removes",
-                    "its keys, its replicas " + organization(expel.name(), Organization::replicas)
-                            + " and their recovery agents");
-            text.value("revokes", "its grant and all of its clients, whose timers then no longer fire");
-            text.value("leaves", "its data, its copy of everyone's data, and all clients without an owner");
-        } else if (action instanceof Action.SetThreshold set) {
-            text.change("Set the threshold", cluster.charter().threshold(), set.threshold());
-        } else if (action instanceof Action.SetKeys set) {
-            text.change(
-                    "Set the approval key of " + set.name(),
-                    organization(set.name(), Organization::approvalKey),
-                    newKey(set.approvalKey()));
-            text.change(
-                    "Set the operator key of " + set.name(),
-                    organization(set.name(), Organization::operatorKey),
-                    newKey(set.operatorKey()));
-        } else if (action instanceof Action.SetParameter set) {
-            int before = ParameterValues.toArray(cluster.parameters())[
-                    ParameterValues.names().indexOf(set.name())];
-            text.change(
-                    "Set the parameter " + set.name(),
-                    parameterText(set.name(), before),
-                    parameterText(set.name(), set.value()));
-        } else if (action.kind() == Action.Kind.ERA) {
-            describeReplicaAction(action);
-        } else if (action.kind() == Action.Kind.CLIENT) {
-            describeClientAction(action);
-        } else {
-            describeServiceAction(action);
+        switch (action.kind()) {
+            case ERA -> describeEraAction(action);
+            case CLIENT -> describeClientAction(action);
+            case SERVICE -> describeServiceAction(action);
         }
+    }
+
+    private void describeEraAction(Action action) {
+        switch ((ActionType.Era) action.type()) {
+            case ADMIT -> describeAdmission((Action.Admit) action);
+            case EXPEL -> describeExpulsion((Action.Expel) action);
+            case SET_THRESHOLD ->
+                text.change(
+                        "Set the threshold", cluster.charter().threshold(), ((Action.SetThreshold) action).threshold());
+            case SET_KEYS -> describeKeys((Action.SetKeys) action);
+            case ADD_REPLICA -> {
+                Action.AddReplica add = (Action.AddReplica) action;
+                text.line("Add replica " + add.replica().id() + " of " + add.owner()
+                        + ". The proposal takes effect once it has the state");
+                text.value("address", add.replica().address());
+                text.value("key", newKey(add.replica().publicKey()));
+            }
+            case REMOVE_REPLICA -> {
+                Action.RemoveReplica remove = (Action.RemoveReplica) action;
+                text.change("Remove " + replicaName(remove.id()), replica(remove.id(), ReviewText::describe), NONE);
+            }
+            case MOVE_REPLICA -> {
+                Action.MoveReplica move = (Action.MoveReplica) action;
+                text.change(
+                        "Move " + replicaName(move.id()),
+                        replica(move.id(), ReplicaInfo::address),
+                        Addresses.format(move.host(), move.port()));
+            }
+            case SET_REPLICA_KEY -> {
+                Action.SetReplicaKey set = (Action.SetReplicaKey) action;
+                text.change(
+                        "Set the key of " + replicaName(set.id()),
+                        replica(set.id(), ReplicaInfo::publicKey),
+                        newKey(set.key()));
+            }
+            case SET_PARAMETER -> describeParameter((Action.SetParameter) action);
+            case SET_RECOVERY -> {
+                Action.SetRecovery set = (Action.SetRecovery) action;
+                RecoveryPolicy before = cluster.era().recovery();
+                text.change(
+                        "Set the schedule of proactive recovery",
+                        schedule(before.periodSeconds(), before.keyLifetimeSeconds()),
+                        schedule(set.periodSeconds(), set.keyLifetimeSeconds()));
+            }
+            case SET_RECOVERY_AGENT -> {
+                Action.SetRecoveryAgent set = (Action.SetRecoveryAgent) action;
+                text.change(
+                        "Set the recovery key of " + replicaName(set.replica()),
+                        recoveryKey(set.replica()),
+                        newKey(set.key()));
+                text.warn("The holder of a recovery key can replace the key of its replica,"
+                        + " and so controls that replica.");
+            }
+            case REMOVE_RECOVERY_AGENT -> {
+                Action.RemoveRecoveryAgent remove = (Action.RemoveRecoveryAgent) action;
+                text.change(
+                        "Remove the recovery key of " + replicaName(remove.replica()),
+                        recoveryKey(remove.replica()),
+                        NONE);
+            }
+        }
+    }
+
+    private void describeAdmission(Action.Admit admit) {
+        text.line("Admit the organization " + admit.name());
+        text.value("approval key", newKey(admit.approvalKey()));
+        text.value("operator key", newKey(admit.operatorKey()));
+        new ReservationReview(cluster, lastConfig).describeNewcomer(admit.name(), text);
+    }
+
+    private void describeExpulsion(Action.Expel expel) {
+        text.line("Expel the organization " + expel.name());
+        text.value(
+                "removes",
+                "its keys, its replicas " + organization(expel.name(), Organization::replicas)
+                        + " and their recovery agents");
+        text.value("revokes", "its grant and all of its clients, whose timers then no longer fire");
+        text.value("leaves", "its data, its copy of everyone's data, and all clients without an owner");
+    }
+
+    private void describeKeys(Action.SetKeys set) {
+        text.change(
+                "Set the approval key of " + set.name(),
+                organization(set.name(), Organization::approvalKey),
+                newKey(set.approvalKey()));
+        text.change(
+                "Set the operator key of " + set.name(),
+                organization(set.name(), Organization::operatorKey),
+                newKey(set.operatorKey()));
+    }
+
+    private void describeParameter(Action.SetParameter set) {
+        int before = ParameterValues.toArray(cluster.parameters())[
+                ParameterValues.names().indexOf(set.name())];
+        text.change(
+                "Set the parameter " + set.name(),
+                parameterText(set.name(), before),
+                parameterText(set.name(), set.value()));
     }
 
     private static String parameterText(String name, int value) {
@@ -134,81 +200,56 @@ final class ProposalReview {
         return unset ? NONE : Integer.toString(value);
     }
 
-    private void describeReplicaAction(Action action) {
-        if (action instanceof Action.AddReplica add) {
-            text.line("Add replica " + add.replica().id() + " of " + add.owner()
-                    + ". The proposal takes effect once it has the state");
-            text.value("address", add.replica().address());
-            text.value("key", newKey(add.replica().publicKey()));
-        } else if (action instanceof Action.RemoveReplica remove) {
-            text.change("Remove " + replicaName(remove.id()), replica(remove.id(), ReviewText::describe), NONE);
-        } else if (action instanceof Action.MoveReplica move) {
-            text.change(
-                    "Move " + replicaName(move.id()),
-                    replica(move.id(), ReplicaInfo::address),
-                    Addresses.format(move.host(), move.port()));
-        } else if (action instanceof Action.SetReplicaKey set) {
-            text.change(
-                    "Set the key of " + replicaName(set.id()),
-                    replica(set.id(), ReplicaInfo::publicKey),
-                    newKey(set.key()));
-        } else if (action instanceof Action.SetRecovery set) {
-            RecoveryPolicy before = cluster.era().recovery();
-            text.change(
-                    "Set the schedule of proactive recovery",
-                    schedule(before.periodSeconds(), before.keyLifetimeSeconds()),
-                    schedule(set.periodSeconds(), set.keyLifetimeSeconds()));
-        } else if (action instanceof Action.SetRecoveryAgent set) {
-            text.change(
-                    "Set the recovery key of " + replicaName(set.replica()),
-                    recoveryKey(set.replica()),
-                    newKey(set.key()));
-            text.warn("The holder of a recovery key can replace the key of its replica, and so controls that replica.");
-        } else {
-            int replica = ((Action.RemoveRecoveryAgent) action).replica();
-            text.change("Remove the recovery key of " + replicaName(replica), recoveryKey(replica), NONE);
+    private void describeClientAction(Action action) {
+        switch ((ActionType.Client) action.type()) {
+            case ADD_CLIENT -> {
+                Action.AddClient add = (Action.AddClient) action;
+                describeClient("Add a client", add.client());
+                if (!usesGrant) {
+                    text.value(
+                            "quota",
+                            add.client().rights().readOnly() ? size(add.quotaBytes()) : quota(add.quotaBytes()));
+                }
+                newKey(add.client().key());
+            }
+            case UPDATE_CLIENT -> {
+                Action.UpdateClient update = (Action.UpdateClient) action;
+                describeClient("Change client " + update.id() + " from", update.before());
+                describeClient("Change client " + update.id() + " to", update.after());
+                newKey(update.after().key());
+                if (!update.before().owner().equals(update.after().owner())) {
+                    text.warn("The timers that client " + update.id() + " has set will act for "
+                            + update.after().owner()
+                            + ". Review them with pbft timer list, or add a new client instead.");
+                }
+            }
+            case REVOKE_CLIENT -> {
+                Action.RevokeClient revoke = (Action.RevokeClient) action;
+                text.line("Revoke " + clientName(revoke.id()) + " permanently");
+                text.value("effect", "its timers no longer fire, and its data remains");
+                text.value(
+                        "owner", revoke.owner().isEmpty() ? NONE : revoke.owner() + ", whose approval is sufficient");
+            }
+            case SET_QUOTA -> describeQuota((Action.SetQuota) action);
+            case SET_LEDGER_BUDGET -> describeLedgerBudget((Action.SetLedgerBudget) action);
+            case SET_GRANT -> GrantReport.review(((Action.SetGrant) action).grant(), lastConfig, text);
+            case WITHDRAW_GRANT ->
+                GrantReport.reviewWithdrawal(((Action.WithdrawGrant) action).organization(), lastConfig, text);
+            case RESTORE_IDENTITY ->
+                new ReservationReview(cluster, lastConfig).describe((Action.RestoreIdentity) action, text);
+            case USE_GRANT ->
+                text.line("Use the grant of " + ((Action.UseGrant) action).organization()
+                        + ", whose services and shared quota apply");
         }
     }
 
-    private void describeClientAction(Action action) {
-        if (action instanceof Action.AddClient add) {
-            describeClient("Add a client", add.client());
-            if (!usesGrant) {
-                text.value(
-                        "quota", add.client().rights().readOnly() ? size(add.quotaBytes()) : quota(add.quotaBytes()));
-            }
-            newKey(add.client().key());
-        } else if (action instanceof Action.UpdateClient update) {
-            describeClient("Change client " + update.id() + " from", update.before());
-            describeClient("Change client " + update.id() + " to", update.after());
-            newKey(update.after().key());
-            if (!update.before().owner().equals(update.after().owner())) {
-                text.warn("The timers that client " + update.id() + " has set will act for "
-                        + update.after().owner() + ". Review them with pbft timer list, or add a new client instead.");
-            }
-        } else if (action instanceof Action.UseGrant use) {
-            text.line("Use the grant of " + use.organization() + ", whose services and shared quota apply");
-        } else if (action instanceof Action.SetGrant set) {
-            GrantReport.review(set.grant(), lastConfig, text);
-        } else if (action instanceof Action.WithdrawGrant withdraw) {
-            GrantReport.reviewWithdrawal(withdraw.organization(), lastConfig, text);
-        } else if (action instanceof Action.RestoreIdentity restore) {
-            new ReservationReview(cluster, lastConfig).describe(restore, text);
-        } else if (action instanceof Action.RevokeClient revoke) {
-            text.line("Revoke " + clientName(revoke.id()) + " permanently");
-            text.value("effect", "its timers no longer fire, and its data remains");
-            text.value("owner", revoke.owner().isEmpty() ? NONE : revoke.owner() + ", whose approval is sufficient");
-        } else if (action instanceof Action.SetLedgerBudget set) {
-            describeLedgerBudget(set);
-        } else {
-            Action.SetQuota set = (Action.SetQuota) action;
-            String before = find("quotas", "client", String.valueOf(set.id()))
-                    .map(quota -> size(quota.path("limitBytes").asLong()))
-                    .orElse(client(set.id()).isPresent() ? NONE : UNKNOWN);
-            text.change("Set the quota of " + clientName(set.id()), before, quota(set.quotaBytes()));
-            find("quotas", "client", String.valueOf(set.id()))
-                    .ifPresent(quota -> warnIfReached(set.quotaBytes(), quota.path("usedBytes")));
-        }
+    private void describeQuota(Action.SetQuota set) {
+        String before = find("quotas", "client", String.valueOf(set.id()))
+                .map(quota -> size(quota.path("limitBytes").asLong()))
+                .orElse(client(set.id()).isPresent() ? NONE : UNKNOWN);
+        text.change("Set the quota of " + clientName(set.id()), before, quota(set.quotaBytes()));
+        find("quotas", "client", String.valueOf(set.id()))
+                .ifPresent(quota -> warnIfReached(set.quotaBytes(), quota.path("usedBytes")));
     }
 
     private void describeLedgerBudget(Action.SetLedgerBudget set) {
@@ -227,32 +268,35 @@ final class ProposalReview {
     }
 
     private void describeServiceAction(Action action) {
-        if (action instanceof Action.ActivateService activate) {
-            text.change(
-                    "Activate a version of the service " + activate.service(),
-                    activate.fromVersion(),
-                    activate.toVersion());
-            text.warn("An activation cannot be undone. A replica that lacks the version halts.");
-            WorkLimitOptions.noteOnActivation(activate.service(), activate.fromVersion(), activate.toVersion())
-                    .ifPresent(text::warn);
-            if (!activate.service().equals(FeatureLevel.SERVICE)) {
-                text.warn("Unless the service is built in, this proposal does not name its code. A pinned jar would.");
-            } else if (activate.toVersion() > FeatureLevel.NEWEST) {
-                text.warn("This release supports feature levels only up to " + FeatureLevel.NEWEST
-                        + ". Do not approve unless the replicas run a release with level " + activate.toVersion()
-                        + ", because the cluster would otherwise halt until such a release exists.");
+        switch ((ActionType.Service) action.type()) {
+            case ACTIVATE_SERVICE -> describeActivation((Action.ActivateService) action);
+            case CHANGE_JAR -> describeJar((Action.ChangeJar) action);
+            case CHANGE_SETTINGS -> describeSettings((Action.ChangeSettings) action);
+            case CANCEL_TIMERS -> {
+                Action.CancelTimers cancel = (Action.CancelTimers) action;
+                text.line("Cancel "
+                        + (cancel.name().isEmpty()
+                                ? "the timers"
+                                : "the timer " + ReviewText.quote(Bytes.utf8(cancel.name())))
+                        + " of " + clientName(cancel.client()));
             }
-        } else if (action instanceof Action.ChangeJar change) {
-            describeJar(change);
-        } else if (action instanceof Action.ChangeSettings change) {
-            describeSettings(change);
-        } else {
-            Action.CancelTimers cancel = (Action.CancelTimers) action;
-            text.line("Cancel "
-                    + (cancel.name().isEmpty()
-                            ? "the timers"
-                            : "the timer " + ReviewText.quote(Bytes.utf8(cancel.name())))
-                    + " of " + clientName(cancel.client()));
+        }
+    }
+
+    private void describeActivation(Action.ActivateService activate) {
+        text.change(
+                "Activate a version of the service " + activate.service(),
+                activate.fromVersion(),
+                activate.toVersion());
+        text.warn("An activation cannot be undone. A replica that lacks the version halts.");
+        WorkLimitOptions.noteOnActivation(activate.service(), activate.fromVersion(), activate.toVersion())
+                .ifPresent(text::warn);
+        if (!activate.service().equals(FeatureLevel.SERVICE)) {
+            text.warn("Unless the service is built in, this proposal does not name its code. A pinned jar would.");
+        } else if (activate.toVersion() > FeatureLevel.NEWEST) {
+            text.warn("This release supports feature levels only up to " + FeatureLevel.NEWEST
+                    + ". Do not approve unless the replicas run a release with level " + activate.toVersion()
+                    + ", because the cluster would otherwise halt until such a release exists.");
         }
     }
 

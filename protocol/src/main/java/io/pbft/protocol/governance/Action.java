@@ -27,29 +27,21 @@ public sealed interface Action {
     }
 
     default Kind kind() {
-        if (this instanceof AddClient
-                || this instanceof UpdateClient
-                || this instanceof RevokeClient
-                || this instanceof SetQuota
-                || this instanceof SetLedgerBudget
-                || this instanceof SetGrant
-                || this instanceof WithdrawGrant
-                || this instanceof RestoreIdentity
-                || this instanceof UseGrant) {
-            return Kind.CLIENT;
-        }
-        return this instanceof ActivateService
-                        || this instanceof ChangeJar
-                        || this instanceof ChangeSettings
-                        || this instanceof CancelTimers
-                ? Kind.SERVICE
-                : Kind.ERA;
+        return type().kind();
     }
+
+    /** Returns the type on which pbft's own handlers switch. The result is internal. */
+    ActionType type();
 
     /** Adds an organization. {@link AddReplica} adds its replicas. */
     record Admit(String name, PublicKey approvalKey, PublicKey operatorKey) implements Action {
         public Admit {
             Fields.requireOrganizationName(name);
+        }
+
+        @Override
+        public ActionType type() {
+            return ActionType.Era.ADMIT;
         }
     }
 
@@ -58,6 +50,11 @@ public sealed interface Action {
         public Expel {
             Fields.requireOrganizationName(name);
         }
+
+        @Override
+        public ActionType type() {
+            return ActionType.Era.EXPEL;
+        }
     }
 
     /** Sets the number of organizations that must approve later proposals. */
@@ -65,12 +62,22 @@ public sealed interface Action {
         public SetThreshold {
             Fields.requireRange("threshold", threshold, 0, Integer.MAX_VALUE);
         }
+
+        @Override
+        public ActionType type() {
+            return ActionType.Era.SET_THRESHOLD;
+        }
     }
 
     /** Replaces one or both keys of an organization. */
     record SetKeys(String name, PublicKey approvalKey, PublicKey operatorKey) implements Action {
         public SetKeys {
             Fields.requireOrganizationName(name);
+        }
+
+        @Override
+        public ActionType type() {
+            return ActionType.Era.SET_KEYS;
         }
     }
 
@@ -81,12 +88,22 @@ public sealed interface Action {
             Fields.requireReplicaId(replica.id());
             Fields.requireAddress(replica.host(), replica.port());
         }
+
+        @Override
+        public ActionType type() {
+            return ActionType.Era.ADD_REPLICA;
+        }
     }
 
     /** Removes a replica and its recovery agent. */
     record RemoveReplica(int id) implements Action {
         public RemoveReplica {
             Fields.requireReplicaId(id);
+        }
+
+        @Override
+        public ActionType type() {
+            return ActionType.Era.REMOVE_REPLICA;
         }
     }
 
@@ -96,12 +113,22 @@ public sealed interface Action {
             Fields.requireReplicaId(id);
             Fields.requireAddress(host, port);
         }
+
+        @Override
+        public ActionType type() {
+            return ActionType.Era.MOVE_REPLICA;
+        }
     }
 
     /** Replaces a replica's key. */
     record SetReplicaKey(int id, PublicKey key) implements Action {
         public SetReplicaKey {
             Fields.requireReplicaId(id);
+        }
+
+        @Override
+        public ActionType type() {
+            return ActionType.Era.SET_REPLICA_KEY;
         }
     }
 
@@ -111,6 +138,11 @@ public sealed interface Action {
             Fields.require(name, "[A-Za-z]{1,64}", "a parameter's name has only letters");
             Fields.requireRange("value", value, 0, Integer.MAX_VALUE);
         }
+
+        @Override
+        public ActionType type() {
+            return ActionType.Era.SET_PARAMETER;
+        }
     }
 
     /** Sets the times of proactive recovery. A period of 0 disables it and removes all agents. */
@@ -119,6 +151,11 @@ public sealed interface Action {
             Fields.requireRange("periodSeconds", periodSeconds, 0, Integer.MAX_VALUE);
             Fields.requireRange("keyLifetimeSeconds", keyLifetimeSeconds, 0, Integer.MAX_VALUE);
         }
+
+        @Override
+        public ActionType type() {
+            return ActionType.Era.SET_RECOVERY;
+        }
     }
 
     /** Registers or replaces a replica's recovery key. */
@@ -126,12 +163,22 @@ public sealed interface Action {
         public SetRecoveryAgent {
             Fields.requireReplicaId(replica);
         }
+
+        @Override
+        public ActionType type() {
+            return ActionType.Era.SET_RECOVERY_AGENT;
+        }
     }
 
     /** Removes a replica's recovery agent. */
     record RemoveRecoveryAgent(int replica) implements Action {
         public RemoveRecoveryAgent {
             Fields.requireReplicaId(replica);
+        }
+
+        @Override
+        public ActionType type() {
+            return ActionType.Era.REMOVE_RECOVERY_AGENT;
         }
     }
 
@@ -141,6 +188,11 @@ public sealed interface Action {
             client.requireProposable();
             Fields.requireRange("quotaBytes", quotaBytes, 0, Long.MAX_VALUE);
         }
+
+        @Override
+        public ActionType type() {
+            return ActionType.Client.ADD_CLIENT;
+        }
     }
 
     /** Replaces a client's key, name, owner or permissions, unless the client differs from {@code before}. */
@@ -148,6 +200,11 @@ public sealed interface Action {
         public UpdateClient {
             Fields.requireClientId(id);
             after.requireProposable();
+        }
+
+        @Override
+        public ActionType type() {
+            return ActionType.Client.UPDATE_CLIENT;
         }
     }
 
@@ -157,6 +214,11 @@ public sealed interface Action {
             Fields.requireClientId(id);
             Fields.requireOwner(owner);
         }
+
+        @Override
+        public ActionType type() {
+            return ActionType.Client.REVOKE_CLIENT;
+        }
     }
 
     /** Sets a client's storage quota. A quota of 0 means none. */
@@ -164,6 +226,11 @@ public sealed interface Action {
         public SetQuota {
             Fields.requireClientId(id);
             Fields.requireRange("quotaBytes", quotaBytes, 0, Long.MAX_VALUE);
+        }
+
+        @Override
+        public ActionType type() {
+            return ActionType.Client.SET_QUOTA;
         }
     }
 
@@ -179,15 +246,30 @@ public sealed interface Action {
                 Fields.requireRange("bytesPerDay", bytesPerDay, LedgerBudget.BYTES_PER_DAY_MIN, Long.MAX_VALUE);
             }
         }
+
+        @Override
+        public ActionType type() {
+            return ActionType.Client.SET_LEDGER_BUDGET;
+        }
     }
 
     /** Sets or replaces an organization's grant, and revokes the grant's clients whose permissions exceed the new one. */
-    record SetGrant(Grant grant) implements Action {}
+    record SetGrant(Grant grant) implements Action {
+        @Override
+        public ActionType type() {
+            return ActionType.Client.SET_GRANT;
+        }
+    }
 
     /** Removes an organization's grant, and revokes the clients that were added under it. */
     record WithdrawGrant(String organization) implements Action {
         public WithdrawGrant {
             Fields.requireOrganizationName(organization);
+        }
+
+        @Override
+        public ActionType type() {
+            return ActionType.Client.WITHDRAW_GRANT;
         }
     }
 
@@ -210,6 +292,11 @@ public sealed interface Action {
         /** Returns the number after the dot, or 1 if there is none. */
         public int generation() {
             return identity.contains(".") ? Integer.parseInt(identity.substring(identity.indexOf('.') + 1)) : 1;
+        }
+
+        @Override
+        public ActionType type() {
+            return ActionType.Client.RESTORE_IDENTITY;
         }
     }
 
@@ -238,6 +325,11 @@ public sealed interface Action {
             return Approvals.signingPayload(
                     Bytes.utf8("pbft.client-key.v1").toByteArray(), clusterId, out -> Fields.put(out, organization));
         }
+
+        @Override
+        public ActionType type() {
+            return ActionType.Client.USE_GRANT;
+        }
     }
 
     /** Activates a later version of a service, if {@code fromVersion} is active. */
@@ -246,6 +338,11 @@ public sealed interface Action {
             Fields.requireServiceName(service);
             Fields.requireRange("fromVersion", fromVersion, 0, Integer.MAX_VALUE);
             Fields.requireRange("toVersion", toVersion, fromVersion + 1L, Integer.MAX_VALUE);
+        }
+
+        @Override
+        public ActionType type() {
+            return ActionType.Service.ACTIVATE_SERVICE;
         }
     }
 
@@ -271,6 +368,11 @@ public sealed interface Action {
         public int previousVersion() {
             return next.isRetired() ? next.version() : next.version() - 1;
         }
+
+        @Override
+        public ActionType type() {
+            return ActionType.Service.CHANGE_JAR;
+        }
     }
 
     /** Replaces the given revision of the {@link io.pbft.protocol.ClusterSettings}. */
@@ -279,6 +381,11 @@ public sealed interface Action {
             Fields.requireRange("revision", revision, 0, Long.MAX_VALUE);
             Fields.requireRange("limitBytes", limitBytes, 0, Long.MAX_VALUE);
             disabled = BuiltInService.fromMask(BuiltInService.toMask(disabled));
+        }
+
+        @Override
+        public ActionType type() {
+            return ActionType.Service.CHANGE_SETTINGS;
         }
     }
 
@@ -290,6 +397,11 @@ public sealed interface Action {
                     name,
                     "[ -~]{0," + Timer.NAME_BYTES_MAX + "}",
                     "a proposal can name only a timer with a short name in printable ASCII");
+        }
+
+        @Override
+        public ActionType type() {
+            return ActionType.Service.CANCEL_TIMERS;
         }
     }
 }

@@ -12,6 +12,7 @@ import io.pbft.protocol.service.WorkLimits;
 import io.pbft.protocol.wire.WireReader;
 import io.pbft.protocol.wire.WireWriter;
 import java.util.List;
+import java.util.function.Function;
 import java.util.stream.Stream;
 
 /** Encodes an {@link Action} as its code, followed by its fields. */
@@ -39,66 +40,83 @@ final class ActionCodec {
     }
 
     private static List<Object> codeAndFields(Action action) {
-        if (action instanceof Action.Admit it) {
-            return List.of(1, it.name(), it.approvalKey(), it.operatorKey());
-        } else if (action instanceof Action.Expel it) {
-            return List.of(2, it.name());
-        } else if (action instanceof Action.SetThreshold it) {
-            return List.of(3, it.threshold());
-        } else if (action instanceof Action.SetKeys it) {
-            return List.of(4, it.name(), it.approvalKey(), it.operatorKey());
-        } else if (action instanceof Action.AddReplica it) {
-            return List.of(
-                    5,
-                    it.owner(),
-                    it.replica().id(),
-                    it.replica().host(),
-                    it.replica().port(),
-                    it.replica().publicKey());
-        } else if (action instanceof Action.RemoveReplica it) {
-            return List.of(6, it.id());
-        } else if (action instanceof Action.MoveReplica it) {
-            return List.of(7, it.id(), it.host(), it.port());
-        } else if (action instanceof Action.SetReplicaKey it) {
-            return List.of(8, it.id(), it.key());
-        } else if (action instanceof Action.SetParameter it) {
-            return List.of(9, it.name(), it.value());
-        } else if (action instanceof Action.SetRecovery it) {
-            return List.of(10, it.periodSeconds(), it.keyLifetimeSeconds());
-        } else if (action instanceof Action.SetRecoveryAgent it) {
-            return List.of(11, it.replica(), it.key());
-        } else if (action instanceof Action.RemoveRecoveryAgent it) {
-            return List.of(12, it.replica());
-        } else if (action instanceof Action.AddClient it) {
-            return List.of(13, it.client(), it.quotaBytes());
-        } else if (action instanceof Action.UpdateClient it) {
-            return List.of(14, it.id(), it.before(), it.after());
-        } else if (action instanceof Action.RevokeClient it) {
-            return List.of(15, it.id(), it.owner());
-        } else if (action instanceof Action.SetQuota it) {
-            return List.of(16, it.id(), it.quotaBytes());
-        } else if (action instanceof Action.ActivateService it) {
-            return List.of(17, it.service(), it.fromVersion(), it.toVersion());
-        } else if (action instanceof Action.ChangeSettings it) {
-            return List.of(18, it.revision(), it.limitBytes(), BuiltInService.toMask(it.disabled()));
-        } else if (action instanceof Action.CancelTimers it) {
-            return List.of(19, it.client(), it.name());
-        } else if (action instanceof Action.ChangeJar it) {
-            return it.limits()
-                    .map(limits -> List.<Object>of(25, it.next(), it.replaced(), limits.steps(), limits.depth()))
-                    .orElse(List.of(20, it.next(), it.replaced()));
-        } else if (action instanceof Action.SetLedgerBudget it) {
-            return List.of(21, it.organization(), it.bytesPerDay());
-        } else if (action instanceof Action.SetGrant it) {
-            return List.of(22, it.grant());
-        } else if (action instanceof Action.WithdrawGrant it) {
-            return List.of(23, it.organization());
-        } else if (action instanceof Action.UseGrant it) {
-            return List.of(24, it.organization(), it.keyProof());
-        } else if (action instanceof Action.RestoreIdentity it) {
-            return List.of(26, it.identity());
-        }
-        throw new IllegalStateException("no code is assigned to " + action);
+        return switch (action.kind()) {
+            case ERA -> eraFields(action);
+            case CLIENT -> clientFields(action);
+            case SERVICE -> serviceFields(action);
+        };
+    }
+
+    private static List<Object> eraFields(Action action) {
+        return switch ((ActionType.Era) action.type()) {
+            case ADMIT ->
+                fields((Action.Admit) action, it -> List.of(1, it.name(), it.approvalKey(), it.operatorKey()));
+            case EXPEL -> fields((Action.Expel) action, it -> List.of(2, it.name()));
+            case SET_THRESHOLD -> fields((Action.SetThreshold) action, it -> List.of(3, it.threshold()));
+            case SET_KEYS ->
+                fields((Action.SetKeys) action, it -> List.of(4, it.name(), it.approvalKey(), it.operatorKey()));
+            case ADD_REPLICA ->
+                fields(
+                        (Action.AddReplica) action,
+                        it -> List.of(
+                                5,
+                                it.owner(),
+                                it.replica().id(),
+                                it.replica().host(),
+                                it.replica().port(),
+                                it.replica().publicKey()));
+            case REMOVE_REPLICA -> fields((Action.RemoveReplica) action, it -> List.of(6, it.id()));
+            case MOVE_REPLICA -> fields((Action.MoveReplica) action, it -> List.of(7, it.id(), it.host(), it.port()));
+            case SET_REPLICA_KEY -> fields((Action.SetReplicaKey) action, it -> List.of(8, it.id(), it.key()));
+            case SET_PARAMETER -> fields((Action.SetParameter) action, it -> List.of(9, it.name(), it.value()));
+            case SET_RECOVERY ->
+                fields((Action.SetRecovery) action, it -> List.of(10, it.periodSeconds(), it.keyLifetimeSeconds()));
+            case SET_RECOVERY_AGENT ->
+                fields((Action.SetRecoveryAgent) action, it -> List.of(11, it.replica(), it.key()));
+            case REMOVE_RECOVERY_AGENT -> fields((Action.RemoveRecoveryAgent) action, it -> List.of(12, it.replica()));
+        };
+    }
+
+    private static List<Object> clientFields(Action action) {
+        return switch ((ActionType.Client) action.type()) {
+            case ADD_CLIENT -> fields((Action.AddClient) action, it -> List.of(13, it.client(), it.quotaBytes()));
+            case UPDATE_CLIENT ->
+                fields((Action.UpdateClient) action, it -> List.of(14, it.id(), it.before(), it.after()));
+            case REVOKE_CLIENT -> fields((Action.RevokeClient) action, it -> List.of(15, it.id(), it.owner()));
+            case SET_QUOTA -> fields((Action.SetQuota) action, it -> List.of(16, it.id(), it.quotaBytes()));
+            case SET_LEDGER_BUDGET ->
+                fields((Action.SetLedgerBudget) action, it -> List.of(21, it.organization(), it.bytesPerDay()));
+            case SET_GRANT -> fields((Action.SetGrant) action, it -> List.of(22, it.grant()));
+            case WITHDRAW_GRANT -> fields((Action.WithdrawGrant) action, it -> List.of(23, it.organization()));
+            case RESTORE_IDENTITY -> fields((Action.RestoreIdentity) action, it -> List.of(26, it.identity()));
+            case USE_GRANT -> fields((Action.UseGrant) action, it -> List.of(24, it.organization(), it.keyProof()));
+        };
+    }
+
+    private static List<Object> serviceFields(Action action) {
+        return switch ((ActionType.Service) action.type()) {
+            case ACTIVATE_SERVICE ->
+                fields(
+                        (Action.ActivateService) action,
+                        it -> List.of(17, it.service(), it.fromVersion(), it.toVersion()));
+            case CHANGE_JAR -> jarFields((Action.ChangeJar) action);
+            case CHANGE_SETTINGS ->
+                fields(
+                        (Action.ChangeSettings) action,
+                        it -> List.of(18, it.revision(), it.limitBytes(), BuiltInService.toMask(it.disabled())));
+            case CANCEL_TIMERS -> fields((Action.CancelTimers) action, it -> List.of(19, it.client(), it.name()));
+        };
+    }
+
+    private static List<Object> jarFields(Action.ChangeJar it) {
+        return it.limits()
+                .map(limits -> List.<Object>of(25, it.next(), it.replaced(), limits.steps(), limits.depth()))
+                .orElse(List.of(20, it.next(), it.replaced()));
+    }
+
+    /** Gives the cast action a name, which a case expression cannot do. */
+    private static <A extends Action> List<Object> fields(A action, Function<A, List<Object>> encoder) {
+        return encoder.apply(action);
     }
 
     static Action read(WireReader in) {

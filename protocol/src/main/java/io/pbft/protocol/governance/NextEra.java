@@ -43,52 +43,61 @@ final class NextEra {
     }
 
     void apply(Action action) {
-        if (action instanceof Action.Admit admit) {
-            admit(admit);
-        } else if (action instanceof Action.Expel expel) {
-            replicasOf(organization(expel.name()).name()).forEach(this::removeReplica);
-            organizations.remove(expel.name());
-        } else if (action instanceof Action.SetThreshold set) {
-            threshold = set.threshold();
-        } else if (action instanceof Action.SetKeys set) {
-            int id = organization(set.name()).id();
-            organizations.put(
-                    set.name(), new Organization(id, set.name(), set.approvalKey(), set.operatorKey(), List.of()));
-        } else if (action instanceof Action.AddReplica add) {
-            int id = add.replica().id();
-            // A replica that took over an ID of this era would become a member without copying the state first.
-            require(
-                    !replicas.containsKey(id) && before.charter().ownerOf(id).isEmpty(),
-                    "replica " + id + " already exists");
-            owners.put(id, organization(add.owner()).name());
-            replicas.put(id, add.replica());
-        } else if (action instanceof Action.RemoveReplica remove) {
-            removeReplica(replica(remove.id()).id());
-        } else if (action instanceof Action.MoveReplica move) {
-            replicas.put(
-                    move.id(),
-                    new ReplicaInfo(
-                            move.id(),
-                            move.host(),
-                            move.port(),
-                            replica(move.id()).publicKey()));
-        } else if (action instanceof Action.SetReplicaKey set) {
-            ReplicaInfo old = replica(set.id());
-            replicas.put(old.id(), new ReplicaInfo(old.id(), old.host(), old.port(), set.key()));
-        } else if (action instanceof Action.SetParameter set) {
-            int index = ParameterValues.names().indexOf(set.name());
-            require(index >= 0, "there is no parameter " + set.name());
-            parameters[index] = set.value();
-        } else if (action instanceof Action.SetRecovery set) {
-            periodSeconds = set.periodSeconds();
-            keyLifetimeSeconds = set.keyLifetimeSeconds();
-            agents.keySet().removeIf(replica -> set.periodSeconds() == 0);
-        } else if (action instanceof Action.SetRecoveryAgent set) {
-            agents.put(replica(set.replica()).id(), new RecoveryPolicy.Agent(set.replica(), set.key(), timeMillis));
-        } else if (action instanceof Action.RemoveRecoveryAgent remove) {
-            require(agents.remove(remove.replica()) != null, "replica " + remove.replica() + " has no recovery agent");
-        } else {
-            throw new IllegalArgumentException("a change to clients or services does not start an era");
+        require(action.kind() == Action.Kind.ERA, "a change to clients or services does not start an era");
+        switch ((ActionType.Era) action.type()) {
+            case ADMIT -> admit((Action.Admit) action);
+            case EXPEL -> {
+                Action.Expel expel = (Action.Expel) action;
+                replicasOf(organization(expel.name()).name()).forEach(this::removeReplica);
+                organizations.remove(expel.name());
+            }
+            case SET_THRESHOLD -> threshold = ((Action.SetThreshold) action).threshold();
+            case SET_KEYS -> {
+                Action.SetKeys set = (Action.SetKeys) action;
+                int id = organization(set.name()).id();
+                organizations.put(
+                        set.name(), new Organization(id, set.name(), set.approvalKey(), set.operatorKey(), List.of()));
+            }
+            case ADD_REPLICA -> addReplica((Action.AddReplica) action);
+            case REMOVE_REPLICA ->
+                removeReplica(replica(((Action.RemoveReplica) action).id()).id());
+            case MOVE_REPLICA -> {
+                Action.MoveReplica move = (Action.MoveReplica) action;
+                replicas.put(
+                        move.id(),
+                        new ReplicaInfo(
+                                move.id(),
+                                move.host(),
+                                move.port(),
+                                replica(move.id()).publicKey()));
+            }
+            case SET_REPLICA_KEY -> {
+                Action.SetReplicaKey set = (Action.SetReplicaKey) action;
+                ReplicaInfo old = replica(set.id());
+                replicas.put(old.id(), new ReplicaInfo(old.id(), old.host(), old.port(), set.key()));
+            }
+            case SET_PARAMETER -> {
+                Action.SetParameter set = (Action.SetParameter) action;
+                int index = ParameterValues.names().indexOf(set.name());
+                require(index >= 0, "there is no parameter " + set.name());
+                parameters[index] = set.value();
+            }
+            case SET_RECOVERY -> {
+                Action.SetRecovery set = (Action.SetRecovery) action;
+                periodSeconds = set.periodSeconds();
+                keyLifetimeSeconds = set.keyLifetimeSeconds();
+                agents.keySet().removeIf(replica -> set.periodSeconds() == 0);
+            }
+            case SET_RECOVERY_AGENT -> {
+                Action.SetRecoveryAgent set = (Action.SetRecoveryAgent) action;
+                agents.put(replica(set.replica()).id(), new RecoveryPolicy.Agent(set.replica(), set.key(), timeMillis));
+            }
+            case REMOVE_RECOVERY_AGENT -> {
+                Action.RemoveRecoveryAgent remove = (Action.RemoveRecoveryAgent) action;
+                require(
+                        agents.remove(remove.replica()) != null,
+                        "replica " + remove.replica() + " has no recovery agent");
+            }
         }
     }
 
@@ -107,6 +116,16 @@ final class NextEra {
             id++;
         }
         organizations.put(name, new Organization(id, name, admit.approvalKey(), admit.operatorKey(), List.of()));
+    }
+
+    private void addReplica(Action.AddReplica add) {
+        int id = add.replica().id();
+        // A replica that took over an ID of this era would become a member without copying the state first.
+        require(
+                !replicas.containsKey(id) && before.charter().ownerOf(id).isEmpty(),
+                "replica " + id + " already exists");
+        owners.put(id, organization(add.owner()).name());
+        replicas.put(id, add.replica());
     }
 
     private void removeReplica(int id) {

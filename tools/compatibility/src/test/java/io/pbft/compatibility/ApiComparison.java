@@ -14,6 +14,8 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import java.util.regex.Pattern;
+import org.objectweb.asm.Opcodes;
 
 /** Finds incompatible changes between a released API and the current classes. */
 final class ApiComparison {
@@ -48,6 +50,10 @@ final class ApiComparison {
             String name = type.getFullyQualifiedName();
             if (promised.contains(name)) {
                 comparison.look(name, type);
+                if (isClosed(name, before)) {
+                    comparison.breaks.removeIf(
+                            line -> line.matches(Pattern.quote(name) + "\\.\\w+\\(.*: METHOD_ADDED_TO_INTERFACE"));
+                }
                 byte[] current = after.get(ApiRecord.fileOf(name));
                 if (current != null && PublicApi.isMarked(PublicApi.parse(current).invisibleAnnotations)) {
                     comparison.breaks.add(name + ": MARKED_INTERNAL");
@@ -59,6 +65,15 @@ final class ApiComparison {
             }
         }
         return comparison.breaks;
+    }
+
+    /** Returns whether a type is sealed and permits only final classes, so that no application can implement it. */
+    private static boolean isClosed(String name, Map<String, byte[]> classes) {
+        List<String> permitted = PublicApi.parse(classes.get(ApiRecord.fileOf(name))).permittedSubclasses;
+        return permitted != null
+                && permitted.stream()
+                        .map(subclass -> classes.get(subclass + ".class"))
+                        .allMatch(file -> file != null && (PublicApi.parse(file).access & Opcodes.ACC_FINAL) != 0);
     }
 
     private void look(String name, JApiClass type) {

@@ -4,6 +4,7 @@ import io.pbft.client.admin.ProposalStatus;
 import io.pbft.protocol.ClusterConfig;
 import io.pbft.protocol.ClusterSettings;
 import io.pbft.protocol.governance.Action;
+import io.pbft.protocol.governance.ActionType;
 import io.pbft.protocol.governance.ClientRecord;
 import io.pbft.protocol.governance.Proposal;
 import io.pbft.protocol.membership.AdminOperation;
@@ -67,20 +68,31 @@ public record ProposalStatusQuery(AdminConnection connection, Proposal proposal)
 
     /** Returns whether a client, setting or version that the proposal replaces has changed. */
     private boolean isOutdated() {
-        Action first = proposal.actions().get(0);
-        if (first instanceof Action.ChangeSettings change) {
-            return new SettingsChanges(connection).read().revision() > change.revision();
-        } else if (first instanceof Action.ActivateService activate) {
-            return version(service(activate.service())) > activate.fromVersion();
-        } else if (first instanceof Action.ChangeJar change) {
-            Optional<Entry> now = service(change.next().service());
-            return version(now) > change.previousVersion()
-                    || now.flatMap(Entry::toJarVersion).stream()
-                            .anyMatch(jar -> !jar.digest().equals(change.replaced()));
+        if (proposal.kind() != Action.Kind.SERVICE) {
+            return proposal.kind() == Action.Kind.CLIENT
+                    && connection.readRegistry().clients().stream()
+                            .anyMatch(client ->
+                                    proposal.actions().stream().anyMatch(action -> conflicts(action, client)));
         }
-        return proposal.kind() == Action.Kind.CLIENT
-                && connection.readRegistry().clients().stream()
-                        .anyMatch(client -> proposal.actions().stream().anyMatch(action -> conflicts(action, client)));
+        Action first = proposal.actions().get(0);
+        return switch ((ActionType.Service) first.type()) {
+            case CHANGE_SETTINGS -> {
+                Action.ChangeSettings change = (Action.ChangeSettings) first;
+                yield new SettingsChanges(connection).read().revision() > change.revision();
+            }
+            case ACTIVATE_SERVICE -> {
+                Action.ActivateService activate = (Action.ActivateService) first;
+                yield version(service(activate.service())) > activate.fromVersion();
+            }
+            case CHANGE_JAR -> {
+                Action.ChangeJar change = (Action.ChangeJar) first;
+                Optional<Entry> now = service(change.next().service());
+                yield version(now) > change.previousVersion()
+                        || now.flatMap(Entry::toJarVersion).stream()
+                                .anyMatch(jar -> !jar.digest().equals(change.replaced()));
+            }
+            case CANCEL_TIMERS -> false;
+        };
     }
 
     private static boolean conflicts(Action action, Registration client) {
@@ -94,18 +106,28 @@ public record ProposalStatusQuery(AdminConnection connection, Proposal proposal)
 
     /** Replicas record a change to a service or setting as accepted even if it then fails, so this checks its effect. */
     private ProposalStatus outcomeIfAccepted() {
-        Action first = proposal.actions().get(0);
-        if (first instanceof Action.ChangeSettings change) {
-            ClusterSettings now = new SettingsChanges(connection).read();
-            boolean matches =
-                    now.limitBytes() == change.limitBytes() && now.disabled().equals(change.disabled());
-            return outcome(now.revision(), change.revision() + 1, matches);
-        } else if (first instanceof Action.ActivateService activate) {
-            return activationOutcome(activate.toVersion(), service(activate.service()));
-        } else if (first instanceof Action.ChangeJar change) {
-            return jarOutcome(change.next(), service(change.next().service()));
+        if (proposal.kind() != Action.Kind.SERVICE) {
+            return ProposalStatus.EXECUTED;
         }
-        return ProposalStatus.EXECUTED;
+        Action first = proposal.actions().get(0);
+        return switch ((ActionType.Service) first.type()) {
+            case CHANGE_SETTINGS -> {
+                Action.ChangeSettings change = (Action.ChangeSettings) first;
+                ClusterSettings now = new SettingsChanges(connection).read();
+                boolean matches = now.limitBytes() == change.limitBytes()
+                        && now.disabled().equals(change.disabled());
+                yield outcome(now.revision(), change.revision() + 1, matches);
+            }
+            case ACTIVATE_SERVICE -> {
+                Action.ActivateService activate = (Action.ActivateService) first;
+                yield activationOutcome(activate.toVersion(), service(activate.service()));
+            }
+            case CHANGE_JAR -> {
+                Action.ChangeJar change = (Action.ChangeJar) first;
+                yield jarOutcome(change.next(), service(change.next().service()));
+            }
+            case CANCEL_TIMERS -> ProposalStatus.EXECUTED;
+        };
     }
 
     /** Reports are not ordered and may lag, so an earlier version does not prove a failure. */

@@ -5,6 +5,7 @@ import io.pbft.crypto.Bytes;
 import io.pbft.crypto.PublicKey;
 import io.pbft.protocol.Limits;
 import io.pbft.protocol.governance.Action;
+import io.pbft.protocol.governance.ActionType;
 import io.pbft.protocol.governance.Charter;
 import io.pbft.protocol.governance.ClientRecord;
 import io.pbft.protocol.governance.GrantStatus;
@@ -75,43 +76,40 @@ final class ClientActions {
         List<Action.SetLedgerBudget> budgets = new ArrayList<>();
         int nextId = registrations.nextClientId();
         for (Action action : actions) {
-            Verdict verdict;
             if (grants.forbid(action)) {
-                verdict = Verdict.NOT_POSSIBLE;
-            } else if (action instanceof Action.AddClient add) {
-                if (add.quotaBytes() > 0) {
-                    quotas.put(nextId, add.quotaBytes());
-                }
-                verdict = nextId < Limits.CLIENTS_MAX
-                        ? stage(nextId++, add.client(), null, changed)
-                        : Verdict.NOT_POSSIBLE;
-            } else if (action instanceof Action.UpdateClient update) {
-                Registration before = activeClient(update.id(), changed);
-                verdict = before != null && ClientRecord.of(before).equals(update.before())
-                        ? stage(update.id(), update.after(), before, changed)
-                        : Verdict.OUTDATED;
-            } else if (action instanceof Action.RevokeClient revoke) {
-                Registration before = activeClient(revoke.id(), changed);
-                if (before == null || !before.owner().equals(revoke.owner())) {
-                    return Verdict.OUTDATED;
-                }
-                changed.put(revoke.id(), revoked(before));
-                verdict = Verdict.DONE;
-            } else if (action instanceof Action.SetLedgerBudget set) {
-                budgets.add(set);
-                boolean exists = set.organization().isEmpty() || isMember(set.organization());
-                verdict = exists ? Verdict.DONE : Verdict.NOT_POSSIBLE;
-            } else if (action instanceof Action.SetGrant set) {
-                verdict = isMember(set.grant().organization()) ? Verdict.DONE : Verdict.NOT_POSSIBLE;
-            } else if (action instanceof Action.WithdrawGrant withdraw) {
-                verdict = grants.of(withdraw.organization()).isPresent() ? Verdict.DONE : Verdict.OUTDATED;
-            } else if (action instanceof Action.RestoreIdentity restore) {
-                verdict = identities.permits(restore) ? Verdict.DONE : Verdict.NOT_POSSIBLE;
-            } else {
-                Action.SetQuota set = (Action.SetQuota) action;
-                quotas.put(set.id(), set.quotaBytes());
-                verdict = registrations.get(set.id()) == null ? Verdict.OUTDATED : Verdict.DONE;
+                return Verdict.NOT_POSSIBLE;
             }
+            Verdict verdict = switch ((ActionType.Client) action.type()) {
+                case ADD_CLIENT -> {
+                    Action.AddClient add = (Action.AddClient) action;
+                    if (add.quotaBytes() > 0) {
+                        quotas.put(nextId, add.quotaBytes());
+                    }
+                    yield nextId < Limits.CLIENTS_MAX
+                            ? stage(nextId++, add.client(), null, changed)
+                            : Verdict.NOT_POSSIBLE;
+                }
+                case UPDATE_CLIENT -> stageUpdate((Action.UpdateClient) action, changed);
+                case REVOKE_CLIENT -> stageRevocation((Action.RevokeClient) action, changed);
+                case SET_QUOTA -> {
+                    Action.SetQuota set = (Action.SetQuota) action;
+                    quotas.put(set.id(), set.quotaBytes());
+                    yield registrations.get(set.id()) == null ? Verdict.OUTDATED : Verdict.DONE;
+                }
+                case SET_LEDGER_BUDGET -> {
+                    Action.SetLedgerBudget set = (Action.SetLedgerBudget) action;
+                    budgets.add(set);
+                    yield possibleIf(set.organization().isEmpty() || isMember(set.organization()));
+                }
+                case SET_GRANT ->
+                    possibleIf(isMember(((Action.SetGrant) action).grant().organization()));
+                case WITHDRAW_GRANT -> {
+                    Action.WithdrawGrant withdraw = (Action.WithdrawGrant) action;
+                    yield grants.of(withdraw.organization()).isPresent() ? Verdict.DONE : Verdict.OUTDATED;
+                }
+                case RESTORE_IDENTITY -> possibleIf(identities.permits((Action.RestoreIdentity) action));
+                case USE_GRANT -> throw new InvariantViolation("only a proposal's first action can use a grant");
+            };
             if (verdict != Verdict.DONE) {
                 return verdict;
             }
@@ -121,6 +119,26 @@ final class ClientActions {
         budgets.forEach(ledgerBudgets::set);
         actions.forEach(identities::apply);
         actions.forEach(action -> applyToGrant(action, expiresMillis));
+        return Verdict.DONE;
+    }
+
+    private static Verdict possibleIf(boolean condition) {
+        return condition ? Verdict.DONE : Verdict.NOT_POSSIBLE;
+    }
+
+    private Verdict stageUpdate(Action.UpdateClient update, Map<Integer, Registration> changed) {
+        Registration before = activeClient(update.id(), changed);
+        return before != null && ClientRecord.of(before).equals(update.before())
+                ? stage(update.id(), update.after(), before, changed)
+                : Verdict.OUTDATED;
+    }
+
+    private Verdict stageRevocation(Action.RevokeClient revoke, Map<Integer, Registration> changed) {
+        Registration before = activeClient(revoke.id(), changed);
+        if (before == null || !before.owner().equals(revoke.owner())) {
+            return Verdict.OUTDATED;
+        }
+        changed.put(revoke.id(), revoked(before));
         return Verdict.DONE;
     }
 

@@ -4,6 +4,7 @@ import io.pbft.checkpoint.StateView;
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Digest;
 import io.pbft.protocol.governance.Action;
+import io.pbft.protocol.governance.ActionType;
 import io.pbft.protocol.governance.EraConfig;
 import io.pbft.protocol.governance.Proposal;
 import io.pbft.protocol.membership.AdminOperation;
@@ -107,21 +108,28 @@ final class ProposalExecutor {
     }
 
     private static AdminOperation toOperation(Action action, long expiry) {
-        if (action instanceof Action.ActivateService activate) {
-            ServiceChange change =
-                    new ServiceChange(activate.service(), activate.fromVersion(), activate.toVersion(), expiry);
-            return new AdminOperation.ActivateService(new ServiceChange.Approved(change, List.of()));
-        }
-        if (action instanceof Action.ChangeJar jar) {
-            return new AdminOperation.ChangeJar(new JarChange.Approved(new JarChange(jar, expiry), List.of()));
-        }
-        if (action instanceof Action.ChangeSettings set) {
-            SettingsChange change = new SettingsChange(set.revision(), set.limitBytes(), set.disabled(), expiry);
-            return new AdminOperation.ChangeSettings(new SettingsChange.Approved(change, List.of()));
-        }
-        Action.CancelTimers cancel = (Action.CancelTimers) action;
-        TimerCancellation order = new TimerCancellation(cancel.client(), cancel.name(), expiry);
-        return new AdminOperation.CancelTimers(new TimerCancellation.Approved(order, List.of()));
+        return switch ((ActionType.Service) action.type()) {
+            case ACTIVATE_SERVICE -> {
+                Action.ActivateService activate = (Action.ActivateService) action;
+                ServiceChange change =
+                        new ServiceChange(activate.service(), activate.fromVersion(), activate.toVersion(), expiry);
+                yield new AdminOperation.ActivateService(new ServiceChange.Approved(change, List.of()));
+            }
+            case CHANGE_JAR -> {
+                Action.ChangeJar jar = (Action.ChangeJar) action;
+                yield new AdminOperation.ChangeJar(new JarChange.Approved(new JarChange(jar, expiry), List.of()));
+            }
+            case CHANGE_SETTINGS -> {
+                Action.ChangeSettings set = (Action.ChangeSettings) action;
+                SettingsChange change = new SettingsChange(set.revision(), set.limitBytes(), set.disabled(), expiry);
+                yield new AdminOperation.ChangeSettings(new SettingsChange.Approved(change, List.of()));
+            }
+            case CANCEL_TIMERS -> {
+                Action.CancelTimers cancel = (Action.CancelTimers) action;
+                TimerCancellation order = new TimerCancellation(cancel.client(), cancel.name(), expiry);
+                yield new AdminOperation.CancelTimers(new TimerCancellation.Approved(order, List.of()));
+            }
+        };
     }
 
     private Verdict stage(long seq, Proposal.Approved approved, long timeMillis) {
