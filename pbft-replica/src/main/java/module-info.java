@@ -34,9 +34,16 @@ module io.pbft.replica {
             io.pbft.etcd,
             io.pbft.guest,
             io.pbft.zookeeper;
+    exports io.pbft.replica.journal to
+            io.pbft.simulator;
     exports io.pbft.replica.ledger to
             io.pbft.cli,
             io.pbft.simulator;
+    exports io.pbft.replica.ledger.files to
+            io.pbft.cli,
+            io.pbft.simulator;
+    exports io.pbft.replica.ledger.location to
+            io.pbft.cli;
     exports io.pbft.replica.ledger.proof to
             io.pbft.cli,
             io.pbft.simulator;

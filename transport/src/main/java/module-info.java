@@ -15,5 +15,6 @@ module io.pbft.transport {
     requires static transitive org.jspecify;
 
     exports io.pbft.transport;
+    exports io.pbft.transport.dial;
     exports io.pbft.transport.discovery;
 }

@@ -22,6 +22,7 @@ import io.pbft.replica.core.execution.Execution;
 import io.pbft.replica.core.execution.Replies;
 import io.pbft.replica.core.replicated.RepairRules;
 import io.pbft.replica.core.state.ReplicaState;
+import io.pbft.replica.journal.JournalRecovery;
 import io.pbft.replica.service.MissingJarError;
 import java.util.ArrayList;
 import java.util.HashMap;

@@ -29,6 +29,8 @@ import io.pbft.protocol.message.ViewChange;
 import io.pbft.replica.core.Effect;
 import io.pbft.replica.core.Promise;
 import io.pbft.replica.core.Recovered;
+import io.pbft.replica.journal.JournalRecovery;
+import io.pbft.replica.journal.PromiseSealer;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;

@@ -32,6 +32,7 @@ import io.pbft.replica.core.ExecutionParameters;
 import io.pbft.replica.core.GenesisRegistry;
 import io.pbft.replica.core.Input;
 import io.pbft.replica.core.engine.Replica;
+import io.pbft.replica.journal.JournalRecovery;
 import io.pbft.replica.kv.KvStateMachine;
 import java.util.ArrayDeque;
 import java.util.Deque;

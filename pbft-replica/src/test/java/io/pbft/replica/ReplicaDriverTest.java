@@ -39,6 +39,7 @@ import io.pbft.replica.core.Promise;
 import io.pbft.replica.core.Reservation;
 import io.pbft.replica.core.ResultBudget;
 import io.pbft.replica.core.replicated.SystemEntry;
+import io.pbft.replica.journal.ReservedVotes;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;

@@ -21,6 +21,7 @@ import io.pbft.protocol.Limits;
 import io.pbft.protocol.NodeId;
 import io.pbft.protocol.membership.LearnerIds;
 import io.pbft.protocol.wire.Addresses;
+import io.pbft.transport.dial.ReplicaAddressResolver;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
 import java.nio.channels.UnresolvedAddressException;

@@ -2,6 +2,9 @@ package io.pbft.transport;
 
 import io.netty.channel.EventLoopGroup;
 import io.netty.util.concurrent.DefaultThreadFactory;
+import io.pbft.transport.dial.ConnectedAddresses;
+import io.pbft.transport.dial.DialLimiter;
+import io.pbft.transport.dial.NameResolver;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.ThreadPoolExecutor;

@@ -1,5 +1,5 @@
 /**
- * Exchanges opaque frames between authenticated nodes. No other package uses Netty. The entry point is {@link
+ * Exchanges opaque frames between authenticated nodes. The entry point is {@link
  * io.pbft.transport.Transport}.
  *
  * <p>Frames may be lost if a queue is full or a connection breaks, so the protocol layer retransmits when necessary.

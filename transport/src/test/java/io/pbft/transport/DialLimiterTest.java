@@ -5,6 +5,7 @@ import static io.pbft.transport.TransportFixture.R1;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.pbft.protocol.NodeId;
+import io.pbft.transport.dial.DialLimiter;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;

@@ -1,5 +1,6 @@
 package io.pbft.transport;
 
+import io.pbft.transport.dial.NameResolver;
 import java.net.InetAddress;
 import java.net.UnknownHostException;
 import java.time.Duration;

@@ -12,6 +12,9 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.pbft.protocol.NodeId;
+import io.pbft.transport.dial.DialLimiter;
+import io.pbft.transport.dial.NameResolver;
+import io.pbft.transport.dial.ReplicaAddressResolver;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
 import java.net.UnknownHostException;

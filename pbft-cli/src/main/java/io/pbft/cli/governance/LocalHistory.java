@@ -26,7 +26,7 @@ import io.pbft.replica.ledger.HeadFrames;
 import io.pbft.replica.ledger.LedgerException;
 import io.pbft.replica.ledger.LedgerReader;
 import io.pbft.replica.ledger.LedgerScan;
-import io.pbft.replica.ledger.LedgerSource;
+import io.pbft.replica.ledger.location.LedgerLocation;
 import io.pbft.replica.server.ReplicaFolder;
 import io.pbft.replica.server.ReplicaStatus;
 import io.pbft.replica.server.disk.BackupHeaders;
@@ -188,7 +188,7 @@ record LocalHistory(
         try {
             vote.ledger().ifPresent(head -> {
                 LedgerReader reader =
-                        new LedgerReader(LedgerSource.open(folder.ledger().toString()));
+                        new LedgerReader(LedgerLocation.open(folder.ledger().toString()));
                 LedgerScan.forEach(
                         reader,
                         head,

@@ -14,6 +14,7 @@ import io.pbft.protocol.Era;
 import io.pbft.protocol.proof.Equivocation;
 import io.pbft.replica.ledger.LedgerException;
 import io.pbft.replica.ledger.LedgerSource;
+import io.pbft.replica.ledger.location.LedgerLocation;
 import io.pbft.replica.ledger.proof.ForkAnalysis;
 import io.pbft.replica.ledger.proof.ForkAnalysis.Branch;
 import io.pbft.replica.ledger.proof.ProofException;
@@ -89,8 +90,9 @@ final class BlameCommand implements Callable<Integer> {
             return analysis.fork().isEmpty() && analysis.evidence().isEmpty() ? Exit.OK : Exit.NEGATIVE_RESULT;
         } catch (ProofException | LedgerException e) {
             throw CliException.usage(
-                    "cannot compare " + LedgerSource.withoutSecrets(first) + " with "
-                            + LedgerSource.withoutSecrets(second) + ": " + TerminalText.escapeLine("" + e.getMessage()),
+                    "cannot compare " + LedgerLocation.withoutSecrets(first) + " with "
+                            + LedgerLocation.withoutSecrets(second) + ": "
+                            + TerminalText.escapeLine("" + e.getMessage()),
                     e);
         } catch (UncheckedIOException e) {
             throw CliException.unreachable(TerminalText.escapeLine("" + e.getMessage()), e);

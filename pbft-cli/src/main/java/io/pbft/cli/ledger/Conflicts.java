@@ -2,9 +2,9 @@ package io.pbft.cli.ledger;
 
 import io.pbft.crypto.Bytes;
 import io.pbft.protocol.message.CheckpointCertificate;
-import io.pbft.replica.ledger.DiskLedgerFiles;
 import io.pbft.replica.ledger.HeadFrames;
-import io.pbft.replica.ledger.LedgerFiles;
+import io.pbft.replica.ledger.files.DiskLedgerFiles;
+import io.pbft.replica.ledger.files.LedgerFiles;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.file.Files;

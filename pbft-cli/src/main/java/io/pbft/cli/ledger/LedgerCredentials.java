@@ -2,8 +2,8 @@ package io.pbft.cli.ledger;
 
 import io.pbft.cli.support.CliException;
 import io.pbft.cli.support.Failures;
-import io.pbft.replica.ledger.HttpCredential;
-import io.pbft.replica.ledger.S3Credential;
+import io.pbft.replica.ledger.location.HttpCredential;
+import io.pbft.replica.ledger.location.S3Credential;
 import java.io.File;
 import java.io.FileInputStream;
 import java.io.IOException;

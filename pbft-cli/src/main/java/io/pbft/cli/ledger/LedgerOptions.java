@@ -11,6 +11,7 @@ import io.pbft.replica.ledger.HeadAudit;
 import io.pbft.replica.ledger.LedgerException;
 import io.pbft.replica.ledger.LedgerReader;
 import io.pbft.replica.ledger.LedgerSource;
+import io.pbft.replica.ledger.location.LedgerLocation;
 import java.io.UncheckedIOException;
 import java.nio.file.Path;
 import java.util.Optional;
@@ -42,7 +43,7 @@ public final class LedgerOptions {
 
     public static LedgerSource open(String location) {
         try {
-            return LedgerSource.open(location, url -> new LedgerCredentials(System.getenv(), url));
+            return LedgerLocation.open(location, url -> new LedgerCredentials(System.getenv(), url));
         } catch (IllegalArgumentException e) {
             throw CliException.usage("cannot open the ledger: " + e.getMessage(), e);
         }

@@ -1,9 +1,9 @@
 package io.pbft.cli.recover;
 
-import io.pbft.replica.ledger.DiskLedgerFiles;
 import io.pbft.replica.ledger.LedgerLayout;
 import io.pbft.replica.ledger.PruneMark;
 import io.pbft.replica.ledger.VoterLedger;
+import io.pbft.replica.ledger.files.DiskLedgerFiles;
 import io.pbft.replica.server.DurableFile;
 import io.pbft.replica.server.ReplicaFolder;
 import java.io.IOException;

@@ -21,6 +21,7 @@ import io.pbft.protocol.ClusterConfig;
 import io.pbft.protocol.kv.KvOperation;
 import io.pbft.replica.ledger.LedgerLayout;
 import io.pbft.replica.ledger.LedgerSource;
+import io.pbft.replica.ledger.location.LedgerLocation;
 import io.pbft.replica.server.ReplicaFolder;
 import io.pbft.replica.server.ReplicaServer;
 import io.pbft.replica.server.ReplicaStatus;
@@ -234,7 +235,7 @@ class AuditInTwoSittingsIT {
 
     private void awaitObserver(String name, int port, long seq) {
         awaitHead(temp.resolve(name).resolve("ledger"), seq);
-        LedgerSource observer = LedgerSource.open("http://127.0.0.1:" + port);
+        LedgerSource observer = LedgerLocation.open("http://127.0.0.1:" + port);
         Eventually.holds(
                 "the " + name + " observer has no gaps",
                 () -> Json.parse(observer.read("status", 0, 10_000).join().toUtf8())

@@ -4,9 +4,9 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.pbft.cli.PbftProcess;
 import io.pbft.protocol.wire.WireWriter;
-import io.pbft.replica.ledger.DiskLedgerFiles;
 import io.pbft.replica.ledger.HeadFrames;
 import io.pbft.replica.ledger.LedgerLayout;
+import io.pbft.replica.ledger.files.DiskLedgerFiles;
 import java.io.BufferedOutputStream;
 import java.io.OutputStream;
 import java.nio.file.Files;

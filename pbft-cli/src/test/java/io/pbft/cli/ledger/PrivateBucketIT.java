@@ -8,7 +8,7 @@ import io.pbft.cli.Eventually;
 import io.pbft.cli.PbftProcess;
 import io.pbft.cli.support.Exit;
 import io.pbft.crypto.Bytes;
-import io.pbft.replica.ledger.DiskLedgerFiles;
+import io.pbft.replica.ledger.files.DiskLedgerFiles;
 import io.pbft.replica.server.net.FreePorts;
 import java.io.IOException;
 import java.nio.file.Files;

@@ -8,7 +8,7 @@ import io.pbft.cli.released.ReleasedArchive;
 import io.pbft.cli.support.Exit;
 import io.pbft.cli.support.Json;
 import io.pbft.protocol.ClusterConfig;
-import io.pbft.replica.ledger.DiskLedgerFiles;
+import io.pbft.replica.ledger.files.DiskLedgerFiles;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;

@@ -7,7 +7,7 @@ import com.sun.net.httpserver.HttpServer;
 import io.pbft.cli.CommandRun;
 import io.pbft.cli.support.Exit;
 import io.pbft.protocol.ClusterConfig;
-import io.pbft.replica.ledger.MemoryLedgerFiles;
+import io.pbft.replica.ledger.files.MemoryLedgerFiles;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;

@@ -8,7 +8,7 @@ import io.pbft.crypto.Ed25519;
 import io.pbft.protocol.ClusterConfig;
 import io.pbft.replica.kv.KvStateMachine;
 import io.pbft.replica.ledger.LedgerDirectory;
-import io.pbft.replica.ledger.MemoryLedgerFiles;
+import io.pbft.replica.ledger.files.MemoryLedgerFiles;
 import io.pbft.replica.ledger.proof.ProofFile;
 import io.pbft.replica.ledger.replay.LedgerReplay;
 import java.io.IOException;

@@ -23,7 +23,7 @@ import io.pbft.protocol.service.Service;
 import io.pbft.replica.Operation;
 import io.pbft.replica.StateMachine;
 import io.pbft.replica.ledger.LedgerDirectory;
-import io.pbft.replica.ledger.MemoryLedgerFiles;
+import io.pbft.replica.ledger.files.MemoryLedgerFiles;
 import io.pbft.replica.ledger.replay.LedgerReplay;
 import io.pbft.replica.server.NewCluster;
 import io.pbft.replica.server.ReplicaServer;

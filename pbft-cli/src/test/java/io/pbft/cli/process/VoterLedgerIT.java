@@ -28,6 +28,7 @@ import io.pbft.replica.ledger.LedgerLayout;
 import io.pbft.replica.ledger.LedgerReader;
 import io.pbft.replica.ledger.LedgerSource;
 import io.pbft.replica.ledger.RemoteLedgerSource;
+import io.pbft.replica.ledger.location.LedgerLocation;
 import io.pbft.replica.server.ReplicaFolder;
 import io.pbft.replica.server.ReplicaServer;
 import io.pbft.replica.server.ReplicaStatus;
@@ -126,7 +127,7 @@ class VoterLedgerIT {
             int replica = id;
             Eventually.holds("replica " + id + " has the whole ledger", () -> isComplete(replica, lastSeq));
             LedgerSource copy =
-                    LedgerSource.open(ReplicaFolder.of(dir, id).ledger().toString());
+                    LedgerLocation.open(ReplicaFolder.of(dir, id).ledger().toString());
             assertThat(countWrites(read(copy, genesis))).isEqualTo(writes);
         }
     }

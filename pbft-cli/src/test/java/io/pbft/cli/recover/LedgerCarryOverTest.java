@@ -3,8 +3,8 @@ package io.pbft.cli.recover;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.pbft.cli.CommandRun;
-import io.pbft.replica.ledger.DiskLedgerFiles;
 import io.pbft.replica.ledger.LedgerDirectory;
+import io.pbft.replica.ledger.files.DiskLedgerFiles;
 import io.pbft.replica.server.ReplicaFolder;
 import java.io.IOException;
 import java.nio.file.Files;

@@ -27,7 +27,7 @@ import io.pbft.protocol.ClusterConfig.ReplicaInfo;
 import io.pbft.protocol.ProtocolParameters;
 import io.pbft.replica.StateMachine;
 import io.pbft.replica.ledger.LedgerReader;
-import io.pbft.replica.ledger.LedgerSource;
+import io.pbft.replica.ledger.location.LedgerLocation;
 import io.pbft.replica.server.NewCluster;
 import io.pbft.replica.server.ReplicaFolder;
 import io.pbft.replica.server.ReplicaServer;
@@ -470,7 +470,7 @@ class JarLifecycleTest {
                 () -> running.values().stream()
                         .allMatch(replica -> replica.status().stableCheckpoint() >= seq));
         LedgerReader ledger = new LedgerReader(
-                LedgerSource.open(dir.resolve("replica-0/ledger").toString()));
+                LedgerLocation.open(dir.resolve("replica-0/ledger").toString()));
         Eventually.holds("the ledger has its head", () -> ledger.head().join().seq() >= seq);
         return backup;
     }

@@ -5,6 +5,7 @@ import io.pbft.crypto.Bytes;
 import io.pbft.protocol.ledger.LedgerHead;
 import io.pbft.protocol.message.CheckpointCertificate;
 import io.pbft.protocol.wire.WireWriter;
+import io.pbft.replica.ledger.files.LedgerFiles;
 import java.util.HashSet;
 import java.util.List;
 import java.util.NavigableMap;

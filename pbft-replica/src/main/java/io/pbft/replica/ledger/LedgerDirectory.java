@@ -12,6 +12,7 @@ import io.pbft.protocol.proof.EraProofChain.ProofResponse;
 import io.pbft.protocol.repair.ApprovedRepair;
 import io.pbft.protocol.wire.WireReader;
 import io.pbft.protocol.wire.WireWriter;
+import io.pbft.replica.ledger.files.LedgerFiles;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;

@@ -4,6 +4,8 @@ import io.pbft.checkpoint.io.Directories;
 import io.pbft.checkpoint.io.UninterruptibleFile;
 import io.pbft.crypto.io.DurableFiles;
 import io.pbft.protocol.ledger.LedgerHead;
+import io.pbft.replica.ledger.files.DiskLedgerFiles;
+import io.pbft.replica.ledger.files.LedgerFiles;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.file.Files;

@@ -4,6 +4,7 @@ import io.pbft.checkpoint.StorageFailure;
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Digest;
 import io.pbft.protocol.wire.WireWriter;
+import io.pbft.replica.ledger.files.LedgerFiles;
 import java.util.Optional;
 
 /**

@@ -4,6 +4,7 @@ import io.pbft.crypto.Bytes;
 import io.pbft.protocol.MalformedMessage;
 import io.pbft.protocol.wire.WireReader;
 import io.pbft.protocol.wire.WireWriter;
+import io.pbft.replica.ledger.files.LedgerFiles;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;

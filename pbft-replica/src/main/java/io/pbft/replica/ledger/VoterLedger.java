@@ -11,6 +11,7 @@ import io.pbft.replica.LedgerStatus;
 import io.pbft.replica.core.Config;
 import io.pbft.replica.core.Effect;
 import io.pbft.replica.core.Recovered;
+import io.pbft.replica.ledger.files.LedgerFiles;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;

@@ -7,6 +7,7 @@ import io.pbft.protocol.message.CheckpointCertificate;
 import io.pbft.replica.StateMachine;
 import io.pbft.replica.ledger.LedgerException;
 import io.pbft.replica.ledger.LedgerSource;
+import io.pbft.replica.ledger.location.LedgerLocation;
 import io.pbft.replica.ledger.replay.CompleteReplay;
 import io.pbft.replica.ledger.replay.LedgerReplay;
 import io.pbft.replica.server.disk.BackupFile;
@@ -70,7 +71,7 @@ public final class Replay {
      * @throws IllegalArgumentException if the location is neither a directory nor a URL
      */
     public static Replay of(String location, ClusterConfig genesis) {
-        return new Replay(LedgerSource.open(location), genesis, Optional.empty());
+        return new Replay(LedgerLocation.open(location), genesis, Optional.empty());
     }
 
     /** Returns a copy that starts from a backup, for a ledger that began later than its cluster or was pruned. */

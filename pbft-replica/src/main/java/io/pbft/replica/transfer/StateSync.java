@@ -10,7 +10,6 @@ import io.pbft.protocol.message.StateFetch;
 import io.pbft.protocol.message.StateNodes;
 import io.pbft.replica.Outbox;
 import io.pbft.replica.TransferReport;
-import io.pbft.replica.TransferThrottle;
 import io.pbft.replica.core.CoreEvent;
 import io.pbft.replica.core.Input;
 import io.pbft.replica.core.checkpoint.TransferUrgency;

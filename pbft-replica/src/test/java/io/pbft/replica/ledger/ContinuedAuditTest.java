@@ -10,6 +10,7 @@ import io.pbft.replica.ledger.LedgerException.Problem;
 import io.pbft.replica.ledger.LedgerReader.VerifiedHead;
 import io.pbft.replica.ledger.LedgerVerifier.Report;
 import io.pbft.replica.ledger.LedgerVerifier.Start;
+import io.pbft.replica.ledger.files.MemoryLedgerFiles;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.util.ArrayList;

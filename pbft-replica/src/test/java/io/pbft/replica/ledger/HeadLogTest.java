@@ -3,6 +3,7 @@ package io.pbft.replica.ledger;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.pbft.protocol.message.CheckpointCertificate;
+import io.pbft.replica.ledger.files.MemoryLedgerFiles;
 import java.util.Optional;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;

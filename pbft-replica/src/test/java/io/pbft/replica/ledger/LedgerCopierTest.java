@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.pbft.checkpoint.StorageFailure;
 import io.pbft.crypto.Bytes;
 import io.pbft.protocol.proof.EraProofChain.ProofResponse;
+import io.pbft.replica.ledger.files.MemoryLedgerFiles;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.List;

@@ -12,6 +12,8 @@ import io.pbft.protocol.Quorum;
 import io.pbft.replica.DriverFixture;
 import io.pbft.replica.core.Config;
 import io.pbft.replica.core.Effect;
+import io.pbft.replica.ledger.files.LedgerFiles;
+import io.pbft.replica.ledger.files.MemoryLedgerFiles;
 import io.pbft.transport.FrameHandler;
 import io.pbft.transport.InboundConnection;
 import io.pbft.transport.Incident;

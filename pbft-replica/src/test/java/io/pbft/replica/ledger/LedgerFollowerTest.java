@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Digest;
 import io.pbft.protocol.message.CheckpointCertificate;
+import io.pbft.replica.ledger.files.MemoryLedgerFiles;
 import java.io.IOException;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;

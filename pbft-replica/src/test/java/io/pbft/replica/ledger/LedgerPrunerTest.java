@@ -4,6 +4,10 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.pbft.crypto.Bytes;
+import io.pbft.replica.ledger.files.DiskLedgerFiles;
+import io.pbft.replica.ledger.files.LedgerFiles;
+import io.pbft.replica.ledger.files.MemoryLedgerFiles;
+import io.pbft.replica.ledger.location.LedgerLocation;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.file.Files;
@@ -71,7 +75,7 @@ class LedgerPrunerTest {
                 .isEqualTo(new LedgerPruner.Result(SEGMENT, copy.size(FIRST_BODIES)));
 
         assertThat(dir.resolve(FIRST_BODIES)).doesNotExist();
-        assertThat(new LedgerVerifier(LedgerSource.open(dir.toString()), HISTORY.genesis, SignedHistory.SCHEME)
+        assertThat(new LedgerVerifier(LedgerLocation.open(dir.toString()), HISTORY.genesis, SignedHistory.SCHEME)
                         .verify(Optional.empty(), (entries, total, bytes) -> {})
                         .problems())
                 .extracting(LedgerException.Problem::description)
@@ -84,8 +88,8 @@ class LedgerPrunerTest {
         copyTo(linked, name -> !name.startsWith("bodies"));
         Files.createSymbolicLink(linked.resolve("bodies"), dir.resolve("bodies"));
 
-        assertRefused(LedgerSource.open(dir + "/../ledger"), "shares its files");
-        assertRefused(LedgerSource.open(linked.toString()), "shares its files");
+        assertRefused(LedgerLocation.open(dir + "/../ledger"), "shares its files");
+        assertRefused(LedgerLocation.open(linked.toString()), "shares its files");
     }
 
     @Test

@@ -9,6 +9,7 @@ import io.pbft.protocol.message.Batch;
 import io.pbft.protocol.message.CheckpointCertificate;
 import io.pbft.replica.ReplayDriver;
 import io.pbft.replica.kv.KvStateMachine;
+import io.pbft.replica.ledger.files.MemoryLedgerFiles;
 import io.pbft.replica.ledger.replay.LedgerReplay;
 import java.nio.file.Path;
 import java.util.ArrayDeque;

@@ -12,6 +12,7 @@ import io.pbft.protocol.ledger.LedgerHead;
 import io.pbft.protocol.message.CheckpointCertificate;
 import io.pbft.protocol.message.Signed;
 import io.pbft.protocol.message.client.Request;
+import io.pbft.replica.ledger.files.MemoryLedgerFiles;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;

@@ -30,6 +30,7 @@ import io.pbft.protocol.message.CheckpointCertificate;
 import io.pbft.protocol.message.Signed;
 import io.pbft.protocol.message.client.Request;
 import io.pbft.protocol.proof.EraProofChain.ProofResponse;
+import io.pbft.replica.ledger.files.LedgerFiles;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;

@@ -5,6 +5,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.pbft.checkpoint.StorageFailure;
 import io.pbft.crypto.Bytes;
 import io.pbft.protocol.message.CheckpointCertificate;
+import io.pbft.replica.ledger.files.LedgerFiles;
+import io.pbft.replica.ledger.files.MemoryLedgerFiles;
 import java.util.ArrayList;
 import java.util.List;
 import org.junit.jupiter.api.Tag;

@@ -13,6 +13,8 @@ import io.pbft.protocol.NodeId;
 import io.pbft.protocol.Quorum;
 import io.pbft.replica.core.Config;
 import io.pbft.replica.core.Effect;
+import io.pbft.replica.ledger.files.LedgerFiles;
+import io.pbft.replica.ledger.files.MemoryLedgerFiles;
 import java.util.ArrayDeque;
 import java.util.Deque;
 import java.util.HashSet;

@@ -13,7 +13,6 @@ import io.pbft.protocol.message.Message;
 import io.pbft.protocol.message.StateFetch;
 import io.pbft.protocol.message.StateNodes;
 import io.pbft.replica.Outbox;
-import io.pbft.replica.TransferThrottle;
 import io.pbft.replica.core.Input;
 import io.pbft.replica.core.checkpoint.TransferUrgency;
 import java.util.ArrayDeque;

@@ -2,7 +2,7 @@ package io.pbft.replica.server.runtime;
 
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 import com.sun.management.OperatingSystemMXBean;
-import io.pbft.replica.TransferThrottle;
+import io.pbft.replica.transfer.TransferThrottle;
 import java.lang.management.ManagementFactory;
 import java.util.concurrent.TimeUnit;
 import java.util.function.LongSupplier;

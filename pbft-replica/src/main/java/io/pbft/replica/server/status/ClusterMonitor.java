@@ -23,7 +23,7 @@ import io.pbft.replica.server.net.ReplicaIdentity;
 import io.pbft.replica.server.net.TransportOutbox;
 import io.pbft.transport.InboundConnection;
 import io.pbft.transport.Lane;
-import io.pbft.transport.NameResolver;
+import io.pbft.transport.dial.NameResolver;
 import java.io.IOException;
 import java.net.InetSocketAddress;
 import java.nio.file.Files;

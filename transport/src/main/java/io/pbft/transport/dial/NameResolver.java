@@ -1,4 +1,4 @@
-package io.pbft.transport;
+package io.pbft.transport.dial;
 
 import io.netty.util.NetUtil;
 import java.net.InetAddress;
@@ -25,7 +25,7 @@ public final class NameResolver {
     public static final NameResolver SYSTEM = new NameResolver(InetAddress::getAllByName, Duration.ofSeconds(15));
 
     /** A blocking lookup that returns at least one address. */
-    interface NameService {
+    public interface NameService {
         InetAddress[] lookUp(String host) throws UnknownHostException;
     }
 
@@ -35,7 +35,7 @@ public final class NameResolver {
     /** A lookup stays here after its timeout, so that later callers fail immediately instead of piling up behind it. */
     private final Map<String, CompletableFuture<List<InetAddress>>> inFlight = new ConcurrentHashMap<>();
 
-    NameResolver(NameService service, Duration timeout) {
+    public NameResolver(NameService service, Duration timeout) {
         this.service = service;
         this.timeout = timeout;
     }

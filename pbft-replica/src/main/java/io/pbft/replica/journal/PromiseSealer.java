@@ -1,4 +1,4 @@
-package io.pbft.replica;
+package io.pbft.replica.journal;
 
 import io.pbft.checkpoint.journal.JournalEntry;
 import io.pbft.checkpoint.journal.JournalEntry.Kind;
@@ -23,11 +23,11 @@ import java.util.Optional;
  *
  * <p>Stateless and thread-safe. Called on the journal's thread, and on the driver's thread for reserved votes.
  */
-final class PromiseSealer {
+public final class PromiseSealer {
     private final int self;
     private final Sealer sealer;
 
-    PromiseSealer(int self, Sealer sealer) {
+    public PromiseSealer(int self, Sealer sealer) {
         this.self = self;
         this.sealer = sealer;
     }
@@ -37,14 +37,14 @@ final class PromiseSealer {
      *
      * @param message the message to send and to feed back to the core once the entries are durable, if there is one
      */
-    record SealedPromise(Optional<Verified<?>> message, List<JournalEntry> entries) {
-        SealedPromise {
+    public record SealedPromise(Optional<Verified<?>> message, List<JournalEntry> entries) {
+        public SealedPromise {
             entries = List.copyOf(entries);
         }
     }
 
     /** Signs {@code promise} and creates the journal entries for it and its evidence. */
-    SealedPromise seal(Promise promise) {
+    public SealedPromise seal(Promise promise) {
         if (promise instanceof Promise.SendPrePrepare p) {
             Verified<Proposal> proposal = sealer.propose(p.prePrepare(), p.batch());
             return new SealedPromise(Optional.of(proposal), List.of(proposalEntry(proposal.message())));
@@ -81,7 +81,7 @@ final class PromiseSealer {
     }
 
     /** Returns the journal entry for the certificate of a stable checkpoint. */
-    static JournalEntry stableCheckpointEntry(CheckpointCertificate certificate) {
+    public static JournalEntry stableCheckpointEntry(CheckpointCertificate certificate) {
         return new JournalEntry(Kind.STABLE, 0, 0, Bytes.wrap(Codec.encode(certificate)));
     }
 

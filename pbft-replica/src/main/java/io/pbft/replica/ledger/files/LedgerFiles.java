@@ -1,4 +1,4 @@
-package io.pbft.replica.ledger;
+package io.pbft.replica.ledger.files;
 
 import io.pbft.checkpoint.StorageFailure;
 import io.pbft.crypto.Bytes;

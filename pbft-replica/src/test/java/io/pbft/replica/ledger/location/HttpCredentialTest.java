@@ -1,4 +1,4 @@
-package io.pbft.replica.ledger;
+package io.pbft.replica.ledger.location;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
@@ -6,6 +6,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import com.sun.net.httpserver.HttpExchange;
 import com.sun.net.httpserver.HttpServer;
 import io.pbft.crypto.Bytes;
+import io.pbft.replica.ledger.LedgerReader;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
@@ -51,7 +52,7 @@ class HttpCredentialTest {
 
     private String read(String location, String file) {
         return LedgerReader.await(
-                        LedgerSource.open(location, base -> () -> credential).read(file, 0, 100))
+                        LedgerLocation.open(location, base -> () -> credential).read(file, 0, 100))
                 .toUtf8();
     }
 
@@ -78,7 +79,7 @@ class HttpCredentialTest {
 
     @Test
     void namesAndErrorsContainNoSecret() {
-        assertThat(LedgerSource.open(url + "?" + QUERY)).hasToString(url + "/");
+        assertThat(LedgerLocation.open(url + "?" + QUERY)).hasToString(url + "/");
         assertThatThrownBy(() -> read(url + "?" + QUERY, "index/0/0"))
                 .hasMessageContainingAll("/ledger/index/0/0?", "permission to list")
                 .hasMessageNotContainingAny("hunter2", "pin42");
@@ -87,7 +88,7 @@ class HttpCredentialTest {
                 url + "/head?X-Amz-Signature=hunter2",
                 "htps://127.0.0.1/?user=a@b&sig=hunter2",
                 "127.0.0.1/?hunter2")) {
-            assertThatThrownBy(() -> LedgerSource.open(location))
+            assertThatThrownBy(() -> LedgerLocation.open(location))
                     .isInstanceOf(IllegalArgumentException.class)
                     .hasMessageNotContaining("hunter2")
                     .hasNoCause();

@@ -1,4 +1,4 @@
-package io.pbft.replica;
+package io.pbft.replica.journal;
 
 import io.pbft.checkpoint.journal.JournalEntry;
 import io.pbft.checkpoint.journal.JournalEntry.Kind;
@@ -14,12 +14,12 @@ import java.util.Optional;
  * <p>A reservation is written together with a promise that needs an fsync anyway: the first vote in a view, and an
  * occasional COMMIT after that. Not thread-safe.
  */
-final class ReservedVotes {
+public final class ReservedVotes {
     /**
      * The count of sequence numbers reserved beyond a vote. If the primary proposes consecutively, a crashed replica
      * abstains from up to this many sequence numbers, unless the view changes.
      */
-    static final int SEQS_RESERVED_AHEAD = 32;
+    public static final int SEQS_RESERVED_AHEAD = 32;
 
     /** The reservation is extended when fewer than this many sequence numbers remain. */
     private static final int EXTEND_THRESHOLD = 24;
@@ -30,17 +30,17 @@ final class ReservedVotes {
     private Reservation durableReservation = Reservation.NONE;
     private Reservation requestedReservation = Reservation.NONE;
 
-    ReservedVotes(Reservation recoveredReservation) {
+    public ReservedVotes(Reservation recoveredReservation) {
         this.recoveredReservation = recoveredReservation;
     }
 
     /** Returns whether {@code vote} may be sent before it is durable. */
-    boolean covers(Vote vote) {
+    public boolean covers(Vote vote) {
         return durableReservation.covers(vote.view(), vote.seq());
     }
 
     /** Returns the reservation to journal with {@code vote}, or empty if enough is already reserved. */
-    Optional<Reservation> extensionFor(Vote vote) {
+    public Optional<Reservation> extensionFor(Vote vote) {
         if (requestedReservation.covers(vote.view(), vote.seq() + EXTEND_THRESHOLD)) {
             return Optional.empty();
         }
@@ -51,7 +51,7 @@ final class ReservedVotes {
         return Optional.of(requestedReservation);
     }
 
-    void markDurable(Reservation reservation) {
+    public void markDurable(Reservation reservation) {
         durableReservation = reservation;
     }
 
@@ -59,11 +59,11 @@ final class ReservedVotes {
      * Returns the reservation to leave behind after a graceful shutdown, when all votes are durable. This is the
      * reservation found at startup. Returns empty if this process has not replaced it.
      */
-    Optional<Reservation> shutdownReservation() {
+    public Optional<Reservation> shutdownReservation() {
         return requestedReservation.equals(Reservation.NONE) ? Optional.empty() : Optional.of(recoveredReservation);
     }
 
-    static JournalEntry journalEntry(Reservation reservation) {
+    public static JournalEntry journalEntry(Reservation reservation) {
         return new JournalEntry(Kind.RESERVED, 0, 0, reservation.encode());
     }
 }

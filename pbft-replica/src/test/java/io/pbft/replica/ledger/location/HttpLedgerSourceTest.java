@@ -1,4 +1,4 @@
-package io.pbft.replica.ledger;
+package io.pbft.replica.ledger.location;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
@@ -6,6 +6,8 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import com.sun.net.httpserver.HttpExchange;
 import com.sun.net.httpserver.HttpServer;
 import io.pbft.crypto.Bytes;
+import io.pbft.replica.ledger.LedgerReader;
+import io.pbft.replica.ledger.LedgerSource;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.net.InetAddress;
@@ -189,7 +191,7 @@ class HttpLedgerSourceTest {
                 respond(next, 206, "done");
             }
         }
-        assertThat(LedgerReader.await(LedgerReader.all(reads))).containsOnly(Bytes.utf8("done"));
+        assertThat(reads.stream().map(LedgerReader::await)).containsOnly(Bytes.utf8("done"));
     }
 
     @Test
@@ -206,7 +208,7 @@ class HttpLedgerSourceTest {
                 .hasMessageEndingWith("HTTP status 401: \"bad: Basic *** ***\". Check the credentials for this URL");
         assertThat(requests).hasValue(1);
         for (String start : List.of("http://a:hunter2", "http://a:hunter2 ^", "htp://a:hunter2")) {
-            assertThatThrownBy(() -> LedgerSource.open(start + "@127.0.0.1/"))
+            assertThatThrownBy(() -> LedgerLocation.open(start + "@127.0.0.1/"))
                     .isInstanceOf(IllegalArgumentException.class)
                     .hasMessageNotContaining("hunter2")
                     .hasNoCause();

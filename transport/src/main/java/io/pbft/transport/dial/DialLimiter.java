@@ -1,4 +1,4 @@
-package io.pbft.transport;
+package io.pbft.transport.dial;
 
 import java.net.InetSocketAddress;
 import java.util.ArrayDeque;
@@ -14,9 +14,9 @@ import java.util.Queue;
  * they all exceed the handshake timeout and start again. An attempt that waits here has no running timeout. The limit
  * applies to each replica separately, so that a silent replica cannot delay the connections to other replicas.
  */
-final class DialLimiter {
+public final class DialLimiter {
     /** An attempt takes two round trips, so this allows 100 connections per second to a replica that is 80 ms away. */
-    static final int ATTEMPTS_MAX = 16;
+    public static final int ATTEMPTS_MAX = 16;
 
     private final Map<InetSocketAddress, Attempts> attempts = new HashMap<>();
 
@@ -26,7 +26,7 @@ final class DialLimiter {
     }
 
     /** Starts an attempt now or in its turn. The task must not block, and must lead to one call of {@link #release}. */
-    synchronized void acquire(InetSocketAddress address, Runnable start) {
+    public synchronized void acquire(InetSocketAddress address, Runnable start) {
         Attempts known = attempts.computeIfAbsent(address, key -> new Attempts());
         if (known.running < ATTEMPTS_MAX) {
             known.running++;
@@ -36,7 +36,7 @@ final class DialLimiter {
         }
     }
 
-    synchronized void release(InetSocketAddress address) {
+    public synchronized void release(InetSocketAddress address) {
         Attempts known = Objects.requireNonNull(attempts.get(address), "no attempt is running");
         Runnable next = known.waiting.poll();
         if (next != null) {

@@ -1,7 +1,10 @@
-package io.pbft.replica.ledger;
+package io.pbft.replica.ledger.location;
 
 import io.pbft.crypto.Bytes;
-import io.pbft.transport.NameResolver;
+import io.pbft.replica.ledger.HeadFrames;
+import io.pbft.replica.ledger.LedgerLayout;
+import io.pbft.replica.ledger.LedgerSource;
+import io.pbft.transport.dial.NameResolver;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.net.ConnectException;

@@ -1,4 +1,4 @@
-package io.pbft.transport;
+package io.pbft.transport.dial;
 
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 import java.net.InetAddress;
@@ -18,7 +18,7 @@ import org.slf4j.LoggerFactory;
  * Resolves the replicas' host names on demand, because DNS records can change at any time. It publishes each result
  * as it arrives, so that a silent name does not withhold the other addresses. Thread-safe.
  */
-final class ReplicaAddressResolver {
+public final class ReplicaAddressResolver {
     private static final Logger LOG = LoggerFactory.getLogger(ReplicaAddressResolver.class);
 
     /** The minimum pause between lookups, because unauthenticated peers trigger them. */
@@ -36,13 +36,13 @@ final class ReplicaAddressResolver {
     @GuardedBy("this")
     private long nextLookupNanos = System.nanoTime();
 
-    ReplicaAddressResolver(NameResolver resolver, Consumer<Set<InetAddress>> onResolved) {
+    public ReplicaAddressResolver(NameResolver resolver, Consumer<Set<InetAddress>> onResolved) {
         this.resolver = resolver;
         this.onResolved = onResolved;
     }
 
     /** Starts asynchronous lookups, unless it did so recently. */
-    synchronized void lookUp(Collection<InetSocketAddress> replicas) {
+    public synchronized void lookUp(Collection<InetSocketAddress> replicas) {
         if (System.nanoTime() - nextLookupNanos < 0) {
             return;
         }

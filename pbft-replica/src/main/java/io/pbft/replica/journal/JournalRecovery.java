@@ -1,4 +1,4 @@
-package io.pbft.replica;
+package io.pbft.replica.journal;
 
 import io.pbft.checkpoint.StateView;
 import io.pbft.checkpoint.StorageFailure;
@@ -31,7 +31,6 @@ import io.pbft.replica.core.replicated.SystemEntry;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
-import org.jetbrains.annotations.ApiStatus;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -42,8 +41,6 @@ import org.jspecify.annotations.Nullable;
  *
  * <p>Not thread-safe. Each instance is used once.
  */
-@ApiStatus.Internal
-@SuppressWarnings("exports")
 public final class JournalRecovery {
     private final NodeId self;
     private final Verifier verifier;

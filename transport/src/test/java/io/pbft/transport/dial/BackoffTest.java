@@ -1,4 +1,4 @@
-package io.pbft.transport;
+package io.pbft.transport.dial;
 
 import static org.assertj.core.api.Assertions.assertThat;
 

@@ -1,4 +1,4 @@
-package io.pbft.transport;
+package io.pbft.transport.dial;
 
 import java.util.random.RandomGenerator;
 
@@ -6,13 +6,13 @@ import java.util.random.RandomGenerator;
  * Capped exponential backoff for reconnections. Each delay is drawn at random from the upper half of the current
  * interval, so that peers do not reconnect to a node in lockstep. Not thread-safe.
  */
-final class Backoff {
+public final class Backoff {
     private final int millisMin;
     private final int millisMax;
     private final RandomGenerator random;
     private int intervalMillis;
 
-    Backoff(int millisMin, int millisMax, RandomGenerator random) {
+    public Backoff(int millisMin, int millisMax, RandomGenerator random) {
         this.millisMin = millisMin;
         this.millisMax = millisMax;
         this.random = random;
@@ -20,7 +20,7 @@ final class Backoff {
     }
 
     /** Returns the next delay in milliseconds. */
-    int nextMillis() {
+    public int nextMillis() {
         int half = intervalMillis / 2;
         int pause = intervalMillis - random.nextInt(half + 1);
         intervalMillis = (int) Math.min(2L * intervalMillis, millisMax);
@@ -28,7 +28,7 @@ final class Backoff {
     }
 
     /** Resets the backoff if a closed connection lasted for at least the maximum delay. */
-    void onConnectionClosed(long livedMillis) {
+    public void onConnectionClosed(long livedMillis) {
         if (livedMillis >= millisMax) {
             intervalMillis = millisMin;
         }

@@ -1,4 +1,4 @@
-package io.pbft.replica.ledger;
+package io.pbft.replica.ledger.location;
 
 import io.pbft.crypto.Bytes;
 import java.net.http.HttpResponse;

@@ -1,4 +1,4 @@
-package io.pbft.replica.ledger;
+package io.pbft.replica.ledger.location;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 

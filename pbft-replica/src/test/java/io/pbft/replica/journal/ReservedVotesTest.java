@@ -1,4 +1,4 @@
-package io.pbft.replica;
+package io.pbft.replica.journal;
 
 import static org.assertj.core.api.Assertions.assertThat;
 

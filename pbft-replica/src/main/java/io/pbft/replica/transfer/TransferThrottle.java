@@ -1,13 +1,9 @@
-package io.pbft.replica;
-
-import org.jetbrains.annotations.ApiStatus;
+package io.pbft.replica.transfer;
 
 /**
  * Throttles a state transfer. A replica cannot serve clients until it has the state, and it may share CPUs with
  * replicas that do.
  */
-@ApiStatus.Internal
-@SuppressWarnings("exports")
 public interface TransferThrottle {
     /** No throttling. */
     TransferThrottle UNTHROTTLED = new TransferThrottle() {
