@@ -23,8 +23,9 @@ import picocli.CommandLine.Spec;
         description = {
             "Search for the worst delay that one Byzantine replica of four can cause.",
             "Ranks attacks by short trials, and then runs the worst one in full. Exits with 1 if more than 1%% of a"
-                    + " correct client's writes take longer than 250 ms, or across sites five times as long as"
-                    + " without the attack."
+                    + " correct client's writes in 30 minutes take longer than 250 ms, or across sites five times as"
+                    + " long as without the attack. Heavy load raises the bound. In a shorter run, 0.5%% of the writes"
+                    + " plus those of nine seconds may be late."
         },
         footer = {"Examples:", "  pbft sim attack --trials 300", "  pbft sim attack --plan replica=0,hold=480,clients=1"
         })
@@ -78,6 +79,7 @@ final class SimAttackCommand implements Callable<Integer> {
                 .put("p99Millis", run.percentile99Millis())
                 .put("maxMillis", run.maxMillis())
                 .put("latePercent", run.latePercent())
+                .put("allowedPercent", run.allowedPercent())
                 .put("views", run.highestView())
                 .put("halted", run.halted());
     }

@@ -16,6 +16,7 @@ import io.pbft.replica.Outbox;
 import io.pbft.replica.core.Config;
 import io.pbft.replica.core.ReplicaReport;
 import io.pbft.simulator.attack.AttackPlan.Parameter;
+import io.pbft.simulator.node.FixedRateClient;
 import io.pbft.simulator.node.ReplicaNode;
 import io.pbft.simulator.node.World;
 import io.pbft.simulator.world.InFlightMessage;
@@ -51,7 +52,6 @@ final class Adversary implements Outbox {
     private final ReplicaNode node;
     private final AttackPlan plan;
     private final int victim;
-    private final long holdMicros;
 
     /** Whether each of the victim's requests is attacked. */
     private final Map<Digest, Boolean> attackedRequests = new HashMap<>();
@@ -66,7 +66,6 @@ final class Adversary implements Outbox {
         this.node = node;
         this.plan = plan;
         this.victim = victim;
-        this.holdMicros = 1_000L * plan.get(Parameter.HOLD);
     }
 
     static void install(World world, ReplicaNode node, AttackPlan plan, int victim) {
@@ -76,6 +75,11 @@ final class Adversary implements Outbox {
         Config config = node.config();
         node.setNextStartConfig(
                 new Config(config.self(), config.quorum(), config.clients(), ProtocolParameters.DEFAULT));
+    }
+
+    private long holdMicros() {
+        boolean isOpening = world.now() - FixedRateClient.STARTUP_MICROS < 1_000L * plan.get(Parameter.OPENING);
+        return (isOpening ? 3_000L : 1_000L) * plan.get(Parameter.HOLD);
     }
 
     private void updateRole() {
@@ -97,7 +101,7 @@ final class Adversary implements Outbox {
         if (from.isClient() && plan.get(Parameter.RELAY) == 1) {
             broadcast(message);
         } else if (from.isReplica() && forwardedRequests.add(request.digest())) {
-            world.eventQueue().scheduleAfter(plan.get(Parameter.DELAYED) == 0 ? holdMicros : 0, () -> {
+            world.eventQueue().scheduleAfter(plan.get(Parameter.DELAYED) == 0 ? holdMicros() : 0, () -> {
                 releasing = true;
                 node.deliver(new InFlightMessage(from, message, MessageHash.of(message)));
                 releasing = false;
@@ -150,14 +154,14 @@ final class Adversary implements Outbox {
         if (delayed > 0 && message instanceof Proposal proposal && containsAttackedRequest(proposal)) {
             attackedBatches.add(proposal.prePrepare().statement().digest());
             long seq = proposal.prePrepare().statement().seq();
-            return delayed == 1 || backupPosition(to, seq) == 0 ? holdMicros : 0;
+            return delayed == 1 || backupPosition(to, seq) == 0 ? holdMicros() : 0;
         }
         // One backup lacks the proposal and a second one this COMMIT, so only the third can execute and reply.
         boolean isNeededCommit = message instanceof Signed<?> signed
                 && signed.statement() instanceof Commit commit
                 && attackedBatches.contains(commit.digest())
                 && backupPosition(to, commit.seq()) != 2;
-        return isNeededCommit ? holdMicros : 0;
+        return isNeededCommit ? holdMicros() : 0;
     }
 
     private boolean containsAttackedRequest(Proposal proposal) {

@@ -7,6 +7,7 @@ import java.util.EnumMap;
 import java.util.Locale;
 import java.util.Map;
 import java.util.stream.Collectors;
+import java.util.stream.Stream;
 
 /** The parameters of one attack. The text form lists those that differ from their defaults: {@code hold=60,mute=1}. */
 public final class AttackPlan {
@@ -22,6 +23,8 @@ public final class AttackPlan {
         INTERVAL(10_000, 100, 100, 50, 20),
         /** The milliseconds by which the primary delays a request after a backup has forwarded it. */
         HOLD(60_000, 0, 30, 40, 50, 60, 70, 90, 120, 160, 240, 320, 400, 480, 560, 950, 1_900, 3_800),
+        /** The primary triples the hold for this many milliseconds at first, in order to raise the client's tolerance. */
+        OPENING(600_000, 0, 0, 0, 1_800, 2_600),
         /** The primary delays the request (0), its proposal (1), or the votes that two backups need (2). */
         DELAYED(2, 0, 1, 2),
         /** The primary delays only one in this many requests. */
@@ -39,15 +42,15 @@ public final class AttackPlan {
         /** If 1, the primary relays each delayed request to the backups before its client does. */
         RELAY(1, 0, 0, 1),
         /** The number of colluding client keys. */
-        CLIENTS(64, 0, 1, 1, 4),
+        CLIENTS(64, 0, 1, 4, 16, 16, 64),
         /** The milliseconds between two bursts of a colluding client. */
-        BURST_INTERVAL(60_000, 200, 50, 1_000),
+        BURST_INTERVAL(60_000, 200, 20, 60, 1_000),
         /** The requests in a burst. */
         BURST(2_000, 1, 1, 4, 12),
         /** The operations in each of those requests. */
         OPERATIONS(1_024, 1, 1, 16),
         /** The padding of each of those operations. */
-        BYTES(200_000, 0),
+        BYTES(200_000, 0, 0, 6_000, 6_000, 60_000, 70_000),
         /** Colluding clients send to the primary (0), to all replicas (1), or the last request of a burst only to backups (2). */
         ROUTE(2, 0, 1, 2);
 
@@ -87,7 +90,39 @@ public final class AttackPlan {
         AttackPlan plan = new AttackPlan();
         plan.values.replaceAll((parameter, unused) ->
                 parameter.pick(SplitMix64.mix(seed, parameter.label().hashCode())));
-        return plan;
+        return plan.limitLoad();
+    }
+
+    /** Returns a plan that holds every request for most of the bound, behind the highest load of a random shape. */
+    static AttackPlan generateLoad(long seed) {
+        AttackPlan plan = new AttackPlan();
+        Stream.of(Parameter.CLIENTS, Parameter.BYTES)
+                .forEach(load -> plan.values.put(load, generate(seed).get(load)));
+        plan.values.put(Parameter.BURST_INTERVAL, 20);
+        long boundMillis = AttackRun.LAN_BOUND_MILLIS + plan.loadMillis(0);
+        plan.values.put(Parameter.HOLD, (int) Math.min(3_800, boundMillis * (seed % 4 == 0 ? 2 : 4) / 5));
+        return plan.limitLoad();
+    }
+
+    /** Keeps a trial cheap, with at most 333 requests and 2 MB per second. */
+    private AttackPlan limitLoad() {
+        if (get(Parameter.BYTES) > 0) {
+            values.putAll(Map.of(Parameter.BURST, 1, Parameter.OPERATIONS, 1));
+        }
+        int millis = get(Parameter.CLIENTS) * Math.max(3 * get(Parameter.BURST), get(Parameter.BYTES) / 2_000);
+        values.merge(Parameter.BURST_INTERVAL, millis, Math::max);
+        return this;
+    }
+
+    /** Returns the time that the colluding clients add to the published bound, see docs/explanation/differences.md. */
+    long loadMillis(long roundTripMillis) {
+        double bytes = (double) get(Parameter.OPERATIONS) * get(Parameter.BYTES);
+        // A full batch earns four round trips, and each 16 KiB one more.
+        double millisPerMib = (bytes > 64 << 10 ? 510 : 10) + (4 + 64) * roundTripMillis;
+        double turnMillis =
+                (10 + 4 * roundTripMillis) * get(Parameter.OPERATIONS) / 2_000.0 + millisPerMib * bytes / (1 << 20);
+        double roundMillis = get(Parameter.CLIENTS) * (1 + 4 * turnMillis);
+        return roundMillis <= (get(Parameter.INTERVAL) >= 100 ? 20 : 5) ? 0 : Math.round(20 * roundMillis);
     }
 
     /** Returns a similar plan. About two parameters are drawn again, and the hold changes by up to a quarter. */
@@ -99,7 +134,7 @@ public final class AttackPlan {
         });
         plan.values.put(
                 Parameter.HOLD, plan.get(Parameter.HOLD) * (75 + Math.floorMod(SplitMix64.mix(seed), 51)) / 100);
-        return plan;
+        return plan.limitLoad();
     }
 
     /**

@@ -18,11 +18,13 @@ import java.util.Locale;
 
 /**
  * The result of one attack on four replicas with the default parameters, while a correct client writes at a fixed rate. The
- * run checks that 99% of the writes complete within the bound (rule: slow primary). The safety checkers do not observe
- * the replicas, because their cost grows quadratically with the length of a run. The core still checks its invariants.
+ * run checks that 99% of the writes in 30 minutes complete within the bound (rule: slow primary). The safety checkers do not
+ * observe the replicas, because their cost grows quadratically with the length of a run. The core still checks its invariants.
  *
- * @param boundMillis 250 ms on a local network, and otherwise five times the 99th percentile without the attack
+ * @param boundMillis 250 ms on a local network, and otherwise five times the 99th percentile without the attack, plus a time
+ *     that depends on the load
  * @param latePercent the share of the writes that exceeded the bound
+ * @param allowedPercent the share that may exceed it
  * @param halted whether a replica or the client failed an internal check
  */
 public record AttackRun(
@@ -31,10 +33,11 @@ public record AttackRun(
         long percentile99Millis,
         long maxMillis,
         double latePercent,
+        double allowedPercent,
         long highestView,
         boolean halted) {
     private static final int REPLICAS = 4;
-    private static final int LAN_BOUND_MILLIS = 250;
+    static final int LAN_BOUND_MILLIS = 250;
     private static final int DISTANT_BOUND_FACTOR = 5;
     private static final int BASELINE_SECONDS = 20;
 
@@ -43,8 +46,9 @@ public record AttackRun(
 
     public static AttackRun of(AttackPlan plan, Topology topology, int seconds) {
         long bound = topology == Topology.LAN
-                ? LAN_BOUND_MILLIS
-                : DISTANT_BOUND_FACTOR * run(plan, topology, BASELINE_SECONDS, false, 0).percentile99Millis;
+                ? LAN_BOUND_MILLIS + plan.loadMillis(0)
+                : DISTANT_BOUND_FACTOR * run(plan, topology, BASELINE_SECONDS, false, 0).percentile99Millis
+                        + plan.loadMillis(Topology.oneWayMicrosMax() / 500);
         return run(plan, topology, seconds, true, bound);
     }
 
@@ -76,6 +80,9 @@ public record AttackRun(
                 millis.get((millis.size() * 99 + 99) / 100 - 1),
                 millis.get(millis.size() - 1),
                 100.0 * millis.stream().filter(latency -> latency > boundMillis).count() / millis.size(),
+                // The delay budgets, a last request and the view change take up to nine seconds, however short the run
+                // is.
+                Math.max(1, 0.5 + 100.0 * 9 / seconds),
                 replicas.stream()
                         .flatMap(replica -> replica.report().stream())
                         .mapToLong(ReplicaReport::view)
@@ -100,7 +107,7 @@ public record AttackRun(
     }
 
     public boolean passed() {
-        return percentile99Millis <= boundMillis && !halted;
+        return latePercent <= allowedPercent && !halted;
     }
 
     boolean isWorseThan(AttackRun other) {
@@ -115,10 +122,12 @@ public record AttackRun(
     public String toString() {
         return String.format(
                 Locale.ROOT,
-                "99%% within %d ms, %.2f%% above the bound of %d ms, longest %d ms, %d views, --plan %s%s",
+                "99%% within %d ms, %.2f%% above the bound of %d ms (%.2f%% allowed), longest %d ms, %d views,"
+                        + " --plan %s%s",
                 percentile99Millis,
                 latePercent,
                 boundMillis,
+                allowedPercent,
                 maxMillis,
                 highestView,
                 plan,

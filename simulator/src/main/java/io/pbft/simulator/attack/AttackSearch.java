@@ -5,23 +5,25 @@ import java.util.function.Consumer;
 
 /** Searches for the plan that delays a correct client most. */
 public final class AttackSearch {
-    /** A trial is long enough to use up a delay budget. It is too short to meet the bound, so it only ranks the plans. */
-    private static final int TRIAL_SECONDS = 60;
+    /** A trial is long enough to use up a delay budget. It only ranks the plans. */
+    private static final int TRIAL_SECONDS = 30;
 
     private AttackSearch() {}
 
     /**
-     * Runs a short trial for each seed, and returns the plan that made the most writes late. The first two thirds of the seeds
-     * generate random plans, and the remaining ones vary the worst plan so far.
+     * Runs a short trial for each seed, and returns the plan that made the most writes late. The first third of the seeds
+     * generate random plans, the second third vary only the load, and the remaining ones vary the worst plan so far.
      */
     public static AttackPlan findWorst(long firstSeed, int seedCount, Topology topology, Consumer<AttackRun> progress) {
         AttackRun worst = AttackRun.of(AttackPlan.generate(firstSeed), topology, TRIAL_SECONDS);
         progress.accept(worst);
         for (int i = 1; i < seedCount; i++) {
             long seed = firstSeed + i;
-            AttackPlan plan = 3L * i < 2L * seedCount
-                    ? AttackPlan.generate(seed)
-                    : worst.plan().mutate(seed);
+            AttackPlan plan = switch (3 * i / seedCount) {
+                case 0 -> AttackPlan.generate(seed);
+                case 1 -> AttackPlan.generateLoad(seed);
+                default -> worst.plan().mutate(seed);
+            };
             AttackRun run = AttackRun.of(plan, topology, TRIAL_SECONDS);
             progress.accept(run);
             if (run.isWorseThan(worst)) {

@@ -19,7 +19,7 @@ import java.util.TreeMap;
 /** A correct client that writes at a fixed rate, however long the replies take. Not thread-safe. */
 public final class FixedRateClient implements SimNetwork.Endpoint, ClientProcess.Callbacks {
     /** The time in which the nodes measure their round trips and the client opens its session. */
-    private static final long STARTUP_MICROS = 1_000_000;
+    public static final long STARTUP_MICROS = 1_000_000;
 
     private static final long LAST_REPLY_MICROS_MAX = 120_000_000;
 

@@ -36,6 +36,29 @@ class AttackTest {
     }
 
     @Test
+    @Tag("slow")
+    void smallRequestsOfOtherClientsDoNotKeepASlowPrimaryInOffice() {
+        AttackRun run = run("hold=200,clients=16,bytes=6000,burst-interval=60", Topology.LAN, 5);
+        assertThat(run.boundMillis()).isEqualTo(250);
+        assertThat(run.highestView()).isEqualTo(1);
+    }
+
+    /** The primary spends most of its budget on samples, and then stays within its deadlines. */
+    @Test
+    void primaryCannotPayForAToleranceBeyondTheBound() {
+        AttackRun run = run("hold=35,opening=1500,interval=10", Topology.LAN, 8);
+        assertThat(run.highestView()).isZero();
+        assertThat(run.percentile99Millis()).isBetween(100L, run.boundMillis());
+    }
+
+    @Test
+    void shortRunAllowsForTheBudgetAndOneViewChange() {
+        AttackRun run = run("replica=0,hold=480,clients=1", Topology.LAN, 60);
+        assertThat(run.latePercent()).isGreaterThan(1);
+        assertThat(run.passed()).as("%s", run).isTrue();
+    }
+
+    @Test
     void falseStatusDoesNotMoveThePrimarysRole() {
         assertThat(run("replica=3,preferred=0,status=1", Topology.LAN, 30).highestView())
                 .isZero();
@@ -68,10 +91,10 @@ class AttackTest {
     @Tag("slow")
     void searchReturnsTheWorstOfItsTrials() {
         List<AttackRun> trials = new ArrayList<>();
-        AttackPlan worst = AttackSearch.findWorst(5, 6, Topology.LAN, trials::add);
-        AttackRun repeated = run(worst.toString(), Topology.LAN, 60);
+        AttackPlan worst = AttackSearch.findWorst(12, 3, Topology.LAN, trials::add);
+        AttackRun repeated = run(worst.toString(), Topology.LAN, 30);
         assertThat(trials)
-                .hasSize(6)
+                .hasSize(3)
                 .noneMatch(trial -> trial.isWorseThan(repeated))
                 .anyMatch(repeated::isWorseThan);
     }

@@ -35,6 +35,7 @@ public final class BugSearch implements LongFunction<String> {
     private final boolean timers;
     private final boolean repair;
     private final AttackPlan attack;
+    private final int attackSeconds;
     private final Pattern aim;
 
     /**
@@ -45,7 +46,7 @@ public final class BugSearch implements LongFunction<String> {
      *     selects the service of {@link RolloutScenario}, {@code budget} selects {@link LedgerBudgetScenario},
      *     {@code timers} selects the service of {@link TimerScenario},
      *     {@code repair} selects {@link RepairScenario}, and
-     *     {@code attack} runs the {@link AttackPlan} after it for ten minutes
+     *     {@code attack} runs the {@link AttackPlan} after it, for the seconds after that or ten minutes
      * @param aim a regular expression; runs whose command line does not match it are skipped
      */
     public BugSearch(String options, String aim) {
@@ -59,6 +60,8 @@ public final class BugSearch implements LongFunction<String> {
         repair = words.remove("repair");
         int attackIndex = words.indexOf("attack");
         attack = attackIndex < 0 ? null : AttackPlan.parse(words.get(attackIndex + 1));
+        attackSeconds =
+                attack != null && words.size() > attackIndex + 2 ? Integer.parseInt(words.get(attackIndex + 2)) : 600;
         base = SimOptions.parse(attack == null ? words : List.of());
     }
 
@@ -71,7 +74,7 @@ public final class BugSearch implements LongFunction<String> {
     @Override
     public String apply(long seed) {
         if (attack != null) {
-            AttackRun run = AttackRun.of(attack, Topology.LAN, 600);
+            AttackRun run = AttackRun.of(attack, Topology.LAN, attackSeconds);
             return run.passed() ? "" : "latency: " + run;
         }
         if (budget) {
