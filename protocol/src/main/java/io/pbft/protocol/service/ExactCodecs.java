@@ -2,11 +2,10 @@ package io.pbft.protocol.service;
 
 import static io.pbft.protocol.service.JsonSchema.TYPE_FIELD;
 
-import com.fasterxml.jackson.core.JsonToken;
 import com.fasterxml.jackson.core.io.JsonStringEncoder;
 import com.fasterxml.jackson.databind.JavaType;
+import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.type.TypeFactory;
-import io.pbft.protocol.service.ExactJsonFormat.Leaf;
 import java.lang.reflect.RecordComponent;
 import java.math.BigDecimal;
 import java.util.ArrayList;
@@ -19,6 +18,7 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.TreeSet;
+import java.util.function.Predicate;
 import java.util.function.Supplier;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
@@ -28,12 +28,11 @@ import org.jspecify.annotations.Nullable;
  * agree. The messages and the order of the checks are replicated, so they must never change.
  */
 final class ExactCodecs {
-    private static final Leaf NULL = new Leaf(JsonToken.VALUE_NULL, "null");
     private static final int TYPE_NAME_CHARS_MAX = 2_000;
 
     interface Reader {
         @Nullable
-        Object read(Object node);
+        Object read(JsonNode node);
     }
 
     interface Writer {
@@ -51,6 +50,7 @@ final class ExactCodecs {
 
     private record Field(
             int index,
+            String label,
             String location,
             boolean optional,
             @Nullable Object absent,
@@ -88,7 +88,7 @@ final class ExactCodecs {
         }
         Codec record = record(type, "", location);
         return new Codec(
-                node -> record.reader().read(as(Map.class, node, location, "an object")),
+                node -> record.reader().read(object(node, location)),
                 (value, out, depth) -> record.writer().write(as(raw, value, location, "present"), out, depth),
                 record.schema());
     }
@@ -105,15 +105,13 @@ final class ExactCodecs {
     private static Codec scalar(ExactScalar scalar, String location) {
         Object kind = scalar.schema().get("type");
         boolean quoted = "string".equals(kind);
+        // The parser has already checked the surrogates.
+        boolean isString = ExactScalar.of(String.class).equals(Optional.of(scalar));
+        Predicate<JsonNode> isKind =
+                quoted ? JsonNode::isTextual : "boolean".equals(kind) ? JsonNode::isBoolean : JsonNode::isNumber;
         Reader reader = node -> {
-            Leaf leaf = as(Leaf.class, node, location, scalar.description());
-            JsonToken token = leaf.token();
-            if (quoted
-                    ? token != JsonToken.VALUE_STRING
-                    : "boolean".equals(kind) ? !token.isBoolean() : !token.isNumeric()) {
-                throw mustBe(location, scalar.description());
-            }
-            return parse(scalar, leaf.text(), location);
+            require(isKind.test(node), location, scalar.description());
+            return isString ? node.asText() : parse(scalar, node.asText(), location);
         };
         Writer writer = (value, out, depth) -> append(print(scalar, value, location), quoted, out);
         return new Codec(reader, writer, scalar.schema());
@@ -135,7 +133,7 @@ final class ExactCodecs {
         Codec content = codec(type, location);
         return new Codec(
                 node -> Optional.ofNullable(
-                        node.equals(NULL) ? null : content.reader().read(node)),
+                        node.isNull() ? null : content.reader().read(node)),
                 (value, out, depth) -> {
                     Optional<?> optional = as(Optional.class, value, location, "present");
                     optional.ifPresentOrElse(
@@ -158,10 +156,9 @@ final class ExactCodecs {
         Supplier<Collection<@Nullable Object>> empty = set ? TreeSet::new : ArrayList::new;
         Reader reader = node -> {
             Collection<@Nullable Object> all = empty.get();
-            for (Object next : as(List.class, node, location, "an array")) {
-                if (!all.add(element.reader().read(next))) {
-                    throw mustBe(inside, "unique");
-                }
+            require(node.isArray(), location, "an array");
+            for (JsonNode next : node) {
+                require(all.add(element.reader().read(next)), inside, "unique");
             }
             return all;
         };
@@ -182,13 +179,11 @@ final class ExactCodecs {
         ExactScalar key = key(type.getKeyType(), inside);
         Codec element = codec(type.getContentType(), "An element of " + location);
         Reader reader = node -> {
-            Map<?, ?> fields = as(Map.class, node, location, "an object");
             Map<Object, @Nullable Object> all = new TreeMap<>();
-            fields.forEach((name, next) ->
-                    all.put(parse(key, (String) name, inside), element.reader().read(next)));
-            if (all.size() < fields.size()) {
-                throw mustBe(inside, "unique");
+            for (Map.Entry<String, JsonNode> next : object(node, location).properties()) {
+                all.put(parse(key, next.getKey(), inside), element.reader().read(next.getValue()));
             }
+            require(all.size() == node.size(), inside, "unique");
             return all;
         };
         Writer writer = (value, out, depth) -> {
@@ -213,8 +208,7 @@ final class ExactCodecs {
             references.put(tag, codec.schema().get("$ref"));
         }
         Reader reader = node -> {
-            Object field = as(Map.class, node, location, "an object").get(TYPE_FIELD);
-            String tag = field instanceof Leaf leaf && leaf.token() == JsonToken.VALUE_STRING ? leaf.text() : null;
+            String tag = object(node, location).path(TYPE_FIELD).textValue();
             Codec member = tag == null ? null : byName.get(tag);
             if (member == null) {
                 throw new Mismatch(location + JsonSchema.describeWrongType(tag, byName.keySet()));
@@ -242,22 +236,21 @@ final class ExactCodecs {
         Map<String, Field> fields = new LinkedHashMap<>();
         Map<String, Object> properties = new LinkedHashMap<>();
         List<String> required = new ArrayList<>();
+        String tag = union.isEmpty() ? "" : quote(TYPE_FIELD) + ":" + quote(name);
         Writer writer = (value, out, depth) -> {
             open('{', out, depth);
-            if (!union.isEmpty()) {
-                append(name, true, name(TYPE_FIELD, out));
-            }
-            fields.forEach((key, field) -> {
+            out.append(tag);
+            for (Field field : fields.values()) {
                 Object component = access.get(value, field.index());
                 if (!field.optional() || !(component == null || component.equals(field.absent()))) {
-                    field.codec().writer().write(component, name(key, out), depth + 1);
+                    field.codec().writer().write(component, separate(out).append(field.label()), depth + 1);
                 }
-            });
+            }
             out.append('}');
         };
         String reference =
                 define(union + name, Map.of("type", "object", "properties", properties, "required", required));
-        Reader reader = node -> access.create(components((Map<?, ?>) node, name, fields));
+        Reader reader = node -> access.create(components(node, name, fields));
         Codec codec = new Codec(reader, writer, Map.of("$ref", reference));
         records.put(List.of(type, union), codec); // before the components, because a record may contain itself
         if (!union.isEmpty()) {
@@ -269,7 +262,8 @@ final class ExactCodecs {
             Codec content = codec(types.resolveMemberType(component.getGenericType(), type.getBindings()), inside);
             boolean optional = access.isOptional(component);
             Object absent = component.getType() == Optional.class ? Optional.empty() : null;
-            fields.put(component.getName(), new Field(fields.size(), inside, optional, absent, content));
+            String label = quote(component.getName()) + ":";
+            fields.put(component.getName(), new Field(fields.size(), label, inside, optional, absent, content));
             supported(
                     properties.put(component.getName(), content.schema()) == null,
                     inside + " collides with the field that names the record. Rename it.");
@@ -279,22 +273,25 @@ final class ExactCodecs {
     }
 
     /** Reads the fields in the order of the input, so that a streaming decoder could report the same fault. */
-    private @Nullable Object[] components(Map<?, ?> node, String name, Map<String, Field> fields) {
-        @Nullable
-        Object[] components = fields.values().stream().map(Field::absent).toArray();
-        node.forEach((key, value) -> {
-            Field field = fields.get(key);
-            if (field != null && !(field.optional() && value.equals(NULL))) {
+    private @Nullable Object[] components(JsonNode node, String name, Map<String, Field> fields) {
+        @Nullable Object[] components = new Object[fields.size()];
+        for (Map.Entry<String, JsonNode> next : node.properties()) {
+            Field field = fields.get(next.getKey());
+            JsonNode value = next.getValue();
+            if (field != null && !(field.optional() && value.isNull())) {
                 components[field.index()] = field.codec().reader().read(value);
             } else if (field == null
                     && !tolerant
-                    && !(key.equals(TYPE_FIELD) && value.equals(new Leaf(JsonToken.VALUE_STRING, name)))) {
-                throw new Mismatch(name + JsonSchema.describeWrongField((String) key, fields.keySet()));
+                    && !(next.getKey().equals(TYPE_FIELD) && name.equals(value.textValue()))) {
+                throw new Mismatch(name + JsonSchema.describeWrongField(next.getKey(), fields.keySet()));
             }
-        });
+        }
         fields.forEach((key, field) -> {
-            if (!field.optional() && !node.containsKey(key)) {
-                throw new Mismatch(field.location() + " is missing.");
+            if (components[field.index()] == null) {
+                if (!field.optional() && !node.has(key)) {
+                    throw new Mismatch(field.location() + " is missing.");
+                }
+                components[field.index()] = field.absent();
             }
         });
         return components;
@@ -310,8 +307,8 @@ final class ExactCodecs {
     }
 
     private static void open(char bracket, StringBuilder out, int depth) {
-        if (depth >= EvolvingJsonFormat.DEPTH_MAX) {
-            throw new Mismatch("It has more than " + EvolvingJsonFormat.DEPTH_MAX + " levels.");
+        if (depth >= JsonTree.DEPTH_MAX) {
+            throw new Mismatch("It has more than " + JsonTree.DEPTH_MAX + " levels.");
         }
         out.append(bracket);
     }
@@ -322,21 +319,41 @@ final class ExactCodecs {
     }
 
     private static StringBuilder name(String name, StringBuilder out) {
-        append(name, true, separate(out));
-        return out.append(':');
+        return append(name, true, separate(out)).append(':');
     }
 
-    private static void append(String text, boolean quoted, StringBuilder out) {
-        JsonStringEncoder.getInstance().quoteAsString(text, out.append(quoted ? "\"" : ""));
-        out.append(quoted ? "\"" : "");
+    private static StringBuilder append(String text, boolean quoted, StringBuilder out) {
+        for (int i = 0; i < text.length(); i++) {
+            char c = text.charAt(i);
+            if (c < ' ' || c == '"' || c == '\\') {
+                return out.append('"')
+                        .append(JsonStringEncoder.getInstance().quoteAsString(text))
+                        .append('"');
+            }
+        }
+        return quoted ? out.append('"').append(text).append('"') : out.append(text);
+    }
+
+    private static String quote(String text) {
+        return append(text, true, new StringBuilder()).toString();
+    }
+
+    private static JsonNode object(JsonNode node, String location) {
+        require(node.isObject(), location, "an object");
+        return node;
+    }
+
+    private static void require(boolean valid, String location, String expected) {
+        if (!valid) {
+            throw mustBe(location, expected);
+        }
     }
 
     private static <T> T as(Class<T> type, @Nullable Object value, String location, String expected) {
         if (value == null) {
             throw new Mismatch(location + " is null. Use an Optional, or annotate a component with @Nullable.");
-        } else if (!type.isInstance(value)) {
-            throw mustBe(location, expected);
         }
+        require(type.isInstance(value), location, expected);
         return type.cast(value);
     }
 

@@ -65,7 +65,7 @@ record ExactScalar(
         add(Integer.class, "a whole number that fits in 32 bits", "integer int32", WHOLE, Integer::valueOf);
         add(Long.class, "a whole number that fits in 64 bits", "integer int64", WHOLE, Long::valueOf);
         add(BigInteger.class, "a whole number of at most 499 digits", "integer", WHOLE, BigInteger::new);
-        Predicate<String> number = EvolvingJsonFormat::isWithinLimits;
+        Predicate<String> number = JsonTree::isNumber;
         add(BigDecimal.class, "a number within the limits of the format", "number", number, BigDecimal::new);
         // Double.toString prints some values differently before and after JDK 19.
         Predicate<String> finiteDouble = value -> Double.isFinite(Double.parseDouble(value));
@@ -131,7 +131,12 @@ record ExactScalar(
     }
 
     static boolean isWellFormed(String text) {
-        return text.codePoints().noneMatch(ExactScalar::isSurrogate);
+        for (int i = 0; i < text.length(); i++) {
+            if (Character.isSurrogate(text.charAt(i))) {
+                return text.codePoints().noneMatch(ExactScalar::isSurrogate);
+            }
+        }
+        return true;
     }
 
     static boolean isSurrogate(int codePoint) {

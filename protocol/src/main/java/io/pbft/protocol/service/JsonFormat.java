@@ -2,7 +2,6 @@ package io.pbft.protocol.service;
 
 import com.fasterxml.jackson.annotation.JsonCreator;
 import com.fasterxml.jackson.annotation.JsonTypeInfo;
-import com.fasterxml.jackson.core.JsonFactory;
 import com.fasterxml.jackson.core.JsonParser;
 import com.fasterxml.jackson.core.JsonProcessingException;
 import com.fasterxml.jackson.core.StreamWriteFeature;
@@ -53,13 +52,13 @@ final class JsonFormat<T> implements Format<T> {
 
     static <T> JsonFormat<T> legacyDialect(Class<T> type) {
         JsonFormat<T> format = uncheckedDialect(type);
-        JsonTypeCheck.checkLegacy(type, strictMapper(newFactory()).build());
+        JsonTypeCheck.checkLegacy(type, strictMapper().build());
         return format;
     }
 
     static <T> JsonFormat<T> uncheckedDialect(Class<T> type) {
         requireReadable(type);
-        JsonMapper.Builder mapper = strictMapper(newFactory())
+        JsonMapper.Builder mapper = strictMapper()
                 .enable(DeserializationFeature.FAIL_ON_NULL_CREATOR_PROPERTIES)
                 .addModule(OrderedSetSerializer.forUnstableSets());
         if (type.isSealed()) {
@@ -71,7 +70,7 @@ final class JsonFormat<T> implements Format<T> {
     }
 
     static <T> JsonFormat<T> canonicalDialect(Class<T> type) {
-        JsonMapper.Builder mapper = canonicalMapper(newFactory());
+        JsonMapper.Builder mapper = canonicalMapper();
         addSealedTypes(mapper, type);
         return new JsonFormat<>(type, mapper.build(), true);
     }
@@ -79,17 +78,13 @@ final class JsonFormat<T> implements Format<T> {
     /** Checks the type, then registers and returns the sealed types that it can reach, each with its subtypes. */
     static Map<Class<?>, List<Class<?>>> addSealedTypes(JsonMapper.Builder mapper, Class<?> type) {
         Map<Class<?>, List<Class<?>>> sealedTypes =
-                JsonTypeCheck.checkCanonical(type, canonicalMapper(newFactory()).build());
+                JsonTypeCheck.checkCanonical(type, canonicalMapper().build());
         sealedTypes.forEach((parent, subtypes) -> addSubtypes(mapper, parent, subtypes));
         return sealedTypes;
     }
 
-    private static JsonFactory newFactory() {
-        return JsonLimits.factory(JsonLimits.DEPTH_MAX, JsonLimits.NAME_LENGTH_MAX);
-    }
-
-    private static JsonMapper.Builder strictMapper(JsonFactory factory) {
-        return JsonMapper.builder(factory)
+    private static JsonMapper.Builder strictMapper() {
+        return JsonMapper.builder(JsonLimits.factory())
                 .enable(DeserializationFeature.FAIL_ON_TRAILING_TOKENS)
                 .enable(DeserializationFeature.FAIL_ON_NULL_FOR_PRIMITIVES)
                 .enable(DeserializationFeature.FAIL_ON_MISSING_CREATOR_PROPERTIES)
@@ -99,8 +94,8 @@ final class JsonFormat<T> implements Format<T> {
                 .addModule(JsonDeserializers.module());
     }
 
-    static JsonMapper.Builder canonicalMapper(JsonFactory factory) {
-        return strictMapper(factory)
+    static JsonMapper.Builder canonicalMapper() {
+        return strictMapper()
                 // Double.toString prints some values differently before and after JDK 19.
                 .enable(StreamWriteFeature.USE_FAST_DOUBLE_WRITER)
                 .accessorNaming(JsonRecords.componentsOnlyNaming())
@@ -157,9 +152,9 @@ final class JsonFormat<T> implements Format<T> {
         return JsonLimits.withEnoughStack(() -> read(() -> JsonInput.parser(bytes.toByteArray(), reader)));
     }
 
-    /** Decodes text that the caller has checked, and that has at most {@link JsonLimits#CALLER_DEPTH_MAX} levels. */
-    T bind(String text) {
-        return read(() -> reader.createParser(text));
+    /** Decodes tokens that the caller has checked, and that have at most {@link JsonLimits#CALLER_DEPTH_MAX} levels. */
+    T bind(JsonParser tokens) {
+        return read(() -> tokens);
     }
 
     private T read(ParserSource source) {

@@ -21,7 +21,7 @@ final class JsonLimits {
     static final int NUMBER_DIGITS_MAX = 1_000;
     static final int NAME_LENGTH_MAX = 50_000;
 
-    /** Equals the limit of {@link EvolvingJsonFormat}, whose valid values therefore never leave the caller's thread. */
+    /** Equals the limit of {@link JsonTree}, whose valid values therefore never leave the caller's thread. */
     static final int CALLER_DEPTH_MAX = 128;
 
     private static final long LARGE_STACK_BYTES = 64L << 20;
@@ -43,15 +43,16 @@ final class JsonLimits {
 
     /** Returns a factory whose parsers and generators can exceed {@link #CALLER_DEPTH_MAX} only in {@link #withEnoughStack}. */
     @SuppressWarnings("deprecation") // Applications on Jackson 2.16 and 2.17 lack the newer constructor.
-    static JsonFactory factory(int depthMax, int nameLengthMax) {
+    static JsonFactory factory() {
         return JsonFactory.builder()
                 // Jackson's table of field names has a random seed, and rejects input with many hash collisions.
                 .disable(JsonFactory.Feature.CANONICALIZE_FIELD_NAMES)
                 .streamReadConstraints(
-                        new StreamReadConstraints(depthMax, -1, NUMBER_DIGITS_MAX, Integer.MAX_VALUE, nameLengthMax) {
+                        new StreamReadConstraints(
+                                DEPTH_MAX, -1, NUMBER_DIGITS_MAX, Integer.MAX_VALUE, NAME_LENGTH_MAX) {
                             @Override
                             public void validateNestingDepth(int depth) throws StreamConstraintsException {
-                                requireDepth(depth, depthMax);
+                                requireDepth(depth, DEPTH_MAX);
                             }
                         })
                 .streamWriteConstraints(new StreamWriteConstraints(DEPTH_MAX) {

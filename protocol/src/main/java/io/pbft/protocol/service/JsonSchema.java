@@ -5,6 +5,7 @@ import com.fasterxml.jackson.annotation.JsonInclude;
 import com.fasterxml.jackson.databind.JavaType;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.BigIntegerNode;
+import com.fasterxml.jackson.databind.node.ObjectNode;
 import com.fasterxml.jackson.databind.node.TextNode;
 import com.fasterxml.jackson.databind.type.TypeFactory;
 import java.lang.annotation.Annotation;
@@ -41,7 +42,7 @@ final class JsonSchema {
     private final boolean tolerant;
     private final Map<JavaType, Consumer<JsonNode>> records = new HashMap<>();
     private final Consumer<JsonNode> rootRule;
-    private boolean hasMaps;
+    private boolean hasFloats;
 
     /** A component of a record. Its location, such as {@code Transfer.to}, appears in messages. */
     private record Field(String location, boolean optional, Consumer<JsonNode> rule) {}
@@ -53,10 +54,7 @@ final class JsonSchema {
         this.rootRule = rule(types.constructType(root), root.getSimpleName());
     }
 
-    boolean hasMaps() {
-        return hasMaps;
-    }
-
+    /** Also prepares the tree for binding. */
     void check(JsonNode value) {
         rootRule.accept(value);
     }
@@ -70,6 +68,7 @@ final class JsonSchema {
         Optional<JsonScalar> scalar = JsonScalar.of(raw);
         if (scalar.isPresent() && !hasTypeField(raw)) {
             JsonScalar expected = scalar.get();
+            hasFloats |= raw == float.class || raw == Float.class;
             return node -> require(expected.accepts().test(node), location, expected.description());
         }
         if (raw.isRecord() || sealedTypes.containsKey(raw)) {
@@ -87,7 +86,6 @@ final class JsonSchema {
     }
 
     private Consumer<JsonNode> containerRule(JavaType type, String location) {
-        hasMaps |= type.isMapLikeType();
         Consumer<JsonNode> element = rule(type.getContentType(), "An element of " + location);
         Consumer<String> key = type.isMapLikeType() ? keyRule(type.getKeyType(), "A key of " + location) : name -> {};
         return node -> {
@@ -136,6 +134,13 @@ final class JsonSchema {
                 throw invalid(location + describeWrongType(name.textValue(), subtypes.keySet()));
             }
             subtype.accept(node);
+            // Jackson would copy the fields before the type, again at each level. It rounds a copied float differently.
+            if (!hasFloats && !node.fieldNames().next().equals(TYPE_FIELD)) {
+                ObjectNode object = (ObjectNode) node;
+                ObjectNode reordered = object.objectNode().set(TYPE_FIELD, name);
+                reordered.setAll(object);
+                object.removeAll().setAll(reordered);
+            }
         };
     }
 

@@ -88,6 +88,7 @@ class ExactJsonTest {
     @CsvSource(delimiter = '|', textBlock = """
             "text":"\\ud83d\\ude00\\u00e9\\n\\u0001\\"" | "text":"😀é\\n\\u0001\\""
             "text":null,"whole":-9223372036854775808 | "whole":-9223372036854775808
+            "real":-0 | "real":-0.0
             "real":2e23 | "real":2.0E23
             "real":-0.0,"decimal":0.10000000000000000010 | "real":-0.0,"decimal":0.10000000000000000010
             "state":"NEW","bytes":"AQ==","flag":true | "flag":true,"bytes":"AQ==","state":"NEW"
@@ -129,6 +130,10 @@ class ExactJsonTest {
             "flag":true,"flag":true | The input must be one JSON value in UTF-8
             "decimal":1e1000 | The input must be one JSON value in UTF-8
             }{ | The input must be one JSON value in UTF-8
+            "set":[1,] | The input must be one JSON value in UTF-8
+            "set":[1 2] | The input must be one JSON value in UTF-8
+            "whole":01 | The input must be one JSON value in UTF-8
+            "text":"\\u00g0" | The input must be one JSON value in UTF-8
             "set":[1 | The input must be one JSON value in UTF-8
             """)
     void invalidInputIsRejectedInsteadOfAltered(String input, String message) {

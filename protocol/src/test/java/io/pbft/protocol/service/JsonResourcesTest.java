@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatIllegalArgumentException;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import com.sun.management.ThreadMXBean;
 import io.pbft.crypto.Bytes;
 import io.pbft.protocol.service.CorpusTypes.Branch;
 import io.pbft.protocol.service.CorpusTypes.Chain;
@@ -12,6 +13,7 @@ import io.pbft.protocol.service.CorpusTypes.Plain;
 import io.pbft.protocol.service.CorpusTypes.Rich;
 import io.pbft.protocol.service.CorpusTypes.SetTree;
 import io.pbft.protocol.service.CorpusTypes.StringKeys;
+import java.lang.management.ManagementFactory;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.IdentityHashMap;
@@ -24,6 +26,7 @@ import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.FutureTask;
+import java.util.function.IntToLongFunction;
 import org.junit.jupiter.api.Test;
 
 /** Checks that no outcome of a format depends on the stack of its thread or on the history of its process. */
@@ -132,6 +135,22 @@ class JsonResourcesTest {
         } finally {
             Traced.CREATED.remove();
         }
+    }
+
+    /** Allocated bytes measure the work, because a decoder that looks ahead for "type" copies the tokens. */
+    @Test
+    void workOfStrictJsonDoesNotGrowWithTheDepthOfASealedType() {
+        Format<Rich> format = Format.strictJson(Rich.class);
+        ThreadMXBean threads = (ThreadMXBean) ManagementFactory.getThreadMXBean();
+        IntToLongFunction allocated = levels -> {
+            Bytes input = json("<#*{'v':>{'v':[<50000*null,>null],'type':'SetTree'}<#*,'type':'Chain'}>"
+                    .replace("#", "" + levels));
+            long before = threads.getCurrentThreadAllocatedBytes();
+            assertThat(format.decode(input)).isInstanceOf(Chain.class);
+            return threads.getCurrentThreadAllocatedBytes() - before;
+        };
+        long shallow = allocated.applyAsLong(1);
+        assertThat(allocated.applyAsLong(125)).isLessThan(2 * shallow);
     }
 
     record Name(String text) implements Comparable<Name> {
