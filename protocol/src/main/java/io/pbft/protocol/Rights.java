@@ -39,6 +39,11 @@ public record Rights(boolean readOnly, List<Bytes> prefixes) {
 
     /** Returns whether the client may access every key that starts with {@code start}. */
     public boolean cover(Bytes start) {
-        return prefixes.isEmpty() || prefixes.stream().anyMatch(start::startsWith);
+        for (Bytes prefix : prefixes) {
+            if (start.startsWith(prefix)) {
+                return true;
+            }
+        }
+        return prefixes.isEmpty();
     }
 }

@@ -6,6 +6,7 @@ import io.pbft.checkpoint.store.StateLimits;
 import io.pbft.checkpoint.tree.StateTree;
 import io.pbft.crypto.Bytes;
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.Iterator;
 import java.util.List;
 import java.util.Map;
@@ -55,6 +56,14 @@ final class WriteOverlay implements State {
             int hash,
             @Nullable Change replacedChange,
             @Nullable Change deletion) {}
+
+    private record DurableRead(Bytes key, Optional<Bytes> value) {}
+
+    /**
+     * Recent reads of small durable values, by hash. Every operation of a service may read a key that is rarely written, such
+     * as the layout of a table.
+     */
+    private final @Nullable DurableRead[] durableReads = new DurableRead[64];
 
     private final DurableState durableState;
     private final KeyHash keyHash = new KeyHash();
@@ -135,12 +144,14 @@ final class WriteOverlay implements State {
     /** Drops the writes of a checkpoint that has become durable. */
     void dropPersistedWriteSet(WriteSet taken) {
         pendingSets.remove(taken);
+        Arrays.fill(durableReads, null);
         dropRangesIfTooMany();
     }
 
     /** Discards all pending changes because the underlying state was replaced. */
     void clear() {
         pendingSets.clear();
+        Arrays.fill(durableReads, null);
         emptyRanges.clear();
         startWriteSet();
     }
@@ -148,14 +159,23 @@ final class WriteOverlay implements State {
     @Override
     public Optional<Bytes> get(Bytes key) {
         StateLimits.requireKey(key);
-        Change change = pendingChange(key);
-        return change != null
-                ? Optional.ofNullable(change.value())
-                : durableState.get(StateTree.prefixedKey(StateTree.APPLICATION_KEYSPACE, key));
+        int hash = (int) keyHash.of(key);
+        Change change = pendingChange(hash, key);
+        if (change != null) {
+            return Optional.ofNullable(change.value());
+        }
+        int slot = Math.floorMod(hash, durableReads.length);
+        DurableRead read = durableReads[slot];
+        if (read == null || !read.key().equals(key)) {
+            Bytes place = StateTree.prefixedKey(StateTree.APPLICATION_KEYSPACE, key);
+            read = new DurableRead(key.compact(), durableState.get(place));
+            boolean small = read.value().map(Bytes::size).orElse(0) <= StateTree.INLINE_VALUE_BYTES_MAX;
+            durableReads[slot] = small ? read : null;
+        }
+        return read.value();
     }
 
-    private @Nullable Change pendingChange(Bytes key) {
-        int hash = (int) keyHash.of(key);
+    private @Nullable Change pendingChange(int hash, Bytes key) {
         Change change = null;
         for (int i = pendingSets.size() - 1; i >= 0 && change == null; i--) {
             change = pendingSets.get(i).get(hash, key);
@@ -263,7 +283,8 @@ final class WriteOverlay implements State {
                     && (end == null || pendingKeys.firstKey().compareTo(end) < 0)) {
                 Map.Entry<Bytes, Iterator<Bytes>> next = pendingKeys.pollFirstEntry();
                 Bytes key = next.getKey();
-                Bytes value = Objects.requireNonNull(pendingChange(key)).value();
+                Bytes value = Objects.requireNonNull(pendingChange((int) keyHash.of(key), key))
+                        .value();
                 if (value != null) {
                     addResult(key, value);
                 } else {

@@ -24,9 +24,11 @@ class WriteOverlayTest {
     private static final Bytes VALUE = Bytes.utf8("v");
 
     private final TreeMap<Bytes, Bytes> durable = new TreeMap<>();
+    private int durableReads;
     private final WriteOverlay state = new WriteOverlay(new WriteOverlay.DurableState() {
         @Override
         public Optional<Bytes> get(Bytes place) {
+            durableReads++;
             return Optional.ofNullable(durable.get(place));
         }
 
@@ -100,6 +102,23 @@ class WriteOverlayTest {
         Bytes kept = state.get(KEY).orElseThrow();
         // compact() returns the same instance only if the value is already a copy.
         assertThat(kept.compact()).isSameAs(kept);
+    }
+
+    @Test
+    void durableKeyIsReadOnceUntilTheDurableStateChanges() {
+        Bytes place = StateTree.prefixedKey(StateTree.APPLICATION_KEYSPACE, KEY);
+        assertThat(state.get(KEY)).isEmpty();
+        assertThat(state.get(KEY)).isEmpty();
+        assertThat(durableReads).isOne();
+
+        state.put(KEY, VALUE);
+        durable.put(place, VALUE);
+        state.dropPersistedWriteSet(state.sealWriteSet());
+        assertThat(state.get(KEY)).contains(VALUE);
+
+        durable.clear();
+        state.clear();
+        assertThat(state.get(KEY)).isEmpty();
     }
 
     /** Covers several checkpoints in flight, tables that grow during an operation, and undo after such growth. */

@@ -6,7 +6,6 @@ import io.pbft.checkpoint.State;
 import io.pbft.crypto.Bytes;
 import io.pbft.protocol.service.TypedOperations;
 import io.pbft.replica.Operation;
-import java.nio.charset.StandardCharsets;
 import java.time.Instant;
 import java.util.Set;
 
@@ -53,11 +52,12 @@ public final class Transaction extends QueryContext implements State {
     }
 
     private static Bytes utf8(String text) {
-        if (!StandardCharsets.UTF_8.newEncoder().canEncode(text)) {
+        Bytes bytes = Bytes.utf8(text);
+        if (!bytes.toUtf8().equals(text)) {
             throw new IllegalArgumentException(
                     "Cannot use the name " + text + ", because it has an unpaired surrogate.");
         }
-        return Bytes.utf8(text);
+        return bytes;
     }
 
     @Override

@@ -60,16 +60,16 @@ record KeyType(List<PartType> parts) {
     /** Encodes all parts or only the leading ones. The result is a prefix of exactly the keys that start with those parts. */
     Bytes encode(@Nullable Object... leading) {
         List<Object> values = flatten(leading);
-        StringBuilder text = new StringBuilder();
+        String text = "";
         for (int i = 0; i < values.size(); i++) {
             if (i == parts.size() || !parts.get(i).accepts(values.get(i).getClass())) {
                 // The name of the value's class may differ between JDKs.
                 throw new IllegalArgumentException(
                         "the value for part " + (i + 1) + " does not fit a key with the parts [" + this + "]");
             }
-            text.append(parts.get(i).encode(values.get(i)));
+            text = text.concat(parts.get(i).encode(values.get(i)));
         }
-        return withinLimit(text.toString());
+        return withinLimit(text);
     }
 
     static Bytes withinLimit(String parts) {
@@ -82,7 +82,7 @@ record KeyType(List<PartType> parts) {
     }
 
     private static List<Object> flatten(@Nullable Object... values) {
-        List<Object> flat = new ArrayList<>();
+        List<Object> flat = new ArrayList<>(values.length);
         for (Object value : values) {
             if (value == null) {
                 throw new IllegalArgumentException("a key cannot contain null");

@@ -17,16 +17,20 @@ final class Layout {
 
     final String table;
     private final Bytes key;
+    private final Bytes rows;
+    private final Bytes encoded;
     private final List<String> declared = new ArrayList<>();
 
     Layout(String table, KeyType keyType, List<? extends Index<?>> indexes) {
         this.table = requireName(table);
         this.key = path(LAYOUTS, table);
+        this.rows = path(table);
         if (indexes.stream().map(index -> index.name).distinct().count() < indexes.size()) {
             throw new IllegalArgumentException("the table " + table + " has two indexes with the same name");
         }
         declared.add(keyType.toString());
         indexes.stream().map(index -> index.name + "=" + index.keyType).sorted().forEach(declared::add);
+        this.encoded = Bytes.utf8(String.join(";", declared));
     }
 
     static String requireName(String name) {
@@ -51,7 +55,7 @@ final class Layout {
     }
 
     Bytes rows() {
-        return path(table);
+        return rows;
     }
 
     Bytes entriesOf(String index) {
@@ -69,7 +73,7 @@ final class Layout {
 
     /** Returns the stored layout, which is absent until the table is created, and fails if its key type differs. */
     Optional<List<String>> check(StateView view) {
-        Optional<List<String>> stored = view.get(key).map(Layout::split);
+        Optional<List<String>> stored = view.get(key).map(value -> value.equals(encoded) ? declared : split(value));
         if (stored.isPresent() && !stored.get().get(0).equals(declared.get(0))) {
             throw keyChanged();
         }
@@ -98,7 +102,7 @@ final class Layout {
         Stream.concat(before.stream(), declared.stream())
                 .filter(index -> before.contains(index) != declared.contains(index))
                 .forEach(index -> startBuild(state, index.substring(0, index.indexOf('='))));
-        state.put(key, Bytes.utf8(String.join(";", declared)));
+        state.put(key, encoded);
     }
 
     void startBuild(State state, String index) {

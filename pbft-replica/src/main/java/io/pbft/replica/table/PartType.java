@@ -10,6 +10,7 @@ import java.util.List;
 import java.util.Locale;
 import java.util.Optional;
 import java.util.UUID;
+import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
 /**
@@ -17,7 +18,7 @@ import java.util.stream.Stream;
  * than every other character of an encoded part, so a value sorts before its extensions and no two keys collide.
  */
 enum PartType {
-    TEXT(String.class, Enum.class, boolean.class, Boolean.class, UUID.class, LocalDate.class),
+    TEXT(String.class, boolean.class, Boolean.class, UUID.class, LocalDate.class),
     INTEGER(long.class, Long.class, int.class, Integer.class, short.class, Short.class, byte.class, Byte.class),
     INSTANT(Instant.class),
     BYTES(Bytes.class);
@@ -40,7 +41,7 @@ enum PartType {
     }
 
     boolean accepts(Class<?> type) {
-        return classes.stream().anyMatch(known -> known.isAssignableFrom(type));
+        return classes.contains(type) || (this == TEXT && Enum.class.isAssignableFrom(type));
     }
 
     /** Encodes a value whose class this type {@link #accepts}. */
@@ -58,17 +59,19 @@ enum PartType {
     }
 
     private static String escape(String text) {
-        StringBuilder out = new StringBuilder();
-        text.codePoints().forEach(c -> {
-            if (c >= Character.MIN_SURROGATE && c <= Character.MAX_SURROGATE) {
-                throw new IllegalArgumentException("a key cannot contain text with an unpaired surrogate");
-            } else if (c <= '%') {
-                out.append('%').append(HexFormat.of().withUpperCase().toHexDigits((byte) c));
-            } else {
-                out.appendCodePoint(c);
+        for (int i = 0; i < text.length(); i++) {
+            if (text.charAt(i) <= '%' || Character.isSurrogate(text.charAt(i))) {
+                return text.codePoints().mapToObj(PartType::escape).collect(Collectors.joining());
             }
-        });
-        return out.toString();
+        }
+        return text;
+    }
+
+    private static String escape(int c) {
+        if (c >= Character.MIN_SURROGATE && c <= Character.MAX_SURROGATE) {
+            throw new IllegalArgumentException("a key cannot contain text with an unpaired surrogate");
+        }
+        return c <= '%' ? "%" + HexFormat.of().withUpperCase().toHexDigits((byte) c) : Character.toString(c);
     }
 
     private static String pad(long number) {

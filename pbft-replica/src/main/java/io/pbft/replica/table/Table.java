@@ -5,6 +5,7 @@ import io.pbft.checkpoint.StateView;
 import io.pbft.crypto.Bytes;
 import io.pbft.protocol.service.Format;
 import io.pbft.protocol.service.Rejection;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 import java.util.function.Function;
@@ -164,12 +165,11 @@ public final class Table<K, V> {
 
     private void write(State state, Bytes key, Optional<V> row, Bytes json) {
         Optional<List<String>> stored = layout.check(state);
-        List<Bytes> before = entries(key, read(state, key));
-        List<Bytes> after = entries(key, row);
-        List<Bytes> removed =
-                before.stream().filter(entry -> !after.contains(entry)).toList();
-        List<Bytes> added =
-                after.stream().filter(entry -> !before.contains(entry)).toList();
+        List<Bytes> before = indexes.isEmpty() ? List.of() : entries(key, read(state, key));
+        List<Bytes> added = entries(key, row);
+        List<Bytes> removed = new ArrayList<>(before);
+        removed.removeAll(added);
+        added.removeAll(before);
         // Everything that can fail precedes the row's writes. Reading an entry makes Guard check the permission for it.
         removed.forEach(state::get);
         added.forEach(state::get);
@@ -180,9 +180,10 @@ public final class Table<K, V> {
     }
 
     private List<Bytes> entries(Bytes key, Optional<V> row) {
-        return indexes.stream()
-                .flatMap(index -> row.flatMap(present -> entry(index, key, present)).stream())
-                .toList();
+        List<Bytes> entries = new ArrayList<>();
+        indexes.forEach(
+                index -> row.flatMap(present -> entry(index, key, present)).ifPresent(entries::add));
+        return entries;
     }
 
     /** Returns the key of a row's entry in an index, unless the index omits the row. */
