@@ -1,11 +1,11 @@
 package io.pbft.benchmarks.registry;
 
 import io.pbft.client.PbftClient;
-import io.pbft.client.service.ServiceClient;
+import io.pbft.client.service.TypedClient;
 import io.pbft.crypto.Bytes;
 import io.pbft.protocol.kv.KvOperation;
-import io.pbft.protocol.service.Format;
-import io.pbft.protocol.service.Service;
+import io.pbft.protocol.service.Command;
+import io.pbft.protocol.service.TypedOperations;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.UncheckedIOException;
@@ -23,22 +23,16 @@ import java.util.stream.IntStream;
 record Writes(String route, IntFunction<CompletableFuture<?>> transfer, IntFunction<CompletableFuture<?>> put) {
     static final int ASSETS = 1_000;
 
-    private static final Service<Operation, Asset> REGISTRY = Service.of(
-                    Format.strictJson(Operation.class), Format.tolerantJson(Asset.class))
-            .named("registry");
+    // These three are the client's copy of the example's types.
+    record Register(String id) implements Command<Asset> {}
 
-    /** The client's copy of the example's types. */
-    sealed interface Operation {}
-
-    record Register(String id) implements Operation {}
-
-    record Transfer(String id, String to) implements Operation {}
+    record Transfer(String id, String to) implements Command<Asset> {}
 
     record Asset(String id, String owner) {}
 
     /** Also registers the assets. */
     static Writes fromJava(PbftClient client) {
-        ServiceClient<Operation, Asset> registry = new ServiceClient<>(client, REGISTRY);
+        TypedClient registry = new TypedClient(client, "registry");
         IntStream.range(0, ASSETS)
                 .mapToObj(id -> registry.submit(new Register("a" + id)))
                 .toList()
@@ -52,7 +46,7 @@ record Writes(String route, IntFunction<CompletableFuture<?>> transfer, IntFunct
         Executor threads = Executors.newCachedThreadPool();
         URI kv = URI.create("http://127.0.0.1:" + port + "/v1/operations");
         URI registry = kv.resolve("services/registry/operations");
-        IntFunction<Bytes> json = id -> REGISTRY.operations().encode(new Transfer("a" + id, "acme"));
+        IntFunction<Bytes> json = id -> TypedOperations.encode(new Transfer("a" + id, "acme"));
         return new Writes(
                 "gateway",
                 id -> CompletableFuture.runAsync(() -> post(registry, "application/json", json.apply(id)), threads),
