@@ -104,4 +104,19 @@ class InMemoryTimersTest {
         assertThat(Timer.SERVICE.results().decode(layer.apply(ask, state)).phase())
                 .isNotEqualTo(Timer.Phase.WAITING);
     }
+
+    @Test
+    void timerThatATestSetsDirectlyFiresBeforeALaterOneThatItSetThroughTheState() {
+        StateMachine layer = Timers.over(clock);
+        state.apply(layer, timerOperation(new Timer.Set("late", Duration.ofSeconds(9), Bytes.EMPTY)));
+        layer.apply(timerOperation(new Timer.Set("early", Duration.ofSeconds(1), Bytes.EMPTY)), state);
+
+        state.apply(layer, timerOperation(new Timer.Ask("early")).withTimeMillis(1_000));
+
+        assertThat(state.events()).extracting(event -> event.key().toUtf8()).containsExactly("1000");
+    }
+
+    private static Operation timerOperation(Timer timer) {
+        return Operation.of(Timer.SERVICE.encode(timer));
+    }
 }

@@ -26,7 +26,8 @@ import java.util.function.Predicate;
  * @param earliestMillis the earliest deadline that a new timer gets
  * @param payer the {@link ScheduledTimer#payer} of new timers
  * @param onChange is called before each write
- * @param hasAlarms whether timer layers may rely on the schedule. It is false if a unit test calls a state machine directly
+ * @param hasAlarms whether timer layers may rely on the schedule. It is false if a unit test calls a state machine directly.
+ *     A layer then sees no alarm and fires its timers itself, but still updates the alarm for later calls through the test kit
  */
 public record TimerSchedule(
         State state, Bytes route, long earliestMillis, int payer, Runnable onChange, boolean hasAlarms)
@@ -52,9 +53,7 @@ public record TimerSchedule(
             return new TimerSchedule(state, route.concat(prefix), earliestMillis, payer, onChange, hasAlarms);
         }
         // An alarm has the deadline of a client's timer, which may be due in the running batch.
-        return hasAlarms
-                ? new TimerSchedule(state, route.concat(prefix), 0, SizeLimit.NO_CLIENT, onChange, true)
-                : UNAVAILABLE;
+        return new TimerSchedule(state, route.concat(prefix), 0, SizeLimit.NO_CLIENT, onChange, hasAlarms);
     }
 
     @Override
@@ -92,6 +91,7 @@ public record TimerSchedule(
     @Override
     public Timer.Standing status(String name) {
         return find(name)
+                .filter(timer -> hasAlarms || !TimerTable.isAlarm(timer))
                 .map(timer -> TimerTable.status(timer.failed(), timer.timeMillis(), timer.content()))
                 .orElse(Timer.Standing.NONE);
     }
