@@ -61,7 +61,8 @@ import org.slf4j.LoggerFactory;
  * peers by at most one backlog.
  *
  * <p>The loop works in passes. Adding an event schedules a pass unless one is already scheduled. Events that arrive
- * together are therefore handled together, and clients on the same thread alternate. An idle client has no ticks.
+ * together are therefore handled together, and clients on the same thread alternate. An idle client has no ticks,
+ * unless its core needs them.
  */
 final class ClientLoop implements Network.Listener, Following.SubscriptionControl {
     /** The maximum number of inbox events in one pass. */
@@ -365,7 +366,7 @@ final class ClientLoop implements Network.Listener, Following.SubscriptionContro
 
     /** A late tick, for example after the process was suspended, counts as only one tick. */
     private void scheduleTick() {
-        if (tickScheduled || (calls.isIdle() && !core.hasSubscriptions() && closeDeadlineNanos.isEmpty())) {
+        if (tickScheduled || (calls.isIdle() && !core.needsIdleTicks() && closeDeadlineNanos.isEmpty())) {
             return;
         }
         tickScheduled = true;

@@ -89,6 +89,10 @@ final class FakeNetwork implements Network {
         return firstProbe.join();
     }
 
+    void awaitTicks(int count) throws InterruptedException {
+        executor.awaitTicks(count);
+    }
+
     void holdTicks() {
         executor.holdTicks();
     }

@@ -71,6 +71,24 @@ class PbftClientTest {
         }
     }
 
+    /** Without ticks, the tolerance of an overload would still be there for a faulty primary to use days later. */
+    @Test
+    void idleClientTicksWhileItsToleranceDecays() throws Exception {
+        try (PbftClient client = PbftClient.connect(config, network)) {
+            client.call(OP);
+            // The first slow request makes the second one a sample.
+            for (int ticks : new int[] {20, 70}) {
+                network.executing(false);
+                CompletableFuture<Reply> slow = client.submit(OP);
+                network.awaitTicks(ticks);
+                network.executing(true);
+                network.reconnect(0);
+                slow.get();
+            }
+            network.awaitTicks(10);
+        }
+    }
+
     @Test
     void concurrentCallsShareSignatures() throws Exception {
         int threads = 16;

@@ -2,6 +2,7 @@ package io.pbft.client;
 
 import java.util.concurrent.ScheduledFuture;
 import java.util.concurrent.ScheduledThreadPoolExecutor;
+import java.util.concurrent.Semaphore;
 import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 
@@ -9,6 +10,7 @@ import org.jspecify.annotations.Nullable;
 final class SingleThreadExecutor extends ScheduledThreadPoolExecutor {
     private volatile @Nullable Thread thread;
     private volatile boolean held;
+    private final Semaphore scheduledTicks = new Semaphore(0);
 
     SingleThreadExecutor() {
         super(1);
@@ -26,8 +28,15 @@ final class SingleThreadExecutor extends ScheduledThreadPoolExecutor {
         held = true;
     }
 
+    /** Waits until {@code count} more delayed tasks have been scheduled. */
+    void awaitTicks(int count) throws InterruptedException {
+        scheduledTicks.drainPermits();
+        scheduledTicks.acquire(count);
+    }
+
     @Override
     public ScheduledFuture<?> schedule(Runnable task, long delay, TimeUnit unit) {
+        scheduledTicks.release(delay > 0 ? 1 : 0);
         return held && delay > 0 ? super.schedule(task, 1, TimeUnit.DAYS) : super.schedule(task, delay, unit);
     }
 

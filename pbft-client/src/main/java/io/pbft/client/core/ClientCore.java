@@ -204,7 +204,12 @@ public final class ClientCore {
         }
     }
 
-    /** Returns whether there are event subscriptions, which need ticks even if no operation is outstanding. */
+    /** Returns whether the core needs ticks even if no operation is outstanding. */
+    public boolean needsIdleTicks() {
+        return hasSubscriptions() || sender.hasTolerance();
+    }
+
+    /** Returns whether there are event subscriptions. */
     public boolean hasSubscriptions() {
         return !subscriptions.isEmpty();
     }

@@ -74,6 +74,11 @@ final class RequestSender {
         return retransmissions;
     }
 
+    /** Returns whether a tolerance remains that must decay, even while no request is in flight. */
+    boolean hasTolerance() {
+        return toleranceTicks >= 1;
+    }
+
     /** Sends a request for the first time. */
     void send(RequestInFlight inFlight, Effects out) {
         Request request = inFlight.request;
