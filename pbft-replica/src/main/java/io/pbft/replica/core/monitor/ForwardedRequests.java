@@ -25,8 +25,11 @@ final class ForwardedRequests {
     /** A client has one turn per round, and three more of its requests may already be in transit. */
     private static final int TURNS_PER_ROUND = 4;
 
-    /** The most requests that a correct client has in flight. No more are timed, or remembered as served. */
-    private static final int CLIENT_REQUESTS_MAX = 16;
+    /** The most requests that a correct client has in flight. */
+    private static final int TIMED_PER_CLIENT_MAX = 16;
+
+    /** Exceeds the number of a correct client's requests that are never settled, such as the probes of its sessions. */
+    private static final int SERVED_REMEMBERED_MAX = 256;
 
     /**
      * Lateness counts this many times, up to the whole wait. Otherwise, a primary could make all requests slightly late for a
@@ -106,7 +109,7 @@ final class ForwardedRequests {
             return;
         }
         List<Wait> waits = waitsByClient.computeIfAbsent(request.client(), client -> new ArrayList<>());
-        if (waits.size() < CLIENT_REQUESTS_MAX && !contains(waits, request)) {
+        if (waits.size() < TIMED_PER_CLIENT_MAX && !contains(waits, request)) {
             waits.add(new Wait(request));
         }
     }
@@ -151,7 +154,7 @@ final class ForwardedRequests {
                 // The client has a backlog on the primary, which may need one batch for every few requests.
                 wait.extensionMicros += allowance.ownMicros(served);
             }
-            if (wait.served.size() > CLIENT_REQUESTS_MAX) {
+            if (wait.served.size() > SERVED_REMEMBERED_MAX) {
                 wait.served.clear();
             }
         }

@@ -33,6 +33,9 @@ public final class SlowPrimaryDetector {
     /** The sequence number of each request that was recently proposed in this view. */
     private final Map<Digest, Long> proposedSeqs = new TreeMap<>();
 
+    /** The keys of {@link #proposedSeqs} by sequence number, so that a proposal does not scan the whole window. */
+    private final TreeMap<Long, List<Digest>> proposedBySeq = new TreeMap<>();
+
     /** The used part of each replica's budget. It can reach twice the budget. */
     private final long[] usedMicros;
 
@@ -62,16 +65,21 @@ public final class SlowPrimaryDetector {
 
     /** Records that this replica accepted a proposal. */
     public void onProposed(long seq, Batch batch) {
-        proposedSeqs.values().removeIf(earlier -> earlier <= state.lastExecuted());
+        Map<Long, List<Digest>> executed = proposedBySeq.headMap(state.lastExecuted(), true);
+        executed.values().forEach(digests -> digests.forEach(proposedSeqs::remove));
+        executed.clear();
+        List<Digest> added = proposedBySeq.computeIfAbsent(seq, unused -> new ArrayList<>());
         List<Request> unsettled = new ArrayList<>();
         for (int i = 0; i < batch.requests().size(); i++) {
             // A request under a key other than its client's is never executed, and the primary may have forged it.
             if (state.registry.isSignedWithCurrentKey(seq, batch, i)) {
                 Request request = batch.requests().get(i).statement();
                 state.queue.onProposed(request);
-                boolean isNew = proposedSeqs.putIfAbsent(request.digest(), seq) == null;
-                if (isNew && !forwarded.isEmpty() && !state.clientTable.isSettled(request)) {
-                    unsettled.add(request);
+                if (proposedSeqs.putIfAbsent(request.digest(), seq) == null) {
+                    added.add(request.digest());
+                    if (!forwarded.isEmpty() && !state.clientTable.isSettled(request)) {
+                        unsettled.add(request);
+                    }
                 }
             }
         }
@@ -104,6 +112,7 @@ public final class SlowPrimaryDetector {
         allowance.assumesSlowLinks = assumesSlowLinks;
         forwarded.clear();
         proposedSeqs.clear();
+        proposedBySeq.clear();
         slowUntilTick = 0;
         chargedInViewMicros = 0;
     }

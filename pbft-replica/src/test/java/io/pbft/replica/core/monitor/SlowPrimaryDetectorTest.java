@@ -198,11 +198,15 @@ class SlowPrimaryDetectorTest {
 
     /** Delays requests of client 0 by 40 ticks each, and proposes a batch on every tick in between. */
     private long viewAfterDelaysBehind(IntFunction<Batch> cover) {
+        return viewAfterDelaysBehind(40, cover);
+    }
+
+    private long viewAfterDelaysBehind(int delayTicks, IntFunction<Batch> cover) {
         world.node(0).up = false;
         for (int i = 0; i < 5 && view() == 0; i++) {
             Signed<Request> request = next(0);
             send(request, 1, 2, 3);
-            for (int tick = 0; tick < 40; tick++) {
+            for (int tick = 0; tick < delayTicks; tick++) {
                 propose(cover.apply(tick));
                 world.tick(1);
             }
@@ -282,6 +286,20 @@ class SlowPrimaryDetectorTest {
     void replayedProbeDoesNotHideTheDelay() {
         Request probe = new Request(0, CoreHarness.EPOCH - 1, 1, 1L << 40, -1, List.of(Bytes.utf8("probe")));
         assertDelayIsNotHiddenBy(() -> batch(world.request(probe)));
+    }
+
+    /** Each of the twenty probes excuses one slack, however often it is replayed. */
+    @Test
+    void replayedProbesOfManySessionsDoNotHideTheDelay() {
+        world = new CoreHarness(
+                4,
+                CoreHarness.withResultBytesMax(64 << 20).toBuilder()
+                        .sessionsPerClient(64)
+                        .build());
+        IntFunction<Signed<Request>> probe = session -> world.request(
+                new Request(0, CoreHarness.EPOCH - 1 - session, 1, 1L << 40, -1, List.of(Bytes.utf8("probe"))));
+        assertThat(viewAfterDelaysBehind(120, tick -> batch(tick % 2 == 0 ? probe.apply(tick / 2 % 20) : next(1))))
+                .isEqualTo(1);
     }
 
     /** A client of release 0.4.0 sends only a sample of its requests to the backups. */
