@@ -21,7 +21,6 @@ import io.pbft.replica.server.disk.BackupFile;
 import io.pbft.replica.server.disk.ClusterRestorer;
 import io.pbft.replica.server.doctor.CharterChecks;
 import io.pbft.replica.server.doctor.Finding;
-import io.pbft.replica.timer.TimerTable;
 import java.io.BufferedInputStream;
 import java.io.IOException;
 import java.io.InputStream;
@@ -35,8 +34,6 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 import java.util.OptionalLong;
-import java.util.Set;
-import java.util.TreeSet;
 import java.util.concurrent.Callable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
@@ -82,6 +79,9 @@ public final class RestoreCommand implements Callable<Integer> {
     @Mixin
     private JournalOptions journal;
 
+    @Mixin
+    private RestoredTimers timers;
+
     @Option(
             names = "--config",
             paramLabel = "cluster.json",
@@ -100,8 +100,6 @@ public final class RestoreCommand implements Callable<Integer> {
 
     @Parameters(index = "0", paramLabel = "FILE", description = "The backup: a file, a pipe, or - for standard input.")
     private Path file;
-
-    private final Set<Integer> clientsWithTimers = new TreeSet<>();
 
     /** The restored backup and the sequence number at which the new cluster starts, and etcd's revision if it advanced. */
     private record RestoreResult(BackupCheck.VerifiedBackup backup, long startSeq, OptionalLong etcdRevision) {}
@@ -129,7 +127,6 @@ public final class RestoreCommand implements Callable<Integer> {
                         .backup()
                         .warnings()
                         .forEach(text -> spec.commandLine().getErr().println("pbft: warning: " + text));
-                warnOfClientTimers();
                 if (source.charter().exists()) {
                     reportDroppedCharter(clusterDir);
                 }
@@ -156,9 +153,7 @@ public final class RestoreCommand implements Callable<Integer> {
     private ClusterConfig check(FileChannel backup, Optional<KnownEras> known) throws IOException {
         List<StateView.Entry> system = new ArrayList<>();
         BackupCheck.VerifiedBackup verified = readAndVerify(backup, known, "checked", entry -> {
-            if (!entry.system()) {
-                TimerTable.waitingClient(entry.key()).ifPresent(clientsWithTimers::add);
-            }
+            timers.inspect(entry);
             // The other known entries need no check, and the cached replies among them can be large.
             if (entry.system()
                     && (SystemEntry.SETTINGS.matches(entry.key())
@@ -167,19 +162,8 @@ public final class RestoreCommand implements Callable<Integer> {
             }
         });
         SystemEntry.requireKnown(system);
+        timers.requireDecision();
         return verified.header().cluster();
-    }
-
-    private void warnOfClientTimers() {
-        if (!clientsWithTimers.isEmpty()) {
-            spec.commandLine()
-                    .getErr()
-                    .println("pbft: warning: the old clients " + clientsWithTimers
-                            + " have waiting timers, which will act for the new clients with the same IDs, even"
-                            + " if the old clients were revoked. Give each of these IDs to its earlier holder, or"
-                            + " run 'pbft timer cancel'. Timers that are already due fire as soon as the cluster"
-                            + " runs.");
-        }
     }
 
     private void reportDroppedCharter(ClusterDirectory clusterDir) {
@@ -238,7 +222,12 @@ public final class RestoreCommand implements Callable<Integer> {
     private RestoreResult restore(
             FileChannel copy, ClusterDirectory clusterDir, ClusterConfig cluster, Optional<KnownEras> known) {
         try (ClusterRestorer replicas = new ClusterRestorer(clusterDir.path(), cluster)) {
-            BackupCheck.VerifiedBackup backup = readAndVerify(copy, known, "restored", replicas::addEntry);
+            BackupCheck.VerifiedBackup backup = readAndVerify(copy, known, "restored", entry -> {
+                if (!timers.isCancelled(entry)) {
+                    replicas.addEntry(entry);
+                }
+            });
+            timers.finish(replicas.state());
             if (backup.totals().bytes() >= PROGRESS_MESSAGE_BYTES_MIN) {
                 spec.commandLine().getErr().println("copying the state to the other replicas");
                 spec.commandLine().getErr().flush();
@@ -273,6 +262,9 @@ public final class RestoreCommand implements Callable<Integer> {
                     + " in " + clusterDir.path() + ". Start it with: pbft up --dir " + clusterDir.path());
             if (!batches.executed().isEmpty()) {
                 out.println("It includes " + RecoveredBatches.describe(batches.executed()) + " from the journal.");
+            }
+            if (!timers.cancelledClients().isEmpty()) {
+                out.println("The timers of the old clients " + timers.cancelledClients() + " are cancelled.");
             }
             restored.etcdRevision()
                     .ifPresent(revision -> out.println(

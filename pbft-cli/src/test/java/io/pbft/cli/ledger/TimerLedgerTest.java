@@ -30,6 +30,7 @@ import io.pbft.replica.service.Timers;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.UncheckedIOException;
+import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -143,20 +144,59 @@ class TimerLedgerTest {
         create(dir, jar);
         try (PbftClient client = PbftClient.connect(ClientConfig.fromDirectory(dir, 0))) {
             new ServiceClient<>(client, ESCROW).call("repeat");
-            new ServiceClient<>(client, ESCROW).setTimer("rent", Duration.ofDays(1), "paid");
         }
         run("backup", "--dir", dir, temp.resolve("backup"));
         stop();
 
         Path restored = temp.resolve("restored");
-        List<Object> restore =
-                new ArrayList<>(List.of("restore", "--dir", restored, "--replay-service", jar, temp.resolve("backup")));
-        FreePorts.reserveOn("127.0.0.1", 4).forEach(port -> restore.add("--replica=127.0.0.1:" + port));
-        assertThat(CommandRun.of(restore.toArray()).err()).contains("the old clients [0] have waiting timers");
+        assertThat(restore(restored, jar).exit()).isZero();
         start(restored, jar);
 
         assertThat(run("watch", "--dir", restored, "--service=escrow", "--json", "--limit=1"))
                 .contains("\"timer\":true");
+    }
+
+    @Test
+    void restoreKeepsOnlyTheClientTimersThatTheOperatorChooses() throws IOException {
+        Path dir = temp.resolve("cluster");
+        Path jar = writeJar();
+        create(dir, jar);
+        for (int id = 0; id < 2; id++) {
+            try (PbftClient client = PbftClient.connect(ClientConfig.fromDirectory(dir, id))) {
+                new ServiceClient<>(client, ESCROW).setTimer("rent" + id, Duration.ofDays(1 + id), "paid");
+            }
+        }
+        run("backup", "--dir", dir, temp.resolve("backup"));
+        stop();
+
+        Path restored = temp.resolve("restored");
+        assertThat(restore(restored, jar).err()).contains("cannot restore", "the old clients [0, 1]");
+        assertThat(restore(restored, jar, "--keep-timers-of=1").err()).contains("the old clients [0] ");
+        assertThat(restored).doesNotExist();
+        assertThat(restore(temp.resolve("all"), jar, "--keep-timers-of=0,1").exit())
+                .isZero();
+        assertThat(restore(restored, jar, "--keep-timers-of=1", "--cancel-timers")
+                        .out())
+                .contains("the old clients [0] are cancelled");
+        start(restored, jar);
+
+        assertThat(run("timer", "list", "--dir", restored).lines())
+                .singleElement()
+                .asString()
+                .startsWith("1\trent1\tWAITING");
+        run("backup", "--dir", restored, temp.resolve("second"));
+        assertThat(Files.readString(temp.resolve("second"), StandardCharsets.ISO_8859_1))
+                .as("the entries, the index and the alarm")
+                .contains("rent1 of client 1")
+                .doesNotContain("rent0");
+    }
+
+    private CommandRun restore(Path restored, Path jar, String... options) {
+        List<Object> words =
+                new ArrayList<>(List.of("restore", "--dir", restored, "--replay-service", jar, temp.resolve("backup")));
+        words.addAll(List.of(options));
+        FreePorts.reserveOn("127.0.0.1", 4).forEach(port -> words.add("--replica=127.0.0.1:" + port));
+        return CommandRun.of(words.toArray());
     }
 
     @Test
@@ -183,6 +223,7 @@ class TimerLedgerTest {
 
     private void create(Path dir, Path jar) throws IOException {
         NewCluster.local(4)
+                .withClients(2)
                 .withParameters(ProtocolParameters.builder()
                         .ledger(1)
                         .checkpointInterval(4)

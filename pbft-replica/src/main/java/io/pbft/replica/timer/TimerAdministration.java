@@ -84,6 +84,11 @@ public final class TimerAdministration {
         // A state machine without Services may have let its clients write any key, and thus forge a timer.
         state.scan(TimerSchedule.KEY_PREFIX, Bytes.EMPTY, Integer.MAX_VALUE)
                 .forEach(entry -> state.delete(entry.key()));
+        updateAlarms(state);
+    }
+
+    /** Sets the alarm of each table to its earliest timer, or cancels the alarm if no timer is waiting. */
+    public static void updateAlarms(State state) {
         State withTimers = new StateWithTimers(new TimerSchedule(state));
         for (Table table : possibleTables(state)) {
             try {

@@ -122,15 +122,27 @@ public final class TimerTable {
                 : new Standing(Timer.Phase.WAITING, timeMillis, "");
     }
 
-    /** Returns the client whose waiting timer has this key in the index of any table, or empty for all other keys. */
-    public static OptionalInt waitingClient(Bytes key) {
+    /** Returns the client if this entry is in the index of waiting timers of any table. */
+    public static OptionalInt waitingClient(Bytes key, Bytes value) {
+        return value.isEmpty() ? clientAfter(BY_DUE_TIME_PREFIX, Long.BYTES, key) : OptionalInt.empty();
+    }
+
+    /** Returns the client if this entry stores or indexes a timer of any table. */
+    public static OptionalInt owningClient(Bytes key, Bytes value) {
+        OptionalInt client = clientAfter(BY_NAME_PREFIX, 0, key);
+        return client.isPresent() ? client : waitingClient(key, value);
+    }
+
+    /** The range check excludes the keys of a service without a timer layer, such as hashes, that have the prefix by chance. */
+    private static OptionalInt clientAfter(Bytes prefix, int skippedBytes, Bytes key) {
         boolean inService = key.size() > 1 && key.get(0) == Service.NAMED && key.get(1) != Service.NAMED;
         int start = inService ? 2 + Byte.toUnsignedInt(key.get(1)) : 0;
-        int clientAt = start + BY_DUE_TIME_PREFIX.size() + Long.BYTES;
-        return key.size() >= clientAt + Integer.BYTES
-                        && key.view(start, clientAt).startsWith(BY_DUE_TIME_PREFIX)
-                ? OptionalInt.of(key.asReadOnlyBuffer().getInt(clientAt))
-                : OptionalInt.empty();
+        int clientAt = start + prefix.size() + skippedBytes;
+        if (key.size() < clientAt + Integer.BYTES || !key.view(start, clientAt).startsWith(prefix)) {
+            return OptionalInt.empty();
+        }
+        int client = key.asReadOnlyBuffer().getInt(clientAt);
+        return client >= 0 && client < Limits.CLIENTS_MAX ? OptionalInt.of(client) : OptionalInt.empty();
     }
 
     static boolean isAlarm(ScheduledTimer timer) {

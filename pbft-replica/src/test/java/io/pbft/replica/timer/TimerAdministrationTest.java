@@ -77,6 +77,18 @@ class TimerAdministrationTest {
     }
 
     @Test
+    void ownersAreFoundInEveryTableButNotInHashedKeys() {
+        set(Bytes.EMPTY, 1, "outer");
+        set(Service.prefix("inner"), 2, "nested");
+        Bytes hash = Bytes.utf8("d0123456789abcdef");
+        state.put(Service.prefix("kv").concat(TimerTable.KEY_PREFIX).concat(hash), Bytes.EMPTY);
+
+        assertThat(state.scan(Bytes.EMPTY, Bytes.EMPTY, 10).stream()
+                        .flatMapToInt(entry -> TimerTable.owningClient(entry.key(), entry.value()).stream()))
+                .containsExactlyInAnyOrder(1, 1, 2, 2);
+    }
+
+    @Test
     void manyTimersAreHandledInBoundedSteps() {
         for (int i = 0; i < 1_500; i++) {
             set(Bytes.EMPTY, 1, "timer" + i);
