@@ -64,25 +64,11 @@ public final class CompareCommand implements Callable<Integer> {
     private List<Integer> rates = List.of();
 
     @Option(
-            names = "--warm-up-min",
-            paramLabel = "S",
-            defaultValue = "45",
-            description = "Seconds for which the JIT compilers of the servers warm up at least (${DEFAULT-VALUE}).")
-    private int warmUpMin;
-
-    @Option(
             names = "--warm-up-max",
             paramLabel = "S",
-            defaultValue = "75",
+            defaultValue = "300",
             description = "Seconds after which a load is measured even if it is not steady (${DEFAULT-VALUE}).")
     private int warmUpMax;
-
-    @Option(
-            names = "--cell-warm-up-max",
-            paramLabel = "S",
-            defaultValue = "10",
-            description = "The same limit for the additional warm-up of each cell (${DEFAULT-VALUE}).")
-    private int cellWarmUpMax;
 
     @Option(names = "--keys", paramLabel = "N", description = "Run --phases over N keys.")
     private @Nullable Integer keys;
@@ -127,9 +113,7 @@ public final class CompareCommand implements Callable<Integer> {
             List<WorkloadCell> cells,
             int clients,
             int seconds,
-            int warmUpSecondsMin,
             int warmUpSecondsMax,
-            int cellWarmUpSecondsMax,
             boolean measureRestart) {
         Plan {
             services = List.copyOf(services);
@@ -148,16 +132,7 @@ public final class CompareCommand implements Callable<Integer> {
         if (cells.stream().anyMatch(cell -> cell.outstanding() > OUTSTANDING_MAX)) {
             throw new IllegalArgumentException("At most " + OUTSTANDING_MAX + " operations can be outstanding");
         }
-        return new Plan(
-                services,
-                rounds,
-                cells,
-                clients,
-                seconds,
-                Math.min(warmUpMin, warmUpMax),
-                warmUpMax,
-                cellWarmUpMax,
-                restart);
+        return new Plan(services, rounds, cells, clients, seconds, warmUpMax, restart);
     }
 
     private List<WorkloadCell> cellsForPhases(int keyCount) {

@@ -3,6 +3,7 @@ package io.pbft.benchmarks.compare;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import com.fasterxml.jackson.databind.node.ObjectNode;
+import io.pbft.benchmarks.programs.JvmCpuTime;
 import io.pbft.benchmarks.sites.Hosts;
 import io.pbft.benchmarks.sites.Sites;
 import io.pbft.checkpoint.io.Directories;
@@ -26,11 +27,6 @@ import org.jspecify.annotations.Nullable;
  */
 final class Comparison {
     private static final ObjectMapper JSON = new ObjectMapper();
-
-    /** etcd's servers are native programs, so only the client's JIT compiler needs to warm up. */
-    private static final int CLIENT_WARM_UP_SECONDS = 45;
-
-    private static final int CELL_WARM_UP_SECONDS_MIN = 3;
 
     /** Across sites, 100 operations in flight would complete too slowly to warm up the JIT compilers. */
     private static final int WARM_UP_IN_FLIGHT_ACROSS_SITES = 1_000;
@@ -79,7 +75,7 @@ final class Comparison {
                     throw new IOException("a server of " + name + " has ended; its log is in " + directory);
                 }
             }
-            warmUpService(name, client, sites == null ? 100 : WARM_UP_IN_FLIGHT_ACROSS_SITES);
+            warmUpService(client, sites == null ? 100 : WARM_UP_IN_FLIGHT_ACROSS_SITES);
             for (WorkloadCell cell : missingCells(round, name)) {
                 measure(round, name, service, client, cell, sites);
             }
@@ -99,17 +95,17 @@ final class Comparison {
         List<String> arguments = new ArrayList<>(List.of("load"));
         arguments.addAll(service.clientArguments());
         arguments.addAll(List.of("--clients", Integer.toString(plan.clients())));
+        service.pids().forEach(pid -> arguments.add("--server-pid=" + pid));
         return Subprocess.startPiped(
                 hosts,
                 SiteOptions.CLIENT_SITE,
-                Subprocess.javaCommand(List.of("-Xmx1g"), arguments),
+                Subprocess.javaCommand(List.of("-Xmx1g", JvmCpuTime.KEEP_COMPILER_THREADS), arguments),
                 directory.resolve("client.log"));
     }
 
-    private void warmUpService(String name, Subprocess client, int inFlight) throws IOException {
+    private void warmUpService(Subprocess client, int inFlight) throws IOException {
         WorkloadCell hot = new WorkloadCell(100, plan.clients(), Math.max(inFlight, plan.clients()), 0);
-        int min = Math.min(plan.warmUpSecondsMin(), name.equals("etcd") ? CLIENT_WARM_UP_SECONDS : Integer.MAX_VALUE);
-        client.sendLine(min + " " + plan.warmUpSecondsMax() + " 0.1 " + hot.encode());
+        client.sendLine(plan.warmUpSecondsMax() + " 0.1 " + hot.encode());
         String[] steady = client.awaitLine("STEADY").split(" ", -1);
         client.sendLine("go");
         double perSecond =
@@ -142,8 +138,7 @@ final class Comparison {
         if (sites != null && distance != null) {
             sites.setLink(distance.link());
         }
-        client.sendLine(CELL_WARM_UP_SECONDS_MIN + " " + plan.cellWarmUpSecondsMax() + " " + plan.seconds() + " "
-                + cell.encode());
+        client.sendLine(plan.warmUpSecondsMax() + " " + plan.seconds() + " " + cell.encode());
         String[] steady = client.awaitLine("STEADY").split(" ", -1);
         List<Long> pids = service.pids();
         String started = Instant.now().truncatedTo(ChronoUnit.SECONDS).toString();

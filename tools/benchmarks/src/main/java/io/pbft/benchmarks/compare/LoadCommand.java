@@ -3,6 +3,7 @@ package io.pbft.benchmarks.compare;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.pbft.benchmarks.Driver;
+import io.pbft.benchmarks.programs.JvmCpuTime;
 import io.pbft.benchmarks.rival.EtcdDriver;
 import io.pbft.cli.load.KeySpace;
 import io.pbft.cli.load.LoadGenerator;
@@ -14,8 +15,7 @@ import java.io.InputStreamReader;
 import java.io.PrintStream;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
-import java.util.ArrayDeque;
-import java.util.Deque;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.Callable;
 import java.util.concurrent.ThreadLocalRandom;
@@ -31,7 +31,7 @@ import picocli.CommandLine.Option;
  * protocol with its parent process:
  *
  * <pre>
- * in:   min max seconds cell      warm up until steady, for min to max seconds
+ * in:   max seconds cell          warm up until steady, for at most max seconds
  * out:  STEADY true|false s       false if not steady within max; the load continues
  * in:   go|drain                  start measuring; drain includes the operations in flight at the end
  * out:  END                       the measurement time is over
@@ -44,12 +44,13 @@ import picocli.CommandLine.Option;
 @Command(name = "load", hidden = true)
 public final class LoadCommand implements Callable<Integer> {
     /**
-     * The load is steady if the throughput of two consecutive windows differs by at most {@link #STEADY_TOLERANCE}. A
-     * window lasts this many seconds or a fifth of the minimum warm-up, whichever is longer.
+     * The load is steady if the throughput of two consecutive windows differs by at most {@link #STEADY_TOLERANCE}, and
+     * the JIT compilers used less than {@link #STEADY_COMPILER_CPUS}. The rate alone can look steady while they work.
      */
-    static final int STEADY_WINDOW_SECONDS = 3;
+    static final int STEADY_WINDOW_SECONDS = 5;
 
     static final double STEADY_TOLERANCE = 0.05;
+    static final double STEADY_COMPILER_CPUS = 0.1;
 
     private static final int WRITE_KIND = 0;
     private static final int READ_KIND = 1;
@@ -71,6 +72,9 @@ public final class LoadCommand implements Callable<Integer> {
     @Option(names = "--clients", required = true)
     private int clients;
 
+    @Option(names = "--server-pid")
+    private List<Long> serverPids = List.of();
+
     private final BufferedReader in = new BufferedReader(new InputStreamReader(System.in, StandardCharsets.UTF_8));
     private final PrintStream out = new PrintStream(System.out, true, StandardCharsets.UTF_8);
 
@@ -84,13 +88,8 @@ public final class LoadCommand implements Callable<Integer> {
             driver.prepare(1, 1);
             out.println("READY");
             for (String line = in.readLine(); line != null; line = in.readLine()) {
-                String[] words = line.split(" ", 4);
-                run(
-                        driver,
-                        WorkloadCell.decode(words[3]),
-                        Integer.parseInt(words[0]),
-                        Integer.parseInt(words[1]),
-                        words[2]);
+                String[] words = line.split(" ", 3);
+                run(driver, WorkloadCell.decode(words[2]), Integer.parseInt(words[0]), words[1]);
             }
         }
         return 0;
@@ -104,7 +103,7 @@ public final class LoadCommand implements Callable<Integer> {
         };
     }
 
-    private void run(Driver driver, WorkloadCell cell, int min, int max, String seconds) throws Exception {
+    private void run(Driver driver, WorkloadCell cell, int max, String seconds) throws Exception {
         driver.prepare(cell.outstanding(), cell.clients());
         KeySpace space = cell.keySpace();
         if (cell.keyCount() > insertedKeyCount) {
@@ -118,7 +117,7 @@ public final class LoadCommand implements Callable<Integer> {
                 load.startClosedLoop(cell.outstanding());
             }
             long begun = System.nanoTime();
-            boolean steady = warmUp(load, min, max);
+            boolean steady = warmUp(load, max);
             out.println("STEADY " + steady + " " + TimeUnit.NANOSECONDS.toSeconds(System.nanoTime() - begun));
             String start = in.readLine();
             if (start == null) {
@@ -178,29 +177,33 @@ public final class LoadCommand implements Callable<Integer> {
     }
 
     /** Returns whether the load became steady. */
-    private static boolean warmUp(LoadGenerator load, int min, int max) throws InterruptedException {
-        Deque<Long> answered = new ArrayDeque<>(List.of(load.completedCount()));
-        int window = Math.max(STEADY_WINDOW_SECONDS, min / 5);
-        for (int i = 1; i <= max; i++) {
+    private boolean warmUp(LoadGenerator load, int max) throws InterruptedException {
+        List<Progress> samples = new ArrayList<>();
+        for (int i = 0; i <= max; i++) {
             TimeUnit.SECONDS.sleep(1);
-            answered.addLast(load.completedCount());
-            if (answered.size() > 2 * window + 1) {
-                answered.removeFirst();
-                if (i >= min
-                        && isSteady(answered.stream().mapToLong(Long::longValue).toArray())) {
-                    return true;
-                }
+            double compilers =
+                    JvmCpuTime.compilerSeconds(ProcessHandle.current().pid())
+                            + serverPids.stream()
+                                    .mapToDouble(JvmCpuTime::compilerSeconds)
+                                    .sum();
+            samples.add(new Progress(load.completedCount(), compilers));
+            int first = i - 2 * STEADY_WINDOW_SECONDS;
+            if (first >= 0 && isSteady(samples.get(first), samples.get(i - STEADY_WINDOW_SECONDS), samples.get(i))) {
+                return true;
             }
         }
         return false;
     }
 
-    /** @param answered the cumulative number of completed operations, sampled every second */
-    static boolean isSteady(long[] answered) {
-        int middle = answered.length / 2;
-        double before = answered[middle] - answered[0];
-        double after = answered[answered.length - 1] - answered[middle];
-        return before > 0 && after > 0 && Math.abs(after - before) <= STEADY_TOLERANCE * before;
+    /** The totals at the start or end of a window. The compilers' time is NaN if the system does not report it. */
+    record Progress(long answered, double compilerSeconds) {}
+
+    static boolean isSteady(Progress first, Progress middle, Progress last) {
+        double before = middle.answered - first.answered;
+        double after = last.answered - middle.answered;
+        boolean compiling =
+                last.compilerSeconds - first.compilerSeconds >= STEADY_COMPILER_CPUS * 2 * STEADY_WINDOW_SECONDS;
+        return !compiling && before > 0 && Math.abs(after - before) <= STEADY_TOLERANCE * before;
     }
 
     private static ObjectNode toJson(LoadGenerator.IntervalResult measured) {

@@ -47,7 +47,7 @@ public final class PbftService implements Service {
             throws IOException, InterruptedException {
         Services.initCluster(directory, REPLICAS, clients, initOptions);
         Path log = directory.resolve("up.log");
-        String options = launcherOptions(JvmCpuTime.KEEP_COMPILER_THREADS);
+        String options = launcherOptions("");
         List<String> command = List.of("env", options, Subprocess.launcherPath(), "up", "--dir=" + directory);
         Subprocess up = Subprocess.startLogged(command, log);
         try {
@@ -84,7 +84,8 @@ public final class PbftService implements Service {
 
     /** Returns an argument for {@code env} that puts the JVM options before the user's own. */
     private static String launcherOptions(String options) {
-        return "PBFT_JAVA_OPTS=" + options + " " + Objects.requireNonNullElse(System.getenv("PBFT_JAVA_OPTS"), "");
+        return "PBFT_JAVA_OPTS=" + JvmCpuTime.KEEP_COMPILER_THREADS + " " + options + " "
+                + Objects.requireNonNullElse(System.getenv("PBFT_JAVA_OPTS"), "");
     }
 
     static void awaitLine(Path log, String words) throws IOException, InterruptedException {

@@ -6,6 +6,9 @@ import java.util.Locale;
 
 /** The usage of both sides during the same period. */
 record Interval(Usage baseline, Usage candidate) {
+    /** The latency above which a client also sends requests to the backups, with the default parameters. */
+    static final int OVERDUE_MILLIS = 80;
+
     private static final double RATIO_MAX = 1.05;
     private static final double SETTLED_COMPILER_SHARE = 0.05;
 
@@ -13,17 +16,24 @@ record Interval(Usage baseline, Usage candidate) {
         return candidate.secondsPerWrite() / baseline.secondsPerWrite();
     }
 
+    double lowerMedianMillis() {
+        return Math.min(baseline.medianMillis(), candidate.medianMillis());
+    }
+
     boolean hasSettled() {
         return Math.max(baseline.compilerShare(), candidate.compilerShare()) < SETTLED_COMPILER_SHARE;
     }
 
     /** Judges a workload by the median ratio of its intervals, unless writes failed or a side stalled. */
-    static Verdict judge(String workload, List<Interval> intervals, List<String> failures) {
+    static Verdict judge(String workload, boolean overloaded, List<Interval> intervals, List<String> failures) {
         if (!failures.isEmpty()) {
             return new Verdict(false, workload + " had failed writes: " + String.join(", ", failures));
         }
         if (intervals.stream().anyMatch(each -> each.baseline.writes() == 0 || each.candidate.writes() == 0)) {
             return new Verdict(false, workload + " had an interval without writes");
+        }
+        if (overloaded && intervals.stream().anyMatch(each -> each.lowerMedianMillis() <= OVERDUE_MILLIS)) {
+            return new Verdict(false, workload + " had a median latency of at most " + OVERDUE_MILLIS + " ms");
         }
         double[] ratios =
                 intervals.stream().mapToDouble(Interval::ratio).sorted().toArray();
@@ -31,7 +41,7 @@ record Interval(Usage baseline, Usage candidate) {
         double median = (ratios[last / 2] + ratios[(last + 1) / 2]) / 2;
         String note = intervals.stream().anyMatch(Interval::hasSettled) ? "" : ", still compiling";
         return new Verdict(
-                median <= RATIO_MAX,
+                median <= (overloaded ? 1 : RATIO_MAX),
                 String.format(
                         Locale.ROOT, "%s %.3f (%.3f to %.3f%s)", workload, median, ratios[0], ratios[last], note));
     }

@@ -19,14 +19,17 @@ import picocli.CommandLine.Option;
         name = "pair",
         mixinStandardHelpOptions = true,
         showDefaultValues = true,
-        description = "Compare the CPU time per write of two builds. Exits with 1 if it rises by more than 5%%.")
+        description = "Compare the CPU time per write of two builds. Exits with 1 if it rises by more than 5%%,"
+                + " or at all under overload.")
 public final class PairCommand implements Callable<Integer> {
     static final String JAR_IN_CHECKOUT = "pbft-cli/target/pbft.jar";
 
     private enum Workload {
         CLIENTS,
+        CLIENTS_OVERLOADED,
         SINGLE,
-        PIPELINED
+        PIPELINED,
+        PIPELINED_OVERLOADED
     }
 
     @Option(names = "--dir", required = true, paramLabel = "DIR", description = "An empty or missing directory.")
@@ -41,7 +44,7 @@ public final class PairCommand implements Callable<Integer> {
     @Option(names = "--workloads", split = ",", paramLabel = "NAME", description = "The workloads, in order.")
     private List<Workload> workloads = List.of(Workload.values());
 
-    @Option(names = "--clients", paramLabel = "N", description = "Client keys in the workload CLIENTS.")
+    @Option(names = "--clients", paramLabel = "N", description = "Client keys in the CLIENTS workloads.")
     private int clients = 100;
 
     @Option(names = "--warm-up", paramLabel = "S", description = "The longest warm-up of a workload, in seconds.")
@@ -86,14 +89,25 @@ public final class PairCommand implements Callable<Integer> {
 
     private Verdict run(Workload workload, Side baseline, Side candidate) throws IOException, InterruptedException {
         String name = workload.name().toLowerCase(Locale.ROOT);
-        int keys = workload == Workload.CLIENTS ? clients : 1;
+        boolean overloaded = name.endsWith("overloaded");
+        int keys = name.startsWith("clients") ? clients : 1;
+        int inFlight = name.startsWith("pipelined") ? 1_000 : keys;
         List<Side> sides = List.of(baseline, candidate);
-        sides.forEach(side -> side.client.sendLine(keys + " " + (workload == Workload.PIPELINED ? 1_000 : keys)));
+        for (Side side : sides) {
+            side.client.sendLine(keys + " " + inFlight);
+        }
         baseline.client.awaitLine("STARTED");
         candidate.client.awaitLine("STARTED");
         boolean settled = false;
         for (int elapsed = 0; elapsed < warmUpSeconds && !settled; elapsed += seconds) {
-            settled = measure(name + " warm-up", baseline, candidate).hasSettled();
+            Interval interval = measure(name + " warm-up, " + inFlight + " in flight", baseline, candidate);
+            settled = interval.hasSettled();
+            // The margin keeps the measured intervals overloaded if the machine becomes faster.
+            if (overloaded && interval.lowerMedianMillis() < 1.5 * Interval.OVERDUE_MILLIS) {
+                sides.forEach(side -> side.client.sendLine("double"));
+                inFlight *= 2;
+                settled = false;
+            }
         }
         List<Interval> measured = new ArrayList<>();
         for (int i = 1; i <= intervals; i++) {
@@ -107,7 +121,7 @@ public final class PairCommand implements Callable<Integer> {
                 failures.add(side.name + " " + counts);
             }
         }
-        return Interval.judge(name, measured, failures);
+        return Interval.judge(name, overloaded, measured, failures);
     }
 
     private Interval measure(String label, Side baseline, Side candidate) throws IOException, InterruptedException {

@@ -93,10 +93,11 @@ final class Side {
             throw new IOException("A replica of the " + name + " has exited; see " + log);
         }
         client.sendLine("count");
-        long writes = Long.parseLong(client.awaitLine("WRITES"));
+        String[] counted = client.awaitLine("WRITES").split(" ", -1);
         return new Usage(
                 System.nanoTime() / 1e9,
-                writes,
+                Long.parseLong(counted[0]),
+                Long.parseLong(counted[1]) / 1e3,
                 replicas.stream().mapToDouble(JvmCpuTime::seconds).sum(),
                 JvmCpuTime.seconds(client.pid()),
                 replicas.stream().mapToDouble(JvmCpuTime::compilerSeconds).sum()

@@ -3,18 +3,23 @@ package io.pbft.benchmarks.compare;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.pbft.benchmarks.compare.LoadCommand.Progress;
 import org.junit.jupiter.api.Test;
 
 /** Smoke tests for the parts of the comparison that can run in one process. */
 class HarnessTest {
 
     @Test
-    void loadIsSteadyWhenThroughputStopsChanging() {
-        assertThat(LoadCommand.isSteady(new long[] {0, 100, 200, 300, 400, 500, 600}))
-                .isTrue();
-        assertThat(LoadCommand.isSteady(new long[] {0, 100, 200, 300, 410, 520, 640}))
-                .isFalse();
-        assertThat(LoadCommand.isSteady(new long[] {0, 0, 0, 0, 0, 0, 0})).isFalse();
+    void loadIsSteadyWhenThroughputStopsChangingAndCompilationHasEnded() {
+        assertThat(isSteady(300, 600, 0.5)).isTrue();
+        assertThat(isSteady(300, 600, Double.NaN)).isTrue();
+        assertThat(isSteady(300, 600, 2)).isFalse();
+        assertThat(isSteady(300, 640, 0)).isFalse();
+        assertThat(isSteady(0, 0, 0)).isFalse();
+    }
+
+    private static boolean isSteady(long middle, long last, double compilerSeconds) {
+        return LoadCommand.isSteady(new Progress(0, 0), new Progress(middle, 0), new Progress(last, compilerSeconds));
     }
 
     @Test

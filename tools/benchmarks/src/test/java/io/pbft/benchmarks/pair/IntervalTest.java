@@ -18,6 +18,15 @@ class IntervalTest {
     }
 
     @Test
+    void overloadAllowsNoRiseAndRequiresOverdueWritesOnBothSides() {
+        Usage fast = new Usage(10, 1_000, 80, 8, 2, 0, List.of(0.0));
+        assertThat(passesUnderOverload(BASELINE, BASELINE)).isTrue();
+        assertThat(passesUnderOverload(BASELINE, usage(1_000, 8.1, 2, 0))).isFalse();
+        assertThat(passesUnderOverload(BASELINE, fast)).isFalse();
+        assertThat(passesUnderOverload(fast, BASELINE)).isFalse();
+    }
+
+    @Test
     void medianDecides() {
         Usage slow = usage(500, 8, 2, 0);
         assertThat(judge(BASELINE, slow, BASELINE)).isEqualTo(new Verdict(true, "single 1.000 (1.000 to 2.000)"));
@@ -32,7 +41,8 @@ class IntervalTest {
 
     @Test
     void failedWritesFail() {
-        assertThat(Interval.judge("single", List.of(new Interval(BASELINE, BASELINE)), List.of("candidate {X=1}")))
+        assertThat(Interval.judge(
+                        "single", false, List.of(new Interval(BASELINE, BASELINE)), List.of("candidate {X=1}")))
                 .isEqualTo(new Verdict(false, "single had failed writes: candidate {X=1}"));
     }
 
@@ -40,7 +50,7 @@ class IntervalTest {
     void stallOfEitherSideFails() {
         Usage stalled = usage(0, 1, 1, 0);
         assertThat(judge(BASELINE, stalled, BASELINE).passed()).isFalse();
-        assertThat(Interval.judge("single", List.of(new Interval(stalled, BASELINE)), List.of())
+        assertThat(Interval.judge("single", false, List.of(new Interval(stalled, BASELINE)), List.of())
                         .passed())
                 .isFalse();
     }
@@ -53,19 +63,25 @@ class IntervalTest {
 
     @Test
     void busiestCoreIsChosenWithinTheInterval() {
-        Usage before = new Usage(0, 0, 0, 0, 0, List.of(9.0, 1.0));
-        Usage after = new Usage(10, 10_000, 8, 2, 0, List.of(10.0, 3.0));
+        Usage before = new Usage(0, 0, 0, 0, 0, 0, List.of(9.0, 1.0));
+        Usage after = new Usage(10, 10_000, 5, 8, 2, 0, List.of(10.0, 3.0));
         assertThat(after.since(before).describe()).contains("1,000/s", "core 200.0");
+    }
+
+    private static boolean passesUnderOverload(Usage baseline, Usage candidate) {
+        return Interval.judge("overloaded", true, List.of(new Interval(baseline, candidate)), List.of())
+                .passed();
     }
 
     private static Verdict judge(Usage... candidates) {
         return Interval.judge(
                 "single",
+                false,
                 Stream.of(candidates).map(each -> new Interval(BASELINE, each)).toList(),
                 List.of());
     }
 
     private static Usage usage(long writes, double replicas, double client, double compilers) {
-        return new Usage(10, writes, replicas, client, compilers, List.of(0.0));
+        return new Usage(10, writes, 81, replicas, client, compilers, List.of(0.0));
     }
 }
