@@ -1,6 +1,7 @@
 package io.pbft.benchmarks.compare;
 
 import io.pbft.benchmarks.Driver;
+import io.pbft.cli.load.LoadGenerator;
 import io.pbft.client.ClientConfig;
 import io.pbft.client.ClientThreads;
 import io.pbft.client.PbftClient;
@@ -26,8 +27,6 @@ public final class PbftDriver implements Driver {
      * connections each can take a minute.
      */
     private static final int CONCURRENT_CONNECTS_MAX = 32;
-
-    private static final int IN_FLIGHT_MAX = 1 << 20;
 
     private final ClientThreads threads =
             ClientThreads.of(Math.max(1, Runtime.getRuntime().availableProcessors() / 2));
@@ -61,8 +60,9 @@ public final class PbftDriver implements Driver {
             if (callbacks == Callbacks.DIRECT) {
                 config = config.withCallbacks(Runnable::run);
             }
-            PbftClient client =
-                    PbftClient.connect(config.withOutstandingMax(IN_FLIGHT_MAX, config.outstandingBytesMax()), threads);
+            PbftClient client = PbftClient.connect(
+                    config.withOutstandingMax(LoadGenerator.OPEN_LOOP_IN_FLIGHT_MAX, config.outstandingBytesMax()),
+                    threads);
             clients.add(client);
             answered.add(client.submit(new KvOperation.Put(Driver.workerKey(id), Bytes.EMPTY).encode()));
         }

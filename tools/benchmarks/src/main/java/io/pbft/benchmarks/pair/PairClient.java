@@ -13,7 +13,6 @@ import java.util.Scanner;
  *
  * <pre>
  * in:  KEYS IN_FLIGHT    out:  STARTED
- * in:  double            (doubles the writes in flight)
  * in:  count             out:  WRITES n MICROS (the median latency since the previous count)
  * in:  stop              out:  FAILURES {exception=n, ...}
  * </pre>
@@ -36,16 +35,10 @@ final class PairClient {
                 driver.prepare(inFlight, keys);
                 load.startClosedLoop(inFlight);
                 System.out.println("STARTED");
-                for (String command = in.next(); !command.equals("stop"); command = in.next()) {
-                    if (command.equals("double")) {
-                        load.startClosedLoop(inFlight);
-                        inFlight *= 2;
-                    } else {
-                        long median =
-                                load.endMeasuring().combinedLatencyMicros().getValueAtPercentile(50);
-                        load.beginMeasuring();
-                        System.out.println("WRITES " + load.completedCount() + " " + median);
-                    }
+                while (in.next().equals("count")) {
+                    long median = load.endMeasuring().combinedLatencyMicros().getValueAtPercentile(50);
+                    load.beginMeasuring();
+                    System.out.println("WRITES " + load.completedCount() + " " + median);
                 }
                 load.stop();
                 System.out.println("FAILURES " + load.endMeasuring().errorCounts());

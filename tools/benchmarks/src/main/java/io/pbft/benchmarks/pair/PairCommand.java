@@ -89,29 +89,33 @@ public final class PairCommand implements Callable<Integer> {
 
     private Verdict run(Workload workload, Side baseline, Side candidate) throws IOException, InterruptedException {
         String name = workload.name().toLowerCase(Locale.ROOT);
-        boolean overloaded = name.endsWith("overloaded");
-        int keys = name.startsWith("clients") ? clients : 1;
-        int inFlight = name.startsWith("pipelined") ? 1_000 : keys;
+        boolean overloaded = workload == Workload.CLIENTS_OVERLOADED || workload == Workload.PIPELINED_OVERLOADED;
+        String load = switch (workload) {
+            case CLIENTS, CLIENTS_OVERLOADED -> clients + " " + clients;
+            case SINGLE -> "1 1";
+            case PIPELINED -> "1 1000";
+            // More writes would form requests above 64 KiB, which the client does not send to the backups.
+            case PIPELINED_OVERLOADED -> "1 500";
+        };
         List<Side> sides = List.of(baseline, candidate);
-        for (Side side : sides) {
-            side.client.sendLine(keys + " " + inFlight);
-        }
+        sides.forEach(side -> side.client.sendLine(load));
         baseline.client.awaitLine("STARTED");
         candidate.client.awaitLine("STARTED");
-        boolean settled = false;
-        for (int elapsed = 0; elapsed < warmUpSeconds && !settled; elapsed += seconds) {
-            Interval interval = measure(name + " warm-up, " + inFlight + " in flight", baseline, candidate);
-            settled = interval.hasSettled();
-            // The margin keeps the measured intervals overloaded if the machine becomes faster.
-            if (overloaded && interval.lowerMedianMillis() < 1.5 * Interval.OVERDUE_MILLIS) {
-                sides.forEach(side -> side.client.sendLine("double"));
-                inFlight *= 2;
-                settled = false;
-            }
-        }
         List<Interval> measured = new ArrayList<>();
-        for (int i = 1; i <= intervals; i++) {
-            measured.add(measure(name + " " + i, baseline, candidate));
+        try (BusyThreads busy = new BusyThreads()) {
+            boolean settled = false;
+            for (int elapsed = 0; elapsed < warmUpSeconds && !settled; elapsed += seconds) {
+                Interval interval = measure(name + " warm-up", baseline, candidate);
+                settled = interval.hasSettled();
+                // The margin allows for a machine that becomes faster, and for a busy client's late ticks.
+                if (overloaded && interval.lowerMedianMillis() < 2 * Interval.OVERDUE_MILLIS) {
+                    busy.addMore();
+                    settled = false;
+                }
+            }
+            for (int i = 1; i <= intervals; i++) {
+                measured.add(measure(name + " " + i, baseline, candidate));
+            }
         }
         List<String> failures = new ArrayList<>();
         for (Side side : sides) {
