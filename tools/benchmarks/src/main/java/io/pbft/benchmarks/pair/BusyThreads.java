@@ -7,13 +7,20 @@ final class BusyThreads implements AutoCloseable {
     private int count;
     private volatile boolean closed;
 
-    /** Starts one thread per CPU, or doubles the number of threads. */
-    void addMore() {
+    /** Starts one thread per CPU, or doubles the number of threads. Returns false at the limit. */
+    boolean tryDouble() {
         int cpus = Runtime.getRuntime().availableProcessors();
-        for (int wanted = Math.max(cpus, Math.min(2 * count, PER_CPU_MAX * cpus)); count < wanted; count++) {
+        if (count >= PER_CPU_MAX * cpus) {
+            return false;
+        }
+        for (int wanted = Math.max(cpus, 2 * count); count < wanted; count++) {
             new Thread(this::spin, "busy").start();
         }
-        System.out.println(count + " busy threads slow down the machine");
+        return true;
+    }
+
+    int count() {
+        return count;
     }
 
     private void spin() {

@@ -101,17 +101,15 @@ public final class PairCommand implements Callable<Integer> {
         sides.forEach(side -> side.client.sendLine(load));
         baseline.client.awaitLine("STARTED");
         candidate.client.awaitLine("STARTED");
+        Interval last = measure(name + " warm-up", baseline, candidate);
+        for (int elapsed = seconds; elapsed < warmUpSeconds && !last.hasSettled(); elapsed += seconds) {
+            last = measure(name + " warm-up", baseline, candidate);
+        }
         List<Interval> measured = new ArrayList<>();
         try (BusyThreads busy = new BusyThreads()) {
-            boolean settled = false;
-            for (int elapsed = 0; elapsed < warmUpSeconds && !settled; elapsed += seconds) {
-                Interval interval = measure(name + " warm-up", baseline, candidate);
-                settled = interval.hasSettled();
-                // The margin allows for a machine that becomes faster, and for a busy client's late ticks.
-                if (overloaded && interval.lowerMedianMillis() < 2 * Interval.OVERDUE_MILLIS) {
-                    busy.addMore();
-                    settled = false;
-                }
+            // The margin allows for a machine that becomes faster, and for a busy client's late ticks.
+            while (overloaded && last.lowerMedianMillis() < 2 * Interval.OVERDUE_MILLIS && busy.tryDouble()) {
+                last = measure(name + " with " + busy.count() + " busy threads", baseline, candidate);
             }
             for (int i = 1; i <= intervals; i++) {
                 measured.add(measure(name + " " + i, baseline, candidate));
