@@ -162,7 +162,7 @@ public final class RestoreCommand implements Callable<Integer> {
             }
         });
         SystemEntry.requireKnown(system);
-        timers.requireDecision();
+        timers.checkDecision().ifPresent(text -> spec.commandLine().getErr().println("pbft: warning: " + text));
         return verified.header().cluster();
     }
 

@@ -5,13 +5,14 @@ import io.pbft.checkpoint.tree.StateEntry;
 import io.pbft.cli.support.CliException;
 import io.pbft.replica.timer.TimerAdministration;
 import io.pbft.replica.timer.TimerTable;
+import java.util.Optional;
 import java.util.Set;
 import java.util.TreeSet;
 import picocli.CommandLine.Option;
 
 /**
  * Applies the operator's decision on the clients' waiting timers in a restore. Such a timer acts for the holder of its client ID,
- * and a restore assigns all IDs again. There is no default, because a cancellation loses an acknowledged operation.
+ * and a restore assigns all IDs again. Without a decision, all timers are kept, as existing scripts expect.
  */
 final class RestoredTimers {
     @Option(
@@ -40,28 +41,36 @@ final class RestoredTimers {
         }
     }
 
-    void requireDecision() {
-        if (!others.isEmpty() && !cancelsOthers) {
+    /** Refuses an incomplete decision, and returns a warning if a necessary one is missing altogether. */
+    Optional<String> checkDecision() {
+        if (others.isEmpty() || cancelsOthers) {
+            return Optional.empty();
+        }
+        if (!kept.isEmpty()) {
             throw CliException.usage("cannot restore the backup, because the waiting timers of the old clients "
                     + others + " would act for the new clients with the same IDs. Pass --keep-timers-of with the IDs"
                     + " that return to their earlier holders and were not revoked, and --cancel-timers to cancel the"
                     + " timers of all other clients. Nothing was created");
         }
+        return Optional.of("the waiting timers of the old clients " + others
+                + " will act for the new clients with the same IDs, as soon as the cluster runs. Unless all these IDs"
+                + " return to their earlier holders and were not revoked, do not start it. Restore again with"
+                + " --keep-timers-of and --cancel-timers.");
     }
 
     /** Returns the clients whose timers the restore leaves out. */
     Set<Integer> cancelledClients() {
-        return others;
+        return cancelsOthers ? others : Set.of();
     }
 
     boolean isCancelled(StateEntry entry) {
         return !entry.system()
-                && TimerTable.owningClient(entry.key(), entry.value()).stream().anyMatch(others::contains);
+                && TimerTable.owningClient(entry.key(), entry.value()).stream().anyMatch(cancelledClients()::contains);
     }
 
     /** Updates the alarms in the restored state, which may still name cancelled timers. */
     void finish(State restored) {
-        if (!others.isEmpty()) {
+        if (!cancelledClients().isEmpty()) {
             TimerAdministration.updateAlarms(restored);
         }
     }

@@ -170,7 +170,10 @@ class TimerLedgerTest {
         stop();
 
         Path restored = temp.resolve("restored");
-        assertThat(restore(restored, jar).err()).contains("cannot restore", "the old clients [0, 1]");
+        CommandRun undecided = restore(temp.resolve("undecided"), jar);
+        assertThat(undecided.exit()).isZero();
+        assertThat(undecided.err()).contains("warning: the waiting timers of the old clients [0, 1]");
+        assertThat(undecided.out()).doesNotContain("cancelled");
         assertThat(restore(restored, jar, "--keep-timers-of=1").err()).contains("the old clients [0] ");
         assertThat(restored).doesNotExist();
         assertThat(restore(temp.resolve("all"), jar, "--keep-timers-of=0,1").exit())
