@@ -1,5 +1,6 @@
 package io.pbft.protocol.service;
 
+import com.fasterxml.jackson.core.StreamReadConstraints;
 import com.fasterxml.jackson.databind.DeserializationFeature;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.json.JsonMapper;
@@ -18,6 +19,7 @@ import java.util.Map;
 final class EvolvingJsonFormat<T> implements Format<T> {
     private final String typeName;
     private final boolean tolerant;
+    private final JsonMapper mapper;
     private final JsonSchema schema;
     private final JsonFormat<T> binding;
 
@@ -30,7 +32,15 @@ final class EvolvingJsonFormat<T> implements Format<T> {
         this.typeName = type.getSimpleName();
         this.tolerant = tolerant;
         this.schema = new JsonSchema(type, sealedTypes, tolerant);
-        this.binding = new JsonFormat<>(type, builder.build(), true);
+        this.mapper = builder.build();
+        this.binding = new JsonFormat<>(type, mapper, true);
+        // Only the older dialects limit the length of a name.
+        mapper.getFactory()
+                .setStreamReadConstraints(StreamReadConstraints.builder()
+                        .maxNestingDepth(JsonTree.DEPTH_MAX)
+                        .maxNameLength(Integer.MAX_VALUE)
+                        .maxStringLength(Integer.MAX_VALUE)
+                        .build());
     }
 
     boolean isTolerant() {
@@ -60,7 +70,12 @@ final class EvolvingJsonFormat<T> implements Format<T> {
                     "Cannot decode " + typeName + ". The input must be " + JsonTree.SYNTAX, e);
         }
         schema.check(tree);
-        return binding.bind(new TreeTraversingParser(tree) {
+        if (schema.isCustomized()) {
+            // An application's deserializer can observe the parser's codec, the text of numbers and the order of
+            // fields.
+            return binding.read(() -> mapper.createParser(bytes.toByteArray()));
+        }
+        return binding.read(() -> new TreeTraversingParser(tree) {
             @Override
             public float getFloatValue() {
                 // The conversion from the node's double would round twice.

@@ -39,7 +39,7 @@ final class JsonFormat<T> implements Format<T> {
     @JsonTypeInfo(use = JsonTypeInfo.Id.NAME, property = "type")
     private interface TypePropertyMixIn {}
 
-    private interface ParserSource {
+    interface ParserSource {
         JsonParser open() throws IOException;
     }
 
@@ -152,12 +152,8 @@ final class JsonFormat<T> implements Format<T> {
         return JsonLimits.withEnoughStack(() -> read(() -> JsonInput.parser(bytes.toByteArray(), reader)));
     }
 
-    /** Decodes tokens that the caller has checked, and that have at most {@link JsonLimits#CALLER_DEPTH_MAX} levels. */
-    T bind(JsonParser tokens) {
-        return read(() -> tokens);
-    }
-
-    private T read(ParserSource source) {
+    /** Decodes on this thread, so the input must have at most {@link JsonLimits#CALLER_DEPTH_MAX} levels. */
+    T read(ParserSource source) {
         try (JsonParser parser = source.open()) {
             T value = reader.readValue(parser);
             if (value != null) {

@@ -1,5 +1,7 @@
 package io.pbft.protocol.service;
 
+import com.fasterxml.jackson.annotation.JacksonAnnotation;
+import com.fasterxml.jackson.annotation.JacksonAnnotationsInside;
 import com.fasterxml.jackson.annotation.JsonIgnore;
 import com.fasterxml.jackson.annotation.JsonInclude;
 import com.fasterxml.jackson.databind.JavaType;
@@ -10,6 +12,7 @@ import com.fasterxml.jackson.databind.node.TextNode;
 import com.fasterxml.jackson.databind.type.TypeFactory;
 import java.lang.annotation.Annotation;
 import java.lang.reflect.AnnotatedElement;
+import java.lang.reflect.Executable;
 import java.lang.reflect.Method;
 import java.lang.reflect.RecordComponent;
 import java.math.BigDecimal;
@@ -43,6 +46,7 @@ final class JsonSchema {
     private final Map<JavaType, Consumer<JsonNode>> records = new HashMap<>();
     private final Consumer<JsonNode> rootRule;
     private boolean hasFloats;
+    private boolean customized;
 
     /** A component of a record. Its location, such as {@code Transfer.to}, appears in messages. */
     private record Field(String location, boolean optional, Consumer<JsonNode> rule) {}
@@ -52,6 +56,11 @@ final class JsonSchema {
         this.sealedTypes = sealedTypes;
         this.tolerant = tolerant;
         this.rootRule = rule(types.constructType(root), root.getSimpleName());
+    }
+
+    /** Returns whether the type has one of Jackson's annotations that this class must accept, because 0.5.0 did. */
+    boolean isCustomized() {
+        return customized;
     }
 
     /** Also prepares the tree for binding. */
@@ -190,13 +199,31 @@ final class JsonSchema {
         findJacksonAnnotation(type).ifPresent(name -> {
             throw unsupported(type.getSimpleName() + " uses @" + name + ". Remove it, or use Format.canonicalJson.");
         });
+        customized |= isCustomized(type);
     }
 
-    static Optional<String> findJacksonAnnotation(Class<?> type) {
+    /** Unlike {@link #findJacksonAnnotation}, also searches parameters, annotation bundles and all of each interface. */
+    private static boolean isCustomized(Class<?> type) {
         if (type.getPackageName().startsWith("java.")) {
-            return Optional.empty();
+            return false;
         }
-        List<AnnotatedElement> members = Stream.<AnnotatedElement[]>of(
+        return Stream.of(type.getInterfaces()).anyMatch(JsonSchema::isCustomized)
+                || members(type).stream()
+                        .flatMap(JsonSchema::annotationsWithParameters)
+                        .map(Annotation::annotationType)
+                        .filter(kind -> kind != JsonIgnore.class && kind != JsonInclude.class)
+                        .anyMatch(kind -> kind.isAnnotationPresent(JacksonAnnotation.class)
+                                || kind.isAnnotationPresent(JacksonAnnotationsInside.class));
+    }
+
+    private static Stream<Annotation> annotationsWithParameters(AnnotatedElement member) {
+        Stream<Annotation[]> parameters =
+                member instanceof Executable code ? Stream.of(code.getParameterAnnotations()) : Stream.empty();
+        return Stream.concat(Stream.of(member.getAnnotations()), parameters.flatMap(Stream::of));
+    }
+
+    private static List<AnnotatedElement> members(Class<?> type) {
+        return Stream.<AnnotatedElement[]>of(
                         new AnnotatedElement[] {type},
                         type.getInterfaces(),
                         type.getDeclaredFields(),
@@ -204,7 +231,13 @@ final class JsonSchema {
                         type.getDeclaredMethods())
                 .flatMap(Stream::of)
                 .toList();
-        for (AnnotatedElement member : members) {
+    }
+
+    static Optional<String> findJacksonAnnotation(Class<?> type) {
+        if (type.getPackageName().startsWith("java.")) {
+            return Optional.empty();
+        }
+        for (AnnotatedElement member : members(type)) {
             for (Annotation annotation : member.getAnnotations()) {
                 boolean harmless = (annotation instanceof JsonIgnore && member instanceof Method)
                         || (annotation instanceof JsonInclude include

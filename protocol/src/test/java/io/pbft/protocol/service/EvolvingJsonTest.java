@@ -3,10 +3,18 @@ package io.pbft.protocol.service;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatIllegalArgumentException;
 
+import com.fasterxml.jackson.annotation.JacksonAnnotationsInside;
 import com.fasterxml.jackson.annotation.JsonIgnore;
 import com.fasterxml.jackson.annotation.JsonInclude;
 import com.fasterxml.jackson.annotation.JsonProperty;
+import com.fasterxml.jackson.core.JsonParser;
+import com.fasterxml.jackson.databind.DeserializationContext;
+import com.fasterxml.jackson.databind.JsonDeserializer;
+import com.fasterxml.jackson.databind.annotation.JsonDeserialize;
 import io.pbft.crypto.Bytes;
+import java.io.IOException;
+import java.lang.annotation.Retention;
+import java.lang.annotation.RetentionPolicy;
 import java.math.BigDecimal;
 import java.math.BigInteger;
 import java.net.URI;
@@ -290,6 +298,43 @@ class EvolvingJsonTest {
         assertThatIllegalArgumentException()
                 .isThrownBy(() -> format.encode(new CanonicalJsonTest.User(null, null, Optional.empty())))
                 .withMessageStartingWith("Cannot encode User.name because it is null.");
+    }
+
+    static final class Verbatim extends JsonDeserializer<BigDecimal> {
+        @Override
+        public BigDecimal deserialize(JsonParser in, DeserializationContext context) throws IOException {
+            return in.getCodec().readValue(in.getCodec().getFactory().createParser(in.getText()), BigDecimal.class);
+        }
+    }
+
+    @Retention(RetentionPolicy.RUNTIME)
+    @JacksonAnnotationsInside
+    @JsonDeserialize(using = Verbatim.class)
+    @interface Money {}
+
+    interface Priced {
+        @JsonDeserialize(using = Verbatim.class)
+        BigDecimal price();
+    }
+
+    record Bundled(@Money BigDecimal price) {}
+
+    record Inherited(BigDecimal price) implements Priced {}
+
+    record OnParameter(BigDecimal price) {
+        OnParameter(@JsonDeserialize(using = Verbatim.class) BigDecimal price) {
+            this.price = price;
+        }
+    }
+
+    /** Release 0.5.0 accepted annotations in these places, so running services may depend on them. */
+    @Test
+    void customDeserializerSeesTheOriginalInput() {
+        Bytes input = json("{'price':1.10,'" + "x".repeat(60_000) + "':0}");
+        BigDecimal price = new BigDecimal("1.10");
+        for (Record expected : List.of(new Bundled(price), new Inherited(price), new OnParameter(price))) {
+            assertThat(Format.tolerantJson(expected.getClass()).decode(input)).isEqualTo(expected);
+        }
     }
 
     record Renamed(@JsonProperty("other") String name) {}
