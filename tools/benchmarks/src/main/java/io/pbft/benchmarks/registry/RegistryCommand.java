@@ -30,7 +30,7 @@ public final class RegistryCommand implements Callable<Integer> {
     private static final double RATIO_MIN = 0.7;
 
     /** The published ratio with 1,000 in flight is 0.60, and its rounds range from 0.48 to 0.64. */
-    private static final double SATURATED_RATIO_MIN = 0.45;
+    private static final double SATURATED_RATIO_MIN = 0.5;
 
     @Option(names = "--dir", required = true, paramLabel = "DIR", description = "An empty or missing directory.")
     private Path directory;
