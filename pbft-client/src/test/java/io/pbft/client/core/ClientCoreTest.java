@@ -150,7 +150,7 @@ class ClientCoreTest {
 
     private long lastTicket;
 
-    /** Keeps requests in flight whose latencies vary by a third around the mean, and counts those that reach the backups. */
+    /** Keeps requests in flight, with latencies within a third of the mean. Counts the requests sent to the backups. */
     private long revealedUnderLoad(int inFlight, int meanTicks, int seconds) {
         Random random = new Random(1);
         Map<Request, Integer> dueTicks = new LinkedHashMap<>();
