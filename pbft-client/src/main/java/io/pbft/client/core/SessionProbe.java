@@ -20,8 +20,7 @@ import java.util.Optional;
  * thread-safe.
  */
 final class SessionProbe {
-    /** An operation number that no session ever reaches. */
-    static final long PROBE_NUMBER = 1L << 40;
+    static final long PROBE_NUMBER = Request.PROBE_NUMBER;
 
     final RequestInFlight probeRequest;
     private final PendingOperation probeOperation;

@@ -20,6 +20,7 @@ import io.pbft.protocol.Verified;
 import io.pbft.protocol.Verifier;
 import io.pbft.protocol.VerifierContext;
 import io.pbft.protocol.VerifierResult;
+import io.pbft.protocol.membership.FeatureLevel;
 import io.pbft.protocol.membership.Plan;
 import io.pbft.protocol.message.Batch;
 import io.pbft.protocol.message.Checkpoint;
@@ -42,6 +43,7 @@ import io.pbft.protocol.message.client.Request;
 import io.pbft.protocol.proof.Equivocation;
 import io.pbft.replica.core.engine.Learner;
 import io.pbft.replica.core.engine.Replica;
+import io.pbft.replica.core.replicated.StoredSettings;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Deque;
@@ -237,6 +239,9 @@ public final class CoreHarness {
     /** Whether state transfers are blocked. */
     public boolean holdSnapshots;
 
+    /** The feature level after each batch that is executed from now on. */
+    public int featureLevel = FeatureLevel.BASE;
+
     public CoreHarness(int n) {
         this(n, PARAMETERS);
     }
@@ -369,6 +374,11 @@ public final class CoreHarness {
     public Signed<Request> request(Request request) {
         Sealer sealer = clientSealers.get(request.client());
         return sealer.seal(request).message();
+    }
+
+    /** Returns the request with which the clients of every release since 0.2.0 probe a session. */
+    public Signed<Request> probe(int client, long epoch) {
+        return request(new Request(client, epoch, 1, 1L << 40, -1, List.of(Bytes.EMPTY)));
     }
 
     /** Queues a client request for delivery to the given replicas. */
@@ -560,7 +570,7 @@ public final class CoreHarness {
         }
     }
 
-    private static void execute(Node node, Effect.Execute execute) {
+    private void execute(Node node, Effect.Execute execute) {
         List<Input.Result> results = new ArrayList<>();
         for (Effect.OperationCall call : execute.calls()) {
             node.executed.add(call.operation().toUtf8() + node.version);
@@ -571,7 +581,12 @@ public final class CoreHarness {
                     Bytes.utf8("did " + operation.toUtf8()),
                     tells ? List.of(event(operation)) : List.of()));
         }
-        node.inputs.add(new Input.Executed(execute.seq(), results));
+        if (featureLevel > FeatureLevel.BASE) {
+            StoredSettings settings = StoredSettings.initial(CLUSTER, List.of());
+            node.system.put(
+                    StoredSettings.KEY, settings.withLevelAtLeast(featureLevel).encode());
+        }
+        node.inputs.add(new Input.Executed(execute.seq(), results, featureLevel, List.of(), Input.Executed.NO_TIMER));
     }
 
     private static Input.Event event(Bytes operation) {

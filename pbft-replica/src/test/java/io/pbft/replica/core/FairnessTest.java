@@ -66,6 +66,22 @@ class FairnessTest {
         assertThat(world.node(1).executed).contains("censored");
     }
 
+    /** The primary first relays the probe, so that the backups have it queued whenever it is rejected. */
+    @Test
+    void rejectingALaterRequestDoesNotServeTheClient() {
+        Signed<Request> probe = world.probe(0, CoreHarness.EPOCH);
+        world.submit(0, 1, "censored", 1, 2, 3);
+        world.deliver();
+        for (int ticks = 0; !viewChanged() && ticks < 2 * fairnessTicks(); ticks += 20) {
+            for (int backup = 1; backup < 4; backup++) {
+                world.receive(backup, 0, probe);
+            }
+            order(of(probe));
+            world.tick(20);
+        }
+        assertThat(viewChanged()).isTrue();
+    }
+
     @Test
     void nullRequestsDoNotCountAsProgress() {
         world.submit(0, 1, "censored", 1, 2, 3);

@@ -52,6 +52,9 @@ public enum Feature {
     /** The error of a retired service also names a repair as a possible cause. */
     SUSPENSION_TEXT(Release.V0_6),
 
+    /** Replicas answer a repeated probe without ordering it. A backup of an earlier release waits until it is ordered. */
+    SETTLED_PROBES(Release.V0_6),
+
     /** The activation of a pinned jar records limits for its work. Only such a jar can use the API of release 0.6.0. */
     WORK_LIMITS(Release.V0_6);
 

@@ -25,6 +25,7 @@ import io.pbft.replica.core.ReplyTree;
 import io.pbft.replica.core.ResultBudget;
 import io.pbft.replica.core.replicated.AdminOutcome;
 import io.pbft.replica.core.replicated.ClientTable;
+import io.pbft.replica.core.replicated.StoredSettings;
 import io.pbft.replica.core.replicated.SystemEntry;
 import io.pbft.replica.core.state.DivergenceRecovery;
 import io.pbft.replica.core.state.ReplicaState;
@@ -300,6 +301,10 @@ public final class Execution {
                         replies.buildReply(planned, newCachedReply(done.seq(), planned, refused, Bytes.EMPTY)));
                 continue;
             }
+            if (planned.request().client() != served) {
+                served = planned.request().client();
+                state.queue.markServed(served, state.currentTick());
+            }
             if (!hasResult) {
                 administrators.add(planned);
                 continue;
@@ -310,10 +315,6 @@ public final class Execution {
             state.eventLog.add(
                     done.seq(), state.agreedTimeMillis(), planned.request().client(), result.events());
             unsignedReplies.add(replies.buildReply(planned, reply));
-            if (planned.request().client() != served) {
-                served = planned.request().client();
-                state.queue.markServed(served, state.currentTick());
-            }
         }
         InvariantViolation.check(
                 next == results.size(), "the number of results differs from the number of executed operations");
@@ -331,6 +332,9 @@ public final class Execution {
                 state.reportConflictingRequest(request, out);
             }
             progress |= state.queue.onExecuted(request, state.currentTick());
+        }
+        if (state.clientTable.setFeatureLevel(executed.featureLevel())) {
+            state.queue.dropSettled(state.clientTable);
         }
         // Timers are no progress while a request waits, or a primary could hide behind a periodic timer.
         progress |= !timerOutcomes.isEmpty() && state.queue.isEmpty();
@@ -473,6 +477,7 @@ public final class Execution {
         state.resumeFromCheckpoint(seq, agreedTimeMillis(system));
         state.setNextTimerMillis(nextTimerMillis(system).orElse(Input.Executed.NO_TIMER));
         state.clientTable.load(system);
+        state.clientTable.setFeatureLevel(StoredSettings.featureLevelIn(system));
         state.eventLog.load(system);
         ledger.load(seq, system);
         state.eventLog.setRetention(

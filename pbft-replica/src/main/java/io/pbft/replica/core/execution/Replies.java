@@ -66,7 +66,9 @@ public final class Replies {
         }
         List<Effect.UnsignedReply> replies = new ArrayList<>();
         for (long number = request.firstNumber(); number <= request.lastNumber(); number++) {
-            ClientTable.CachedReply reply = state.clientTable.cachedReply(request.client(), request.epoch(), number);
+            ClientTable.CachedReply reply = request.isProbe()
+                    ? state.clientTable.probeReply(request, state.lastExecuted())
+                    : state.clientTable.cachedReply(request.client(), request.epoch(), number);
             if (reply != null) {
                 boolean full = sendsFullResult(request, reply);
                 replies.add(buildReply(request.client(), request.epoch(), number, reply, full));

@@ -1,6 +1,5 @@
 package io.pbft.replica.core.monitor;
 
-import io.pbft.crypto.Digest;
 import io.pbft.protocol.message.Batch;
 import io.pbft.protocol.message.RequestNotice;
 import io.pbft.protocol.message.client.Request;
@@ -10,9 +9,7 @@ import java.util.ArrayList;
 import java.util.Deque;
 import java.util.List;
 import java.util.Map;
-import java.util.Set;
 import java.util.TreeMap;
-import java.util.TreeSet;
 
 /**
  * Times the requests that this backup forwarded, and reports by how much they miss their deadlines (rule: slow primary). Not
@@ -27,9 +24,6 @@ final class ForwardedRequests {
 
     /** The most requests that a correct client has in flight. */
     private static final int TIMED_PER_CLIENT_MAX = 16;
-
-    /** Exceeds the number of a correct client's requests that are never settled, such as the probes of its sessions. */
-    private static final int SERVED_REMEMBERED_MAX = 256;
 
     /**
      * Lateness counts this many times, up to the whole wait. Otherwise, a primary could make all requests slightly late for a
@@ -47,9 +41,6 @@ final class ForwardedRequests {
 
         final long startTick;
         final long reportedMicrosAtStart;
-
-        /** The recent requests that started a round. A request that is never settled could otherwise be replayed. */
-        final Set<Digest> served = new TreeSet<>();
 
         long extensionMicros;
 
@@ -144,7 +135,7 @@ final class ForwardedRequests {
         for (Wait wait : waits) {
             boolean isLater =
                     served.epoch() == wait.request.epoch() && served.firstNumber() >= wait.request.firstNumber();
-            if (isLater || wait.servedInProposal == nextProposal || !wait.served.add(served.digest())) {
+            if (isLater || wait.servedInProposal == nextProposal) {
                 continue;
             }
             wait.servedInProposal = nextProposal;
@@ -153,9 +144,6 @@ final class ForwardedRequests {
             if (!contains(waits, served)) {
                 // The client has a backlog on the primary, which may need one batch for every few requests.
                 wait.extensionMicros += allowance.ownMicros(served);
-            }
-            if (wait.served.size() > SERVED_REMEMBERED_MAX) {
-                wait.served.clear();
             }
         }
     }

@@ -5,6 +5,7 @@ import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Digest;
 import io.pbft.protocol.Outcome;
 import io.pbft.protocol.ProtocolParameters;
+import io.pbft.protocol.membership.Feature;
 import io.pbft.protocol.message.RequestNotice;
 import io.pbft.protocol.message.client.Request;
 import io.pbft.replica.core.ExecutionParameters;
@@ -136,6 +137,7 @@ public final class ClientTable {
     }
 
     private ExecutionParameters executionParameters;
+    private boolean settlesProbes;
     private final ClientMap<ClientSessions> clients = new ClientMap<>();
     private final ResultUsage resultUsage;
 
@@ -163,12 +165,25 @@ public final class ClientTable {
         }
     }
 
+    /** Sets the feature level of the executed state, and returns whether that changes which requests are settled. */
+    public boolean setFeatureLevel(int level) {
+        boolean before = settlesProbes;
+        settlesProbes = level >= Feature.SETTLED_PROBES.release().generation();
+        return settlesProbes != before;
+    }
+
     /**
      * Returns whether {@code request} is settled, which means that each of its operations was executed or never will
      * be.
      */
     public boolean isSettled(Request request) {
-        return isSettled(request.client(), request.epoch(), request.firstNumber(), request.lastNumber());
+        return isSettledProbe(request)
+                || isSettled(request.client(), request.epoch(), request.firstNumber(), request.lastNumber());
+    }
+
+    /** A probe has done its work once its session exists (rule: settled probes). */
+    private boolean isSettledProbe(Request request) {
+        return settlesProbes && request.isProbe() && findSession(request.client(), request.epoch()) != null;
     }
 
     public boolean isSettled(RequestNotice notice) {
@@ -228,6 +243,23 @@ public final class ClientTable {
         return session == null ? null : session.replies.get(number);
     }
 
+    /** Returns the reply to the last execution of a probe, or null if that is unfinished or the session is in use. */
+    public @Nullable CachedReply probeReply(Request probe, long lastExecuted) {
+        Session session = findSession(probe.client(), probe.epoch());
+        if (session == null
+                || session.lastUsedSeq > lastExecuted
+                || session.lowWaterMark > 1
+                || !session.replies.isEmpty()) {
+            return null;
+        }
+        return new CachedReply(
+                session.lastUsedSeq,
+                session.lastUsedMillis,
+                Digest.of(Bytes.EMPTY),
+                Outcome.OUT_OF_WINDOW,
+                Bytes.EMPTY);
+    }
+
     private @Nullable Session findSession(int client, long epoch) {
         ClientSessions sessions = clients.get(client);
         return sessions == null ? null : sessions.find(epoch);
@@ -282,7 +314,10 @@ public final class ClientTable {
     public @Nullable List<PlannedOperation> planWithoutEffect(long timeMillis, Request request) {
         Session session = findSession(request.client(), request.epoch());
         Outcome outcome;
-        if (session != null) {
+        if (isSettledProbe(request)) {
+            // A new reply would supersede that of probeReply at the client, and could not be sent again.
+            return List.of();
+        } else if (session != null) {
             outcome = Outcome.OUT_OF_WINDOW;
         } else if (isSessionExpired(request)) {
             outcome = Outcome.SESSION_EXPIRED;

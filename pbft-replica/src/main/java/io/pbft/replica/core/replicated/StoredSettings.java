@@ -1,5 +1,6 @@
 package io.pbft.replica.core.replicated;
 
+import io.pbft.checkpoint.StateView;
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Digest;
 import io.pbft.protocol.ClusterSettings;
@@ -59,6 +60,15 @@ public record StoredSettings(
     /** Returns the pinned jars in a checkpoint's entry for {@link #KEY}. */
     public static List<JarVersion> jarsIn(Optional<Bytes> entry) {
         return entry.map(value -> decode(value).jars).orElse(List.of());
+    }
+
+    /** Returns the feature level that the system entries of a checkpoint record. */
+    public static int featureLevelIn(List<StateView.Entry> system) {
+        return system.stream()
+                .filter(entry -> entry.key().equals(KEY))
+                .mapToInt(entry -> decode(entry.value()).featureLevel)
+                .findFirst()
+                .orElse(FeatureLevel.BASE);
     }
 
     /** Decodes a verified entry. If that fails, the entry is not corrupt, so a later release has written it. */

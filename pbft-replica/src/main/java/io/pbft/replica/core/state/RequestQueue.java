@@ -530,8 +530,9 @@ public final class RequestQueue {
     }
 
     /**
-     * Removes an executed request, even if it was already settled, and returns whether it was queued. If it was, its
-     * client counts as served, even if the outcome was a rejection.
+     * Removes an executed request, even if it was already settled, and returns whether it was queued. If it was its
+     * client's oldest, the client counts as served, even by a rejection. A later request does not count, because a primary
+     * can relay and order a rejected request any number of times.
      */
     public boolean onExecuted(Request request, long tick) {
         QueuedRequest pending = withSameNumber(request);
@@ -542,7 +543,9 @@ public final class RequestQueue {
             }
             return false;
         }
-        markServed(request.client(), tick);
+        if (pending.arrivalNumber == clientQueue(request.client()).byArrival.firstKey()) {
+            markServed(request.client(), tick);
+        }
         remove(request);
         return true;
     }

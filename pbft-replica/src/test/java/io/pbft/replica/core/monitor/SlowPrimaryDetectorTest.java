@@ -9,6 +9,7 @@ import io.pbft.protocol.MessageType;
 import io.pbft.protocol.NodeId;
 import io.pbft.protocol.Rights;
 import io.pbft.protocol.Sealer;
+import io.pbft.protocol.membership.FeatureLevel;
 import io.pbft.protocol.membership.Registration;
 import io.pbft.protocol.message.Batch;
 import io.pbft.protocol.message.Proposal;
@@ -281,25 +282,31 @@ class SlowPrimaryDetectorTest {
         assertNoComplaint();
     }
 
-    /** A request beyond the session's window is never settled, so the primary can propose it again and again. */
-    @Test
-    void replayedProbeDoesNotHideTheDelay() {
-        Request probe = new Request(0, CoreHarness.EPOCH - 1, 1, 1L << 40, -1, List.of(Bytes.utf8("probe")));
-        assertDelayIsNotHiddenBy(() -> batch(world.request(probe)));
+    /** The primary delays each request by one slack for every earlier process of the client, in addition to its own. */
+    @ParameterizedTest
+    @ValueSource(ints = {1, 8})
+    void replayedProbesDoNotHideTheDelay(int restarts) {
+        world = new CoreHarness(
+                4, CoreHarness.PARAMETERS.toBuilder().sessionsPerClient(16).build());
+        world.featureLevel = FeatureLevel.NEWEST;
+        world.node(0).up = false;
+        IntFunction<Batch> probe = tick -> batch(world.probe(0, CoreHarness.EPOCH - 1 - tick % restarts));
+        IntStream.range(0, restarts).mapToObj(probe).forEach(this::propose);
+        for (int i = 0; i < 4 && view() == 0; i++) {
+            viewAfterDelaysBehind(4 * (restarts + 1), probe);
+        }
+        assertThat(view()).isEqualTo(1);
     }
 
-    /** Each of the twenty probes excuses one slack, however often it is replayed. */
     @Test
-    void replayedProbesOfManySessionsDoNotHideTheDelay() {
-        world = new CoreHarness(
-                4,
-                CoreHarness.withResultBytesMax(64 << 20).toBuilder()
-                        .sessionsPerClient(64)
-                        .build());
-        IntFunction<Signed<Request>> probe = session -> world.request(
-                new Request(0, CoreHarness.EPOCH - 1 - session, 1, 1L << 40, -1, List.of(Bytes.utf8("probe"))));
-        assertThat(viewAfterDelaysBehind(120, tick -> batch(tick % 2 == 0 ? probe.apply(tick / 2 % 20) : next(1))))
-                .isEqualTo(1);
+    void delayOfAProbeIsCharged() {
+        world.featureLevel = FeatureLevel.NEWEST;
+        delayProposals(44);
+        for (int session = 0; session < 4; session++) {
+            send(world.probe(0, CoreHarness.EPOCH + session), world.all());
+            world.tick(46);
+        }
+        assertThat(view()).isEqualTo(1);
     }
 
     /** A client of release 0.4.0 sends only a sample of its requests to the backups. */
@@ -488,6 +495,57 @@ class SlowPrimaryDetectorTest {
             world.tick(60);
         }
         assertThat(world.node(1).executed).hasSize(480);
+        assertNoComplaint();
+    }
+
+    /**
+     * Only the primary receives 40 probes before each request. At the base level, it orders the repeated ones too, as releases
+     * up to 0.5.0 do.
+     */
+    @ParameterizedTest
+    @CsvSource({"3, true, 410", "4, true, 50", "4, false, 410"})
+    void backlogOfProbesIsNotBlamedOnPrimary(int featureLevel, boolean areRepeated, int batches) {
+        world = new CoreHarness(
+                4,
+                CoreHarness.unbatchedParameters().toBuilder()
+                        .pipelineDepth(1)
+                        .sessionsPerClient(64)
+                        .build());
+        world.featureLevel = featureLevel;
+        delayProposals(1);
+        for (int i = 0; i < 10; i++) {
+            long firstEpoch = CoreHarness.EPOCH - 1_000 + (areRepeated ? 0 : 40 * i);
+            IntStream.range(0, 40).forEach(session -> send(world.probe(0, firstEpoch + session), 0));
+            send(next(0), 1, 2, 3);
+            world.tick(60);
+        }
+        assertThat(world.node(1).executed).hasSize(10);
+        assertThat(world.node(1).report().lastExecuted()).isEqualTo(batches);
+        assertNoComplaint();
+    }
+
+    /** The client keeps resending three requests beyond its window, and their lower numbers put them first every time. */
+    @Test
+    void repeatedRejectionsAreNotBlamedOnPrimary() {
+        world = new CoreHarness(
+                4,
+                CoreHarness.unbatchedParameters().toBuilder().pipelineDepth(1).build());
+        world.featureLevel = FeatureLevel.NEWEST;
+        delayProposals(1);
+        List<Bytes> operations = List.of(Bytes.utf8("op"));
+        for (long number = 1_000; number <= 8_000; number += 1_000) {
+            for (int tick = 0; tick < 40; tick++) {
+                for (int below = 1; below <= 3; below++) {
+                    send(world.request(new Request(0, CoreHarness.EPOCH, 1, number - below, -1, operations)), 0);
+                }
+                if (tick == 0) {
+                    send(world.request(new Request(0, CoreHarness.EPOCH, number, number, -1, operations)), 1, 2, 3);
+                }
+                world.tick(1);
+            }
+            world.tick(10);
+        }
+        assertThat(world.node(1).executed).hasSize(8);
         assertNoComplaint();
     }
 

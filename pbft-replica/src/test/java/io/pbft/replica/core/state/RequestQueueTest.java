@@ -233,6 +233,7 @@ class RequestQueueTest {
         queue.offer(request(1, 1), 0);
         queue.offer(request(1, 2), 0);
         queue.onExecuted(request(2, 1).statement(), 1);
+        queue.markServed(1, 8);
         queue.onExecuted(request(1, 2).statement(), 8);
         assertThat(queue.hasStarvedClient(12, 10, table)).as("served at 8").isFalse();
         assertThat(queue.hasStarvedClient(18, 10, table)).isTrue();

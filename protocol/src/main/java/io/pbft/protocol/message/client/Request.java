@@ -19,6 +19,9 @@ import org.jspecify.annotations.Nullable;
  * <p>This is a value class. It is not a record because it caches its digest. Immutable and thread-safe.
  */
 public final class Request implements Statement {
+    /** The number of a probe's only operation. It is beyond the window of every new session. */
+    public static final long PROBE_NUMBER = 1L << 40;
+
     private final int client;
     private final long epoch;
     private final long lowestUnacked;
@@ -95,6 +98,11 @@ public final class Request implements Statement {
     /** Returns the packed operations, for protocol code that avoids copying them. */
     public PackedOperations packedOperations() {
         return operations;
+    }
+
+    /** Returns whether this is a probe, which only checks whether the replicas accept its session. */
+    public boolean isProbe() {
+        return firstNumber == PROBE_NUMBER && lowestUnacked == 1 && operations.size() == 1 && operationBytes() == 0;
     }
 
     /** Returns the number of the last operation. */
