@@ -11,13 +11,16 @@ import io.pbft.cli.support.Exit;
 import io.pbft.cli.support.Failures;
 import io.pbft.cli.support.ShutdownSignal;
 import io.pbft.client.admin.AdminClient;
+import io.pbft.crypto.io.DurableFiles;
 import io.pbft.protocol.ClusterConfig;
 import io.pbft.protocol.Limits;
 import io.pbft.protocol.Quorum;
 import io.pbft.protocol.service.JarVersion;
 import io.pbft.replica.server.ReplicaFolder;
+import java.io.IOException;
 import java.io.PrintWriter;
 import java.nio.file.Files;
+import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
@@ -61,6 +64,9 @@ public final class UpCommand implements Callable<Integer> {
     private static final long STARTUP_POLL_MILLIS = 250;
     private static final long RUNNING_POLL_MILLIS = 1_000;
 
+    /** Marks a new cluster until its jars are active, because its first start can fail, for example on a used port. */
+    private static final String FIRST_START_FILE = "first-start";
+
     @Spec
     private CommandSpec spec;
 
@@ -87,9 +93,6 @@ public final class UpCommand implements Callable<Integer> {
 
     @Mixin
     private ServiceOptions services;
-
-    /** The jars to activate once the replicas of a new cluster are up. */
-    private List<JarVersion> initialJars = List.of();
 
     /** An event for the command's thread: a replica that exited, or null for a shutdown request. */
     private record ExitEvent(@Nullable ReplicaProcess exitedReplica) {}
@@ -126,7 +129,7 @@ public final class UpCommand implements Callable<Integer> {
                 .toList();
     }
 
-    private ClusterConfig readOrCreateCluster(ClusterDirectory directory) {
+    private ClusterConfig readOrCreateCluster(ClusterDirectory directory) throws IOException {
         if (!directory.hasConfig()) {
             int count = replicas == null ? 4 : replicas;
             ClusterConfig created = directory.create(ClusterDirectory.Layout.of(
@@ -134,7 +137,9 @@ public final class UpCommand implements Callable<Integer> {
                     .withLedger(ledger));
             printMessage(
                     "created a cluster of " + InitCommand.describeQuorum(created.quorum()) + " in " + directory.path());
-            initialJars = services.firstVersions();
+            if (!services.firstVersions().isEmpty()) {
+                DurableFiles.replace(directory.path().resolve(FIRST_START_FILE), new byte[0]);
+            }
             return created;
         }
         ClusterConfig cluster = directory.readNewestConfig();
@@ -174,7 +179,7 @@ public final class UpCommand implements Callable<Integer> {
     }
 
     private int supervise(ClusterDirectory directory, ClusterConfig cluster, List<ReplicaProcess> running)
-            throws InterruptedException {
+            throws InterruptedException, IOException {
         boolean ready = false;
         Set<Integer> external = Set.of();
         while (true) {
@@ -244,7 +249,8 @@ public final class UpCommand implements Callable<Integer> {
                 + services.toCommandLine());
     }
 
-    private boolean announceIfReady(ClusterDirectory directory, ClusterConfig cluster, List<ReplicaProcess> running) {
+    private boolean announceIfReady(ClusterDirectory directory, ClusterConfig cluster, List<ReplicaProcess> running)
+            throws IOException {
         List<StatusResult> rows = StatusResult.queryLocal(directory, cluster);
         for (ReplicaProcess replica : running) {
             StatusResult row = rows.stream()
@@ -255,15 +261,27 @@ public final class UpCommand implements Callable<Integer> {
                 return false;
             }
         }
-        for (JarVersion jar : initialJars) {
-            try (AdminClient admin = AdminClient.fromDirectory(directory.path())) {
-                admin.activateJar(jar);
-            }
-            printMessage("activated " + jar.describe());
-        }
+        activateInitialJars(directory);
         printMessage(Failures.pluralize(running.size(), "replica") + " are up. Try: pbft put --dir " + directory.path()
                 + " greeting hello");
         return true;
+    }
+
+    private void activateInitialJars(ClusterDirectory directory) throws IOException {
+        Path marker = directory.path().resolve(FIRST_START_FILE);
+        if (!Files.exists(marker)) {
+            return;
+        }
+        for (JarVersion jar : services.firstVersions()) {
+            try (AdminClient admin = AdminClient.fromDirectory(directory.path())) {
+                if (admin.activeJars().stream()
+                        .noneMatch(active -> active.service().equals(jar.service()))) {
+                    admin.activateJar(jar);
+                    printMessage("activated " + jar.describe());
+                }
+            }
+        }
+        Files.delete(marker);
     }
 
     private void printMessage(String line) {

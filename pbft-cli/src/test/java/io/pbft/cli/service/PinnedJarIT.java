@@ -8,6 +8,8 @@ import io.pbft.cli.PbftProcess;
 import io.pbft.client.ClientConfig;
 import io.pbft.client.PbftClient;
 import io.pbft.replica.server.net.FreePorts;
+import java.net.InetAddress;
+import java.net.ServerSocket;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import org.junit.jupiter.api.Tag;
@@ -18,19 +20,17 @@ import org.junit.jupiter.api.io.TempDir;
 @Tag("slow")
 class PinnedJarIT {
     @Test
-    void newLocalClusterActivatesItsJarAndUpgradesWithoutARestart(@TempDir Path temp) throws Exception {
+    void newLocalClusterActivatesItsJarAfterAFailedStartAndUpgradesWithoutARestart(@TempDir Path temp)
+            throws Exception {
         Path dir = temp.resolve("cluster");
         Path jars = Files.createDirectory(temp.resolve("jars"));
         Path first = TestJars.pinned(temp, 1, "one");
-        try (PbftProcess up = PbftProcess.start(
-                "up",
-                "--ledger",
-                "--dir",
-                dir,
-                "--base-port",
-                ClusterFixture.reserveFourPorts(),
-                "--service",
-                first + ":" + jars)) {
+        int port = ClusterFixture.reserveFourPorts();
+        Object[] command = {"up", "--ledger", "--dir", dir, "--base-port", port, "--service", first + ":" + jars};
+        try (ServerSocket taken = new ServerSocket(port, 1, InetAddress.getByName("127.0.0.1"))) {
+            assertThat(PbftProcess.run(command).err()).contains("cannot listen on 127.0.0.1:" + taken.getLocalPort());
+        }
+        try (PbftProcess up = PbftProcess.start(command)) {
             up.awaitErr(line -> line.contains("4 replicas are up"));
             try (PbftClient client = PbftClient.connect(ClientConfig.fromDirectory(dir, 0))) {
                 assertThat(client.call(TestJars.CALL).result().toUtf8()).isEqualTo("one");
