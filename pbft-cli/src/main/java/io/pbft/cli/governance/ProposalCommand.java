@@ -242,6 +242,10 @@ public final class ProposalCommand extends CommandGroup {
 
         @Override
         public Integer call() {
+            if (RepairReview.isRepair(file)) {
+                throw CliException.usage("cannot submit " + file + ", because it is a repair. Each operator hands"
+                        + " it to their replica with 'pbft repair apply'");
+            }
             Proposal proposal = TextBlock.read(file, TextBlock.Kind.PROPOSAL, Proposal::decode);
             List<Approval> approvals = Documents.approvals(approvalFiles, file, proposal.signingPayload());
             OrganizationDirectory own = new OrganizationDirectory(dir.clusterDirectory());

@@ -117,7 +117,8 @@ public final class RepairCommand extends CommandGroup {
                     : cluster.administrators().needed();
             if (count < needed) {
                 throw CliException.failed("cannot apply the repair, because it has " + count + " of the " + needed
-                        + " necessary approvals. If a key was rotated, use a cluster.json that lists the new key");
+                        + " necessary approvals. Collect the missing ones. If a key was rotated, use a cluster.json"
+                        + " that lists the new key");
             }
         }
     }

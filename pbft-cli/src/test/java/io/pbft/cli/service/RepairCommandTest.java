@@ -133,6 +133,8 @@ class RepairCommandTest {
                         file.repair().digest().toHex(),
                         repair));
 
+        assertThat(failure("proposal", "submit", "--dir", dir, repair, approval))
+                .contains("pbft repair apply");
         apply(0, approval);
         Eventually.holds(
                 "the doctor names the repair",

@@ -98,13 +98,9 @@ public final class Diagnosis {
         }
         long voting = all.stream().filter(Diagnosis::isVoting).count();
         long silent = all.stream().filter(ProbeResult::silent).count();
-        long differing = all.stream()
-                .filter(ProbeResult::reportsRunning)
-                .filter(seen -> status(seen).concerns().stream()
-                        .anyMatch(concern -> concern.kind() == Concern.Kind.STATE_DIFFERS))
-                .count();
-        if (differing >= quorum.weak()) {
-            return "The cluster will soon be unavailable: its replicas have different states.";
+        if (doStatesDiffer(quorum, all)) {
+            return "The cluster " + (voting + silent < quorum.quorum() ? "is" : "will soon be")
+                    + " unavailable: its replicas have different states.";
         }
         if (voting >= quorum.quorum()) {
             long spare = voting - quorum.quorum();
@@ -119,6 +115,15 @@ public final class Diagnosis {
                 + all.stream().filter(Diagnosis::isAbleToVote).count() + " of " + quorum.replicas()
                 + " replicas are able to vote, and a quorum needs " + quorum.quorum() + " that are"
                 + " connected to each other.";
+    }
+
+    private static boolean doStatesDiffer(Quorum quorum, List<ProbeResult> all) {
+        long differing = all.stream()
+                .filter(ProbeResult::reportsRunning)
+                .filter(seen -> status(seen).concerns().stream()
+                        .anyMatch(concern -> concern.kind() == Concern.Kind.STATE_DIFFERS))
+                .count();
+        return differing >= quorum.weak();
     }
 
     /** If a quorum times out together, the probing machine is more likely overloaded than the replicas paused. */
@@ -185,6 +190,9 @@ public final class Diagnosis {
         if (voting + silent < quorum.quorum()) {
             boolean cut = up >= quorum.quorum();
             boolean leaderless = cut && runningReplicas.stream().allMatch(this::isConnectedToQuorum);
+            String leaderlessRemedy = doStatesDiffer(quorum, probes)
+                    ? "Do not restart the replicas. Their states differ, so follow the remedy for STATES_DIFFER."
+                    : "Wait a few seconds. If this persists, the network between them is losing messages.";
             addFinding(
                     true,
                     Kind.NO_QUORUM.summary(),
@@ -195,7 +203,7 @@ public final class Diagnosis {
                                     + " replicas. Unavailable: "
                                     + formatIdsNotMatching(Diagnosis::isAbleToVote) + ".",
                     leaderless
-                            ? "Wait a few seconds. If this persists, the network between them is losing messages."
+                            ? leaderlessRemedy
                             : cut
                                     ? "Repair the network between them; see the findings below."
                                     : quorumRemedy(up) + " No acknowledged operation is lost.");
@@ -489,8 +497,8 @@ public final class Diagnosis {
                             + " --entries " + checkpoint + " to find the keys, and of pbft export --backup FILE"
                             + " --changes to find the operation. A restart with the correct build returns to the last"
                             + " certified checkpoint, but cannot replace a pinned jar. For that, run pbft"
-                            + " repair prepare --keep before any restart. See \"Repair a stopped cluster\" in"
-                            + " the manual.");
+                            + " repair prepare --keep --suspend SERVICE before any restart. See \"Repair a stopped"
+                            + " cluster\" in the manual.");
         }
     }
 

@@ -221,11 +221,15 @@ class DiagnosisTest {
     }
 
     private static ProbeResult with(int id, Map<String, Long> events, List<Concern> concerns) {
+        return with(id, "NORMAL", events, concerns);
+    }
+
+    private static ProbeResult with(int id, String state, Map<String, Long> events, List<Concern> concerns) {
         ReplicaStatus status = new ReplicaStatus(
                 id,
                 1,
                 "backup",
-                "NORMAL",
+                state,
                 3,
                 10,
                 0,
@@ -263,6 +267,20 @@ class DiagnosisTest {
         assertThat(findings.get(0).how())
                 .contains("At checkpoint 256", "replicas [0, 1] share one state", "replicas [2, 3] share one state");
         assertThat(findings.get(0).todo()).contains("not deterministic", "different builds");
+    }
+
+    @Test
+    void stallAfterADivergenceIsNotBlamedOnTheNetwork() {
+        seen.replaceAll(one -> with(
+                one.id(),
+                "VIEW_CHANGE",
+                Map.of(),
+                List.of(new Concern(Concern.Kind.STATE_DIFFERS, one.id() ^ 1, 256))));
+        assertThat(Diagnosis.headline(cluster, seen))
+                .isEqualTo("The cluster is unavailable: its replicas have different states.");
+        Finding first = Diagnosis.of(cluster, seen).get(0);
+        assertThat(first.code()).isEqualTo("NO_QUORUM");
+        assertThat(first.todo()).contains("STATES_DIFFER").doesNotContain("network");
     }
 
     @Test
