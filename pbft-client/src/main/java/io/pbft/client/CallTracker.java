@@ -145,12 +145,14 @@ final class CallTracker {
         }
     }
 
+    boolean hasExpired(long nowNanos) {
+        return !callsByDeadline.isEmpty() && callsByDeadline.first().deadlineNanos - nowNanos <= 0;
+    }
+
     /** Removes and returns the next expired call, which the core must abandon, or null if there is none. */
     @Nullable
     PendingCall pollExpired(long nowNanos) {
-        return callsByDeadline.isEmpty() || callsByDeadline.first().deadlineNanos - nowNanos > 0
-                ? null
-                : callsByDeadline.pollFirst();
+        return hasExpired(nowNanos) ? callsByDeadline.pollFirst() : null;
     }
 
     void complete(long ticket, AgreedReply agreed) {

@@ -134,6 +134,7 @@ final class ClientLoop implements Network.Listener, Following.SubscriptionContro
     /** Completes once the log is durable up to the latest request. */
     private CompletableFuture<?> logSynced = CompletableFuture.completedFuture(null);
 
+    private boolean areBufferedCallsDue;
     private long lastTicket;
     private boolean tickScheduled;
     private long idleSinceNanos = System.nanoTime();
@@ -378,9 +379,14 @@ final class ClientLoop implements Network.Listener, Following.SubscriptionContro
         if (clusterTracker.followsEraChanges()) {
             network.discoverLaterEra(clusterTracker.discoveryBaseConfig());
         }
-        begin();
+        long nowNanos = System.nanoTime();
+        // The core can abandon only a call that it has received.
+        if (areBufferedCallsDue || calls.hasExpired(nowNanos)) {
+            begin();
+        }
+        areBufferedCallsDue = !bufferedCalls.isEmpty();
         stepCore(new Input.Tick());
-        abandonExpiredCalls(System.nanoTime());
+        abandonExpiredCalls(nowNanos);
     }
 
     /** Handles the new calls first and together, so that they share a signature. */
@@ -407,7 +413,8 @@ final class ClientLoop implements Network.Listener, Following.SubscriptionContro
 
     /**
      * Returns whether to hold new calls back. Callbacks often submit the next call, so collecting calls while a group
-     * of callbacks runs lets them share one request. The next tick always ends the wait.
+     * of callbacks runs lets them share one request. The second tick always ends the wait. The first must not, because
+     * it is often already due after a large reply, and would split the group into two batches.
      */
     private boolean shouldBufferCalls() {
         return pendingCallbackMarkers > 0 && closeDeadlineNanos.isEmpty();
@@ -429,6 +436,7 @@ final class ClientLoop implements Network.Listener, Following.SubscriptionContro
         if (!bufferedCalls.isEmpty()) {
             core.step(bufferedCalls, effects);
             bufferedCalls.clear();
+            areBufferedCallsDue = false;
             executeEffects();
         }
     }

@@ -97,6 +97,10 @@ final class FakeNetwork implements Network {
         executor.holdTicks();
     }
 
+    void runHeldTick() {
+        executor.runHeldTick();
+    }
+
     @Override
     public void start(Listener to) {
         listener = to;

@@ -120,7 +120,7 @@ class PbftClientTest {
     }
 
     @Test
-    void callsFromAGroupOfCallbacksShareARequest() throws Exception {
+    void callsFromAGroupOfCallbacksShareARequestDespiteOneTick() throws Exception {
         network.holdTicks();
         BlockingQueue<Runnable> callbacks = new LinkedBlockingQueue<>();
         try (PbftClient client = PbftClient.connect(config.withCallbacks(callbacks::add), network)) {
@@ -129,6 +129,9 @@ class PbftClientTest {
             // Run the callbacks of 20 replies, and the marker that notifies the client that they have run.
             for (int i = 0; i <= 20; i++) {
                 callbacks.take().run();
+                if (i == 9) {
+                    network.runHeldTick();
+                }
             }
             for (int i = 0; i <= 20; i++) {
                 callbacks.take().run();
@@ -136,6 +139,24 @@ class PbftClientTest {
 
             assertThat(second).allMatch(CompletableFuture::isDone);
             assertThat(network.requests).extracting(r -> r.operations().size()).containsExactly(20, 20);
+        }
+    }
+
+    @Test
+    void callThatWaitsForCallbacksKeepsItsDeadline() throws Exception {
+        network.holdTicks();
+        BlockingQueue<Runnable> callbacks = new LinkedBlockingQueue<>();
+        try (PbftClient client = PbftClient.connect(config.withCallbacks(callbacks::add), network)) {
+            var unused = submitInPairs(client, 2);
+            // Discard both callbacks and the marker.
+            for (int i = 0; i <= 2; i++) {
+                callbacks.take();
+            }
+            CompletableFuture<Reply> expired = client.submit(OP, Duration.ofNanos(1));
+            network.runHeldTick();
+
+            callbacks.forEach(Runnable::run);
+            assertThat(expired).isCompletedExceptionally();
         }
     }
 

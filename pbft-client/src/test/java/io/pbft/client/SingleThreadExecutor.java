@@ -1,5 +1,6 @@
 package io.pbft.client;
 
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ScheduledFuture;
 import java.util.concurrent.ScheduledThreadPoolExecutor;
 import java.util.concurrent.Semaphore;
@@ -10,6 +11,7 @@ import org.jspecify.annotations.Nullable;
 final class SingleThreadExecutor extends ScheduledThreadPoolExecutor {
     private volatile @Nullable Thread thread;
     private volatile boolean held;
+    private volatile Runnable heldTick = () -> {};
     private final Semaphore scheduledTicks = new Semaphore(0);
 
     SingleThreadExecutor() {
@@ -28,6 +30,11 @@ final class SingleThreadExecutor extends ScheduledThreadPoolExecutor {
         held = true;
     }
 
+    /** Runs the tick that was held last, after the tasks that are already queued. */
+    void runHeldTick() {
+        CompletableFuture.runAsync(() -> heldTick.run(), this).join();
+    }
+
     /** Waits until {@code count} more delayed tasks have been scheduled. */
     void awaitTicks(int count) throws InterruptedException {
         scheduledTicks.drainPermits();
@@ -37,7 +44,11 @@ final class SingleThreadExecutor extends ScheduledThreadPoolExecutor {
     @Override
     public ScheduledFuture<?> schedule(Runnable task, long delay, TimeUnit unit) {
         scheduledTicks.release(delay > 0 ? 1 : 0);
-        return held && delay > 0 ? super.schedule(task, 1, TimeUnit.DAYS) : super.schedule(task, delay, unit);
+        if (held && delay > 0) {
+            heldTick = task;
+            return super.schedule(task, 1, TimeUnit.DAYS);
+        }
+        return super.schedule(task, delay, unit);
     }
 
     boolean isCurrent() {

@@ -1,5 +1,6 @@
 package io.pbft.client.runtime;
 
+import io.pbft.protocol.Limits;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.Executor;
@@ -12,8 +13,8 @@ import java.util.concurrent.atomic.AtomicInteger;
  * to a pool together. A typical callback is so short that a worker would otherwise be woken for each.
  */
 public final class CallbackBatcher {
-    /** Lets the pool start while the event loop is still completing a large request. */
-    static final int CALLBACKS_MAX = 256;
+    /** A smaller batch would split the callbacks of a full request, and thus the request that their calls form. */
+    static final int CALLBACKS_MAX = Limits.REQUEST_OPERATIONS_MAX;
 
     private static final ThreadLocal<List<Runnable>> COLLECTED = ThreadLocal.withInitial(ArrayList::new);
 
