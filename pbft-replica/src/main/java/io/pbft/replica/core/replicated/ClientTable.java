@@ -77,8 +77,8 @@ public final class ClientTable {
         long lastUsedSeq;
         long lastUsedMillis;
 
-        /** No reply has a higher number, so a new request is recognized without a search. */
-        long highestReplyNumber;
+        /** No executed or running operation has a higher number, so a new one is recognized without a search. */
+        long highestNumber;
 
         /** Whether {@link #changedSessions} contains this session. */
         boolean changed;
@@ -90,7 +90,11 @@ public final class ClientTable {
 
         void putReply(long number, CachedReply reply) {
             replies.put(number, reply);
-            highestReplyNumber = Math.max(highestReplyNumber, number);
+            highestNumber = Math.max(highestNumber, number);
+        }
+
+        boolean isCachedOrRunning(long number) {
+            return number <= highestNumber && (replies.containsKey(number) || executingNumbers.contains(number));
         }
 
         boolean hasChargedResults() {
@@ -205,7 +209,7 @@ public final class ClientTable {
         }
         for (long number = first; number <= last; number++) {
             if (number >= session.lowWaterMark
-                    && (number > session.highestReplyNumber || !session.replies.containsKey(number))) {
+                    && (number > session.highestNumber || !session.replies.containsKey(number))) {
                 return false;
             }
         }
@@ -291,14 +295,13 @@ public final class ClientTable {
         }
         for (int i = 0; i < request.operations().size(); i++) {
             long number = request.firstNumber() + i;
-            if (number < session.lowWaterMark
-                    || session.replies.containsKey(number)
-                    || session.executingNumbers.contains(number)) {
+            if (number < session.lowWaterMark || session.isCachedOrRunning(number)) {
                 continue;
             }
             boolean within = number - session.lowWaterMark < executionParameters.sessionWindow();
             if (within) {
                 session.executingNumbers.add(number);
+                session.highestNumber = Math.max(session.highestNumber, number);
                 sessions.replyCount++;
             }
             planned.add(
@@ -331,7 +334,7 @@ public final class ClientTable {
             long number = request.firstNumber() + i;
             if (session != null) {
                 long offset = number - Math.max(session.lowWaterMark, request.lowestUnacked());
-                if (offset < 0 || session.replies.containsKey(number) || session.executingNumbers.contains(number)) {
+                if (offset < 0 || session.isCachedOrRunning(number)) {
                     continue;
                 }
                 if (offset < executionParameters.sessionWindow()) {
