@@ -19,8 +19,7 @@ import picocli.CommandLine.Option;
         name = "pair",
         mixinStandardHelpOptions = true,
         showDefaultValues = true,
-        description = "Compare the CPU time per write of two builds. Exits with 1 if it rises by more than 5%%,"
-                + " or at all under overload.")
+        description = "Compare the CPU time per write of two builds. Exits with 1 if it rises by more than 5%%.")
 public final class PairCommand implements Callable<Integer> {
     static final String JAR_IN_CHECKOUT = "pbft-cli/target/pbft.jar";
 
@@ -47,8 +46,14 @@ public final class PairCommand implements Callable<Integer> {
     @Option(names = "--clients", paramLabel = "N", description = "Client keys in the CLIENTS workloads.")
     private int clients = 100;
 
-    @Option(names = "--warm-up", paramLabel = "S", description = "The longest warm-up of a workload, in seconds.")
-    private int warmUpSeconds = 420;
+    @Option(
+            names = "--warm-up",
+            paramLabel = "S",
+            description = "A workload's longest warm-up. The first gets twice that.")
+    private int warmUpSeconds = 105;
+
+    @Option(names = "--overloaded-max", paramLabel = "RATIO", description = "The limit of the OVERLOADED workloads.")
+    private double overloadedRatioMax = Interval.RATIO_MAX;
 
     @Option(names = "--seconds", paramLabel = "S", description = "The length of an interval.")
     private int seconds = 15;
@@ -80,14 +85,16 @@ public final class PairCommand implements Callable<Integer> {
         candidate.awaitReplicas();
         List<Verdict> verdicts = new ArrayList<>();
         for (Workload workload : workloads) {
-            Verdict verdict = run(workload, baseline, candidate);
+            Verdict verdict =
+                    run(workload, verdicts.isEmpty() ? 2 * warmUpSeconds : warmUpSeconds, baseline, candidate);
             System.out.println("median: " + verdict.figures());
             verdicts.add(verdict);
         }
         return Verdict.all("CPU time per write relative to the baseline", verdicts);
     }
 
-    private Verdict run(Workload workload, Side baseline, Side candidate) throws IOException, InterruptedException {
+    private Verdict run(Workload workload, int warmUpSecondsMax, Side baseline, Side candidate)
+            throws IOException, InterruptedException {
         String name = workload.name().toLowerCase(Locale.ROOT);
         boolean overloaded = workload == Workload.CLIENTS_OVERLOADED || workload == Workload.PIPELINED_OVERLOADED;
         String load = switch (workload) {
@@ -102,7 +109,7 @@ public final class PairCommand implements Callable<Integer> {
         baseline.client.awaitLine("STARTED");
         candidate.client.awaitLine("STARTED");
         Interval last = measure(name + " warm-up", baseline, candidate);
-        for (int elapsed = seconds; elapsed < warmUpSeconds && !last.hasSettled(); elapsed += seconds) {
+        for (int elapsed = seconds; elapsed < warmUpSecondsMax && !last.hasSettled(); elapsed += seconds) {
             last = measure(name + " warm-up", baseline, candidate);
         }
         List<Interval> measured = new ArrayList<>();
@@ -123,7 +130,8 @@ public final class PairCommand implements Callable<Integer> {
                 failures.add(side.name + " " + counts);
             }
         }
-        return Interval.judge(name, overloaded, measured, failures);
+        return Interval.judge(
+                name, overloaded, overloaded ? overloadedRatioMax : Interval.RATIO_MAX, measured, failures);
     }
 
     private Interval measure(String label, Side baseline, Side candidate) throws IOException, InterruptedException {

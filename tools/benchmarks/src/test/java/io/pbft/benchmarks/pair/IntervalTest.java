@@ -18,7 +18,7 @@ class IntervalTest {
     }
 
     @Test
-    void overloadAllowsNoRiseAndRequiresOverdueWritesOnBothSides() {
+    void overloadHasItsOwnLimitAndRequiresOverdueWritesOnBothSides() {
         Usage fast = new Usage(10, 1_000, 80, 8, 2, 0, List.of(0.0));
         assertThat(passesUnderOverload(BASELINE, BASELINE)).isTrue();
         assertThat(passesUnderOverload(BASELINE, usage(1_000, 8.1, 2, 0))).isFalse();
@@ -42,7 +42,11 @@ class IntervalTest {
     @Test
     void failedWritesFail() {
         assertThat(Interval.judge(
-                        "single", false, List.of(new Interval(BASELINE, BASELINE)), List.of("candidate {X=1}")))
+                        "single",
+                        false,
+                        Interval.RATIO_MAX,
+                        List.of(new Interval(BASELINE, BASELINE)),
+                        List.of("candidate {X=1}")))
                 .isEqualTo(new Verdict(false, "single had failed writes: candidate {X=1}"));
     }
 
@@ -50,7 +54,12 @@ class IntervalTest {
     void stallOfEitherSideFails() {
         Usage stalled = usage(0, 1, 1, 0);
         assertThat(judge(BASELINE, stalled, BASELINE).passed()).isFalse();
-        assertThat(Interval.judge("single", false, List.of(new Interval(stalled, BASELINE)), List.of())
+        assertThat(Interval.judge(
+                                "single",
+                                false,
+                                Interval.RATIO_MAX,
+                                List.of(new Interval(stalled, BASELINE)),
+                                List.of())
                         .passed())
                 .isFalse();
     }
@@ -69,7 +78,7 @@ class IntervalTest {
     }
 
     private static boolean passesUnderOverload(Usage baseline, Usage candidate) {
-        return Interval.judge("overloaded", true, List.of(new Interval(baseline, candidate)), List.of())
+        return Interval.judge("overloaded", true, 1, List.of(new Interval(baseline, candidate)), List.of())
                 .passed();
     }
 
@@ -77,6 +86,7 @@ class IntervalTest {
         return Interval.judge(
                 "single",
                 false,
+                Interval.RATIO_MAX,
                 Stream.of(candidates).map(each -> new Interval(BASELINE, each)).toList(),
                 List.of());
     }
