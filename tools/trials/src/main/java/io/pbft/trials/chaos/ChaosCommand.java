@@ -10,9 +10,11 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.Collections;
 import java.util.List;
 import java.util.Objects;
 import java.util.Optional;
+import java.util.Set;
 import java.util.concurrent.Callable;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -69,6 +71,15 @@ public final class ChaosCommand implements Callable<Integer> {
     private boolean jarUpgrade;
 
     @Option(
+            names = "--repairs",
+            split = ",",
+            paramLabel = "BUG",
+            description =
+                    "Run the buggy service, and repair these bugs: set_order, stuck_timer, stuck_command (default:"
+                            + " two that the seed selects, but none with --faults or --plant).")
+    private @Nullable Set<BuggyService.Bug> repairs;
+
+    @Option(
             names = "--plant",
             paramLabel = "BUG",
             description =
@@ -86,6 +97,10 @@ public final class ChaosCommand implements Callable<Integer> {
     public Integer call() throws InterruptedException {
         if (!(minutes >= 0 && minutes <= 100_000) || keys < 0) {
             throw new ParameterException(spec.commandLine(), "--minutes must be 0 to 100000, and --keys at least 0");
+        }
+        if (repairs != null && !ClusterRepair.STOPPING.containsAll(repairs)) {
+            throw new ParameterException(
+                    spec.commandLine(), "--repairs accepts only set_order, stuck_timer and stuck_command");
         }
         String out = System.getProperty(OUT_PROPERTY);
         try {
@@ -148,13 +163,23 @@ public final class ChaosCommand implements Callable<Integer> {
                 out,
                 launcher,
                 Optional.ofNullable(bug),
-                jarUpgrade);
+                jarUpgrade,
+                selectRepairs());
         System.out.println("Seed " + seed + ": " + schedule.describe() + (bug == null ? "" : ", planted " + bug));
         // The links get their delay after the preload, which it would only prolong.
         try (Sites sites = new Sites(Cluster.CLIENT_SITE + 1, new Link(0, 0, 0))) {
             ChaosTrial trial = new ChaosTrial(settings, sites);
             return report(trial.run(), trial.judgedGrowth(), out);
         }
+    }
+
+    private List<BuggyService.Bug> selectRepairs() {
+        if (repairs != null) {
+            return List.copyOf(repairs);
+        }
+        List<BuggyService.Bug> bugs = new ArrayList<>(ClusterRepair.STOPPING);
+        Collections.rotate(bugs, -Math.floorMod(seed, bugs.size()));
+        return bugs.subList(0, faults == null && bug == null ? 2 : 0);
     }
 
     private int report(List<Throwable> problems, boolean judgedGrowth, Path out) {

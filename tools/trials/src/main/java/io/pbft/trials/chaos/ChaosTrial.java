@@ -2,10 +2,11 @@ package io.pbft.trials.chaos;
 
 import io.pbft.benchmarks.Programs;
 import io.pbft.benchmarks.sites.Sites;
-import io.pbft.client.ClientConfig;
 import io.pbft.client.PbftClient;
 import io.pbft.client.kv.KvClient;
+import io.pbft.client.service.TypedClient;
 import java.io.IOException;
+import java.nio.file.Files;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.List;
@@ -27,6 +28,8 @@ final class ChaosTrial {
     private final Workload workload;
     private final FaultInjector injector;
     private final JarUpgrade upgrade;
+    private final BuggyLoad buggyLoad = new BuggyLoad();
+    private final ClusterRepair repair;
     private final Server frontEnd;
     private final long startNanos = System.nanoTime();
 
@@ -42,6 +45,7 @@ final class ChaosTrial {
         this.workload = new Workload(settings, pauses, problems);
         this.injector = new FaultInjector(settings, cluster, pauses);
         this.upgrade = new JarUpgrade(settings, cluster);
+        this.repair = new ClusterRepair(settings, cluster, pauses, workload, buggyLoad);
         List<String> launcher = Stream.concat(Stream.of("env"), settings.launcherCommand().stream())
                 .toList();
         this.frontEnd = new Server("etcd", sites, Cluster.CLIENT_SITE, launcher, settings.out());
@@ -109,12 +113,14 @@ final class ChaosTrial {
 
     private void play() throws IOException, InterruptedException {
         print("founding the cluster");
+        Files.createDirectories(settings.jars());
+        repair.buildJars();
         if (settings.jarUpgrade()) {
             upgrade.buildJars();
         }
         cluster.found();
         print("preloading " + settings.keys() + " keys");
-        try (PbftClient client = connect(0, settings.catchUpLimit())) {
+        try (PbftClient client = cluster.operators.connect(0, settings.catchUpLimit())) {
             workload.preload(new KvClient(client));
         }
         sites.setLink(settings.schedule().link);
@@ -129,24 +135,26 @@ final class ChaosTrial {
                 Violation.Check.CATCH_UP,
                 "the front end listens",
                 () -> frontEnd.logSinceStart().contains(EtcdStore.ADDRESS));
-        try (PbftClient first = connect(0, Store.DEADLINE);
-                PbftClient second = connect(1, Store.DEADLINE)) {
-            workload.start("client 0", new KvStore(new KvClient(first)));
-            workload.start("client 1", new KvStore(new KvClient(second)));
-            workload.start("the etcd front end", new EtcdStore(cluster.http));
-            if (settings.jarUpgrade()) {
-                String owner = cluster.longLived().name;
-                workload.start(
-                        "the registry's client", new RegistryLoad(second, owner, upgrade.versions, settings.seed()));
-            }
+        try (PbftClient first = cluster.operators.connect(0, Store.DEADLINE);
+                PbftClient second = cluster.operators.connect(1, Store.DEADLINE)) {
+            startLoad(first, second);
             pauses.resume();
             cluster.awaitHealthy();
+            // A repair restarts every replica, so none can lie within the period whose growth is measured.
+            List<BuggyService.Bug> bugs = settings.repairs();
+            int early = Math.min(1, bugs.size());
+            playRepairs(bugs.subList(0, early));
             playEpisodes();
+            playRepairs(bugs.subList(early, bugs.size()));
             print("killing all replicas");
             injector.restartAll();
-            awaitProgress();
+            cluster.awaitProgress(pauses);
             if (settings.jarUpgrade()) {
                 problems.attempt(upgrade::checkComplete);
+            }
+            if (settings.hasBuggyService()) {
+                problems.attempt(() -> cluster.await(
+                        Violation.Check.SERVICE_BUG, "every bug was contained", buggyLoad::hasContainedEveryBug));
             }
             pauses.suspend();
             workload.stop();
@@ -155,6 +163,29 @@ final class ChaosTrial {
         frontEnd.kill();
         print("auditing the ledgers");
         ledgerSummary = LedgerAudit.run(cluster, workload.kvWrites(), settings, problems);
+    }
+
+    private void startLoad(PbftClient first, PbftClient second) {
+        workload.start("client 0", new KvStore(new KvClient(first)));
+        workload.start("client 1", new KvStore(new KvClient(second)));
+        workload.start("the etcd front end", new EtcdStore(cluster.http));
+        if (settings.jarUpgrade()) {
+            RegistryLoad registry =
+                    new RegistryLoad(second, cluster.longLived().name, upgrade.versions, settings.seed());
+            workload.startSequential("the registry's client", registry::step);
+        }
+        if (settings.hasBuggyService()) {
+            TypedClient service = new TypedClient(first, BuggyService.NAME);
+            workload.startSequential("the buggy service's client", () -> buggyLoad.step(service));
+        }
+    }
+
+    private void playRepairs(List<BuggyService.Bug> bugs) throws IOException, InterruptedException {
+        for (BuggyService.Bug bug : bugs) {
+            print("stopping the cluster with " + BuggyLoad.label(bug) + ", and repairing it");
+            repair.play(bug);
+            cluster.awaitProgress(pauses);
+        }
     }
 
     private void playEpisodes() throws IOException, InterruptedException {
@@ -169,7 +200,7 @@ final class ChaosTrial {
             }
             print("upgrading the registry's jar");
             injector.playUpgrade(upgrade);
-            awaitProgress();
+            cluster.awaitProgress(pauses);
             // Even if the upgrade has used up the time, the new version must face a fault.
             playEpisode(resources);
         }
@@ -186,24 +217,13 @@ final class ChaosTrial {
         Schedule.Episode episode = settings.schedule().next();
         print(episode.describe());
         injector.play(episode);
-        awaitProgress();
+        cluster.awaitProgress(pauses);
         problems.attempt(resources::sampleSizes);
     }
 
     private boolean needsMoreEpisodes(GrowthCheck resources) {
         return problems.isEmpty()
                 && (!resources.isComplete() || settings.schedule().isInFirstRound());
-    }
-
-    /** Keeps the next outage from excusing a client that has not recovered from the last one. */
-    private void awaitProgress() throws IOException, InterruptedException {
-        long since = System.nanoTime();
-        cluster.await(Violation.Check.PAUSE, "every client writes", () -> pauses.allProgressedSince(since));
-    }
-
-    private PbftClient connect(int client, Duration deadline) {
-        return PbftClient.connect(ClientConfig.fromDirectory(cluster.operators.clientDirectory(client), client)
-                .withDeadline(deadline));
     }
 
     /** Saves each replica's status, threads and files, because its disk disappears with the trial. */
@@ -253,6 +273,9 @@ final class ChaosTrial {
                 PauseCheck.LIMIT.toSeconds());
         if (settings.jarUpgrade()) {
             System.out.println("Upgrade: " + upgrade.describe());
+        }
+        if (settings.hasBuggyService()) {
+            System.out.println("Service bugs: " + buggyLoad.describe() + ", " + repair.describe());
         }
         System.out.println("Ledger: " + ledgerSummary);
         GrowthCheck resources = growth;

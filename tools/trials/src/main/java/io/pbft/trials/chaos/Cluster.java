@@ -2,8 +2,10 @@ package io.pbft.trials.chaos;
 
 import io.pbft.benchmarks.programs.Poll;
 import io.pbft.benchmarks.sites.Sites;
+import io.pbft.protocol.membership.ServiceReport;
 import io.pbft.replica.LedgerStatus;
 import io.pbft.replica.server.ReplicaStatus;
+import io.pbft.replica.service.PinnedJar;
 import java.io.IOException;
 import java.net.http.HttpClient;
 import java.nio.file.Path;
@@ -35,15 +37,18 @@ final class Cluster {
 
     private final Settings settings;
     private final Problems problems;
+
+    /** The only jars that later machines receive. */
+    private final List<Path> activeJars;
+
     private int organizations;
-    private Path activeJar;
 
     Cluster(Settings settings, Sites sites, Problems problems) {
         this.problems = problems;
         this.settings = settings;
         this.sites = sites;
         this.operators = new Operators(settings, members);
-        this.activeJar = settings.jar(1);
+        this.activeJars = new ArrayList<>(settings.genesisJars());
     }
 
     void found() throws IOException, InterruptedException {
@@ -68,9 +73,20 @@ final class Cluster {
         return members.get(0);
     }
 
-    /** Sets the only jar that later machines receive. */
-    void setActiveJar(Path jar) {
-        activeJar = jar;
+    void replaceActiveJar(Path previous, Path next) {
+        activeJars.set(activeJars.indexOf(previous), next);
+    }
+
+    /** Copies a jar to the machines, and waits until their replicas list it. */
+    void distribute(Path jar, List<Machine> some, Violation.Check check) throws IOException, InterruptedException {
+        ServiceReport.Entry entry = ServiceReport.Entry.of(PinnedJar.read(jar).version());
+        for (Machine machine : some) {
+            machine.install(jar);
+            await(
+                    check,
+                    machine.name + " holds the new jar",
+                    () -> machine.services().jars().contains(entry));
+        }
     }
 
     Machine addMachine() throws IOException {
@@ -80,8 +96,8 @@ final class Cluster {
                 .orElseThrow();
         Machine machine = new Machine("org-" + organizations++, site, sites, http, settings);
         machines.add(machine);
-        if (settings.jarUpgrade()) {
-            machine.install(activeJar);
+        for (Path jar : activeJars) {
+            machine.install(jar);
         }
         return machine;
     }
@@ -118,6 +134,12 @@ final class Cluster {
         for (Machine machine : some) {
             await(Violation.Check.CATCH_UP, machine.name + " votes and has caught up", machine::isReady);
         }
+    }
+
+    /** Keeps the next outage from excusing a client that has not recovered from the last one. */
+    void awaitProgress(PauseCheck pauses) throws IOException, InterruptedException {
+        long since = System.nanoTime();
+        await(Violation.Check.PAUSE, "every client writes", () -> pauses.allProgressedSince(since));
     }
 
     /** Waits until every member votes and has the whole ledger, and checks that none has had to repair itself. */

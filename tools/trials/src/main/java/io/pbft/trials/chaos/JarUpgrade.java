@@ -4,10 +4,8 @@ import io.pbft.benchmarks.Programs;
 import io.pbft.benchmarks.compare.Subprocess;
 import io.pbft.benchmarks.programs.Poll;
 import io.pbft.protocol.membership.ServiceReport;
-import io.pbft.replica.server.ReplicaStatus;
 import io.pbft.replica.service.PinnedJar;
 import java.io.IOException;
-import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
 
@@ -25,7 +23,6 @@ final class JarUpgrade {
 
     void buildJars() throws IOException {
         Path build = Path.of(Subprocess.launcherPath()).resolveSibling("examples/registry/build");
-        Files.createDirectories(settings.jars());
         Programs.run(build, 1, settings.jar(1));
         Programs.run(build, 2, settings.jar(2));
     }
@@ -36,21 +33,15 @@ final class JarUpgrade {
     }
 
     void activateWithout(Machine late) throws IOException, InterruptedException {
-        ServiceReport.Entry jar = newJar();
         List<Machine> punctual = cluster.operators.without(late);
-        for (Machine machine : punctual) {
-            machine.install(settings.jar(2));
-            await(
-                    machine.name + " holds the new jar",
-                    () -> services(machine).jars().contains(jar));
-        }
+        cluster.distribute(settings.jar(2), punctual, Violation.Check.UPGRADE);
         // The submission requires all remaining replicas to serve, which they do only after the view change.
         awaitResult(1);
         cluster.awaitReady(punctual);
         versions.onProposing();
         cluster.operators.activate(settings.jar(2), punctual);
         versions.onActivated();
-        cluster.setActiveJar(settings.jar(2));
+        cluster.replaceActiveJar(settings.jar(1), settings.jar(2));
     }
 
     /** Installs the jar only after the running replica has reported that it is missing. */
@@ -69,7 +60,7 @@ final class JarUpgrade {
         for (Machine member : cluster.members) {
             await(
                     member.name + " runs the new jar",
-                    () -> services(member).active().contains(jar));
+                    () -> member.services().active().contains(jar));
         }
     }
 
@@ -89,9 +80,5 @@ final class JarUpgrade {
 
     private ServiceReport.Entry newJar() throws IOException {
         return ServiceReport.Entry.of(PinnedJar.read(settings.jar(2)).version());
-    }
-
-    private static ServiceReport services(Machine machine) throws InterruptedException {
-        return machine.status().map(ReplicaStatus::services).orElse(ServiceReport.NONE);
     }
 }

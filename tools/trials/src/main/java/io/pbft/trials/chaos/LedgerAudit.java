@@ -38,8 +38,9 @@ final class LedgerAudit {
         }
         Machine newest = cluster.members.get(cluster.members.size() - 1);
         List<?> options = List.of("--work-dir", settings.work(), settings.serviceOption(settings.jars()));
-        Operators.Result replay = audit("ledger replay", newest, genesis, head, options);
-        boolean replayed = problems.attempt(() -> requireSuccess(newest.name, replay));
+        Operators.Result replay = audit("ledger replay --json", newest, genesis, head, options);
+        boolean replayed = problems.attempt(
+                () -> judgeReplay(newest.name, replay, settings.repairs().size()));
         return verified.size() + " copies verified and " + (replayed ? "one" : "none") + " replayed"
                 + (verified.isEmpty() ? "" : ", " + verified.get(verified.size() - 1));
     }
@@ -79,6 +80,16 @@ final class LedgerAudit {
                             + " were acknowledged");
         }
         return operations + " operations up to era " + report.path("era").asLong();
+    }
+
+    static void judgeReplay(String owner, Operators.Result replay, int repairs) throws IOException {
+        requireSuccess(owner, replay);
+        int recorded = new ObjectMapper().readTree(replay.out()).path("repairs").size();
+        if (recorded != repairs) {
+            throw new Violation(
+                    Violation.Check.REPAIR,
+                    "The ledger of " + owner + " records " + recorded + " repairs instead of " + repairs);
+        }
     }
 
     private static void requireSuccess(String owner, Operators.Result result) {

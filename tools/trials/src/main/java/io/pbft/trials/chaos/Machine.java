@@ -2,6 +2,7 @@ package io.pbft.trials.chaos;
 
 import io.pbft.benchmarks.Programs;
 import io.pbft.benchmarks.sites.Sites;
+import io.pbft.protocol.membership.ServiceReport;
 import io.pbft.replica.server.ReplicaFolder;
 import io.pbft.replica.server.ReplicaStatus;
 import java.io.IOException;
@@ -118,6 +119,10 @@ final class Machine {
 
     Optional<ReplicaStatus> status() throws InterruptedException {
         return get("/status").map(HttpResponse::body).map(ReplicaStatus::parse);
+    }
+
+    ServiceReport services() throws InterruptedException {
+        return status().map(ReplicaStatus::services).orElse(ServiceReport.NONE);
     }
 
     boolean isReady() throws InterruptedException {

@@ -4,12 +4,15 @@ import com.fasterxml.jackson.databind.ObjectMapper;
 import io.pbft.benchmarks.Programs;
 import io.pbft.cli.Main;
 import io.pbft.cli.cluster.ClusterDirectory;
+import io.pbft.client.ClientConfig;
+import io.pbft.client.PbftClient;
 import io.pbft.protocol.membership.RecoveryPolicy;
 import java.io.IOException;
 import java.io.PrintWriter;
 import java.io.StringWriter;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
@@ -62,7 +65,7 @@ final class Operators {
         return word instanceof List<?> list ? list.stream().flatMap(Operators::expand) : Stream.of(word.toString());
     }
 
-    private static String require(String command, Result result) {
+    static String require(String command, Result result) {
         if (result.exit() != 0) {
             throw new Violation(
                     Violation.Check.COMMAND, "pbft " + command + " exited with " + result.exit() + ": " + result.err());
@@ -85,6 +88,11 @@ final class Operators {
         return settings.work().resolve("client-" + client);
     }
 
+    PbftClient connect(int client, Duration deadline) {
+        return PbftClient.connect(
+                ClientConfig.fromDirectory(clientDirectory(client), client).withDeadline(deadline));
+    }
+
     void found() throws IOException {
         List<Path> descriptors = new ArrayList<>();
         for (Machine founder : members) {
@@ -95,8 +103,9 @@ final class Operators {
         String build =
                 "genesis build --threshold " + THRESHOLD + " --parameter ledger=1 --parameter eventBytesMax=1048576"
                         + " --parameter checkpointInterval=" + interval + " --parameter window=" + 4 * interval;
-        Files.writeString(
-                genesis(), require(build, attempt(build, descriptors, settings.serviceOption(settings.jar(1)))));
+        List<?> jars =
+                settings.genesisJars().stream().map(settings::serviceOption).toList();
+        Files.writeString(genesis(), require(build, attempt(build, descriptors, jars)));
         for (Machine founder : members) {
             genesisApprovals.add(mail(run(founder.directory, "genesis approve", genesis())));
         }
@@ -144,7 +153,7 @@ final class Operators {
         List<Object> history = List.of("--ledger", reviewer.folder().ledger(), "--genesis", genesisForAudit());
         require(
                 "service try",
-                attempt("service try", jar, history, "--service", settings.jar(1), "--work-dir", settings.work()));
+                attempt("service try", jar, history, "--service", settings.jars(), "--work-dir", settings.work()));
     }
 
     void activate(Path jar, List<Machine> organizations) throws IOException {
@@ -225,7 +234,7 @@ final class Operators {
 
     /** Proposes a change, collects the approvals of the newest organizations, and submits it. */
     private Path pass(List<Machine> organizations, String command, Object... arguments) throws IOException {
-        List<Machine> approvers = organizations.subList(organizations.size() - THRESHOLD, organizations.size());
+        List<Machine> approvers = approvers(organizations);
         approvers.forEach(this::update);
         Path proposal = newMail();
         run(approvers.get(0).directory, command, List.of(arguments), "--propose", proposal);
@@ -237,11 +246,15 @@ final class Operators {
         return proposal;
     }
 
-    private Path newMail() {
+    static List<Machine> approvers(List<Machine> organizations) {
+        return organizations.subList(organizations.size() - THRESHOLD, organizations.size());
+    }
+
+    Path newMail() {
         return settings.work().resolve("mail-" + files++);
     }
 
-    private Path mail(String text) throws IOException {
+    Path mail(String text) throws IOException {
         return Files.writeString(newMail(), text + "\n");
     }
 }

@@ -42,6 +42,10 @@ final class PauseCheck {
         return waitingSince.values().stream().allMatch(since -> since - sinceNanos > 0);
     }
 
+    synchronized boolean noneProgressedFor(Duration time) {
+        return waitingSince.values().stream().allMatch(since -> nanos.getAsLong() - since > time.toNanos());
+    }
+
     synchronized void check() {
         measure();
         if (longestNanos > LIMIT.toNanos()) {

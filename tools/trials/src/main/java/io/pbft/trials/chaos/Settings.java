@@ -4,6 +4,7 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
+import java.util.stream.Stream;
 
 /**
  * The options of a run, and the limits that follow from them.
@@ -12,6 +13,7 @@ import java.util.Optional;
  * @param launcher the {@code pbft} script that starts the servers
  * @param bug the planted bug, whose detection ends the run
  * @param jarUpgrade whether the cluster also runs the registry example, and upgrades its jar
+ * @param repairs the bugs of {@link BuggyService} that stop the cluster, in order. Without any, the cluster lacks that service
  */
 record Settings(
         long seed,
@@ -21,7 +23,8 @@ record Settings(
         Path out,
         Path launcher,
         Optional<PlantedBug> bug,
-        boolean jarUpgrade) {
+        boolean jarUpgrade,
+        List<BuggyService.Bug> repairs) {
     /** From this size on, the servers need the optimizing compiler and a larger heap. */
     static final int MANY_KEYS = 500_000;
 
@@ -29,7 +32,7 @@ record Settings(
         return out.resolve("work");
     }
 
-    /** Returns the directory with all versions of the registry. */
+    /** Returns the directory with all versions of all services. */
     Path jars() {
         return work().resolve("jars");
     }
@@ -38,9 +41,23 @@ record Settings(
         return jars().resolve("registry-" + version + ".jar");
     }
 
+    Path buggyJar(int version) {
+        return jars().resolve(BuggyService.NAME + "-" + version + ".jar");
+    }
+
+    boolean hasBuggyService() {
+        return !repairs.isEmpty();
+    }
+
+    List<Path> genesisJars() {
+        return Stream.of(jar(1), buggyJar(1))
+                .filter(jar -> jar.equals(jar(1)) ? jarUpgrade : hasBuggyService())
+                .toList();
+    }
+
     /** Returns the option that names a jar or a directory of jars, or nothing in a run without jars. */
     List<String> serviceOption(Path path) {
-        return jarUpgrade ? List.of("--service=" + path) : List.of();
+        return genesisJars().isEmpty() ? List.of() : List.of("--service=" + path);
     }
 
     /** Leaves room for the ledger, a quarantined state and a state transfer. Unused space costs nothing. */

@@ -14,6 +14,8 @@ final class Violation extends RuntimeException {
         COMMAND,
         LEDGER,
         UPGRADE,
+        SERVICE_BUG,
+        REPAIR,
         GROWTH
     }
 

@@ -13,6 +13,7 @@ import java.util.Random;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.atomic.AtomicLong;
+import java.util.function.BooleanSupplier;
 
 /** The clients' load, which checks its own history while it runs. */
 final class Workload {
@@ -47,6 +48,7 @@ final class Workload {
     private final AtomicLong unknown = new AtomicLong();
     private final AtomicLong kvWrites = new AtomicLong();
     private volatile boolean stopping;
+    private volatile boolean awaitingRepair;
 
     Workload(Settings settings, PauseCheck pauses, Problems problems) {
         this.problems = problems;
@@ -86,10 +88,11 @@ final class Workload {
         }
     }
 
-    void start(String client, RegistryLoad registry) {
+    /** Starts a sequential load, whose steps check their own results and return whether the outcome is known. */
+    void startSequential(String client, BooleanSupplier load) {
         pauses.onProgress(client);
         Problems.Step step = () -> {
-            if (registry.step()) {
+            if (load.getAsBoolean()) {
                 pauses.onProgress(client);
                 checked.incrementAndGet();
             } else {
@@ -116,6 +119,11 @@ final class Workload {
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
         }
+    }
+
+    /** Until the repair, a worker with a history pauses at its first failure. Sequential loads continue. */
+    void setAwaitingRepair(boolean awaiting) {
+        awaitingRepair = awaiting;
     }
 
     void stop() throws InterruptedException {
@@ -228,7 +236,9 @@ final class Workload {
             if (result.isEmpty()) {
                 unknown.incrementAndGet();
                 // A failure may be immediate, and each unknown write doubles the checker's search.
-                Thread.sleep(stopping ? 0 : 1_000);
+                do {
+                    Thread.sleep(stopping ? 0 : 1_000);
+                } while (awaitingRepair);
                 return false;
             }
             history.complete(index, result.get());

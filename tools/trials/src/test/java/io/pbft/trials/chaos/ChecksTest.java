@@ -121,6 +121,13 @@ class ChecksTest {
     }
 
     @Test
+    void replayMustShowEveryRepair() throws IOException {
+        LedgerAudit.judgeReplay("replica", new Operators.Result(0, "{\"repairs\":[{}]}", ""), 1);
+        assertThatThrownBy(() -> LedgerAudit.judgeReplay("replica", new Operators.Result(0, "{}", ""), 1))
+                .hasMessageContaining("records 0 repairs instead of 1");
+    }
+
+    @Test
     void ledgerMustVerifyAndContainTheAcknowledgedWrites() throws IOException {
         String report = "{\"operations\":5}";
         assertThat(LedgerAudit.judge("replica", new Operators.Result(0, report, ""), 5))
