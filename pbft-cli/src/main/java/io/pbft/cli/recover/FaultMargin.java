@@ -1,6 +1,7 @@
 package io.pbft.cli.recover;
 
 import io.pbft.protocol.ClusterConfig;
+import io.pbft.replica.core.Concern;
 import io.pbft.replica.server.ReplicaStatus;
 import io.pbft.replica.server.status.HealthReport;
 import io.pbft.replica.server.status.ProbeResult;
@@ -29,12 +30,17 @@ record FaultMargin(ClusterConfig cluster, List<ProbeResult> peers) {
                 cluster, members.stream().filter(seen -> seen.id() != replica).toList());
     }
 
-    /** Returns the IDs of the peers that report that they are voting. */
+    /**
+     * Returns the IDs of the peers that report that they are voting. A peer does not count if it reports that no quorum has
+     * the same state. The era cannot end then, and a restart would discard results that a repair may have to keep.
+     */
     List<Integer> votingPeers() {
         return peers.stream()
                 .filter(peer -> usableStatus(peer)
                         .filter(status ->
                                 status.era() == cluster.era().number() && VOTING_STATES.contains(status.state()))
+                        .filter(status -> status.concerns().stream()
+                                .noneMatch(concern -> concern.kind() == Concern.Kind.STATE_DIFFERS))
                         .isPresent())
                 .map(ProbeResult::id)
                 .toList();

@@ -82,6 +82,7 @@ class RecoveryAgentTest {
     private boolean running = true;
     private @Nullable Plan delayed;
     private int stepsUntilCrash = -1;
+    private String concerns = "[]";
     private boolean stopFails;
     private Runnable duringStop = () -> {};
     private Runnable duringDiscovery = () -> {};
@@ -272,6 +273,17 @@ class RecoveryAgentTest {
     void replicaIsNotStoppedWithoutAFaultMargin(int replicas, int unavailable, String state) throws Exception {
         create(replicas);
         IntStream.rangeClosed(1, unavailable).forEach(id -> states.put(id, state));
+
+        assertThatThrownBy(() -> agent().runDueWork()).hasMessageContaining("no fault margin");
+        assertThat(calls).isEmpty();
+    }
+
+    /** No era can end, and a restart would discard results that a repair may have to keep. */
+    @Test
+    void replicaIsNotStoppedWhileTheStatesDiffer() throws Exception {
+        create(4);
+        commits = false;
+        concerns = "[{\"kind\": \"STATE_DIFFERS\", \"replica\": 0, \"amount\": 128}]";
 
         assertThatThrownBy(() -> agent().runDueWork()).hasMessageContaining("no fault margin");
         assertThat(calls).isEmpty();
@@ -698,8 +710,8 @@ class RecoveryAgentTest {
         }
 
         private ProbeResult report(int id, String state, long era, List<Integer> connected) {
-            ReplicaStatus status = ReplicaStatus.parse(
-                    "{\"state\": \"" + state + "\", \"era\": " + era + ", \"connectedReplicas\": " + connected + "}");
+            ReplicaStatus status = ReplicaStatus.parse("{\"state\": \"" + state + "\", \"era\": " + era
+                    + ", \"connectedReplicas\": " + connected + ", \"concerns\": " + concerns + "}");
             return ProbeResult.of(id, "", new HealthReport(status, true, "", "", 0, 0, List.of()), 0, 0);
         }
 
