@@ -1,6 +1,7 @@
 package io.pbft.replica;
 
 import com.fasterxml.jackson.annotation.JsonIgnoreProperties;
+import io.pbft.protocol.ledger.FiredTimer;
 import java.util.List;
 import java.util.Objects;
 import org.jetbrains.annotations.ApiStatus;
@@ -11,7 +12,7 @@ import org.jspecify.annotations.Nullable;
  *
  * @param service the name of the service, which is empty for the unnamed service
  * @param kind "operation", "query", "timer" or "migration"
- * @param client the sender, or the client that set the timer
+ * @param client the sender, the client that set the timer, or {@link FiredTimer#CLIENT} for a service's own timer
  * @param seq the sequence number of the batch; for a query, the last one executed
  * @param bytes the size of the payload
  * @param digest the SHA-256 digest of the payload, in hexadecimal
@@ -55,8 +56,9 @@ public record StuckCall(
 
     /** Describes the call in one clause, without the stack. */
     public String describe() {
-        return (service.isEmpty() ? "the unnamed service" : "the service " + service) + " has been running the " + kind
-                + " of client " + client + " at sequence number " + seq + " for " + seconds + " s"
+        String call = client == FiredTimer.CLIENT ? "one of its timers" : "the " + kind + " of client " + client;
+        return (service.isEmpty() ? "the unnamed service" : "the service " + service) + " has been running " + call
+                + " at sequence number " + seq + " for " + seconds + " s"
                 + (method.isEmpty() ? "" : " in " + method) + " (" + bytes + " bytes, SHA-256 " + digest + ")";
     }
 }

@@ -7,6 +7,7 @@ import io.pbft.checkpoint.State;
 import io.pbft.checkpoint.StateView;
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Digest;
+import io.pbft.protocol.ledger.FiredTimer;
 import io.pbft.protocol.service.Bundle;
 import io.pbft.protocol.service.Service;
 import io.pbft.protocol.service.Timer;
@@ -137,6 +138,13 @@ class ServiceWatchdogTest {
         sample(2 * ServiceWatchdog.STUCK_SAMPLES);
 
         assertThat(reports).isEmpty();
+    }
+
+    @Test
+    void timerOfAServiceIsNotBlamedOnAClient() {
+        StuckCall timer = new StuckCall("bank", "timer", FiredTimer.CLIENT, 7, 0, "", 5, "", List.of());
+
+        assertThat(timer.describe()).startsWith("the service bank has been running one of its timers at");
     }
 
     @Test
