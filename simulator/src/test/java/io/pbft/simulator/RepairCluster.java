@@ -19,6 +19,7 @@ import io.pbft.protocol.message.client.Request;
 import io.pbft.protocol.service.Service;
 import io.pbft.replica.Operation;
 import io.pbft.replica.StateMachine;
+import io.pbft.replica.core.CoreEvent;
 import io.pbft.replica.core.Effect;
 import io.pbft.replica.core.Promise;
 import io.pbft.replica.service.JarStore;
@@ -146,16 +147,16 @@ final class RepairCluster {
         } else if (effect instanceof Effect.PersistStableProof proof) {
             stableSeqs[replica] = Math.max(stableSeqs[replica], proof.stable().seq());
         } else if (effect instanceof Effect.JournalAndSend send && isBound(replica)) {
-            long end = replicas.get(replica)
-                    .acceptedRepair()
-                    .orElseThrow()
-                    .repair()
-                    .resumeSeq();
+            long end = endOfRepair(replica);
             require(
                     send.promise() instanceof Promise.EnterView
                             || (send.promise() instanceof Promise.SendCheckpoint vote
                                     && vote.checkpoint().seq() == end),
                     "replica " + replica + " votes before a quorum has certified its repair");
+        } else if (effect instanceof Effect.ReportEvent note && note.event() == CoreEvent.STATES_DIFFER) {
+            require(
+                    !isBound(replica) || note.seq() >= endOfRepair(replica),
+                    "replica " + replica + " reports the divergence that it is repairing");
         } else if (effect instanceof Effect.SendReplies sent) {
             for (Effect.UnsignedReply reply : sent.replies()) {
                 replies.put(reply.epoch(), reply);
@@ -181,6 +182,10 @@ final class RepairCluster {
                             .equals(checkpoint),
                     "replica " + replica + " signs two states at " + checkpoint.seq());
         }
+    }
+
+    private long endOfRepair(int replica) {
+        return replicas.get(replica).acceptedRepair().orElseThrow().repair().resumeSeq();
     }
 
     private boolean isBound(int replica) {

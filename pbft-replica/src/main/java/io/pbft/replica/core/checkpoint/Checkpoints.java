@@ -390,7 +390,7 @@ public final class Checkpoints {
 
     /** Returns the replicas that signed a different state than this replica, at the first checkpoint without a quorum. */
     public List<Concern> divergenceConcerns() {
-        CheckpointVotes.@Nullable Divergence found = votes.findFirstDivergence(state.quorum, !state.statesDiffer());
+        CheckpointVotes.@Nullable Divergence found = divergenceRecovery.divergenceToReport(!state.statesDiffer());
         if (found == null) {
             return List.of();
         }

@@ -131,9 +131,11 @@ public final class CheckpointVotes {
      * Faulty replicas alone cannot cause this, because the votes of the correct replicas form a quorum.
      *
      * @param awaitsVotes false to assume that the missing votes never arrive, provided that a quorum has voted
+     * @param from the lowest sequence number to consider
      */
-    public @Nullable Divergence findFirstDivergence(Quorum quorum, boolean awaitsVotes) {
-        return votesBySeq(Long.MAX_VALUE).values().stream()
+    @Nullable
+    Divergence findFirstDivergence(Quorum quorum, boolean awaitsVotes, long from) {
+        return votesBySeq(Long.MAX_VALUE).tailMap(from).values().stream()
                 .filter(at -> {
                     boolean mayGrow = awaitsVotes || at.signerCount() < quorum.quorum();
                     int missing = mayGrow ? quorum.replicas() - at.signerCount() : 0;

@@ -120,7 +120,7 @@ public final class DivergenceRecovery {
         if (idleIntervals < TIMEOUT_INTERVALS) {
             return false;
         }
-        reportOnce(votes.findFirstDivergence(state.quorum, false), out);
+        reportOnce(divergenceToReport(false), out);
         if (mayRollBack) {
             mayRollBack = false;
             idleIntervals = 0;
@@ -135,7 +135,12 @@ public final class DivergenceRecovery {
 
     /** Reports a divergence as soon as the votes prove it, without starting the recovery. */
     public void onCheckpointVote(Effects out) {
-        reportOnce(votes.findFirstDivergence(state.quorum, true), out);
+        reportOnce(divergenceToReport(true), out);
+    }
+
+    /** Ignores the divergence that a pending repair resolves, because operators would conclude that the repair has failed. */
+    public CheckpointVotes.@Nullable Divergence divergenceToReport(boolean awaitsVotes) {
+        return votes.findFirstDivergence(state.quorum, awaitsVotes, state.isRepairing() ? state.rejoinBound() : 0);
     }
 
     private void reportOnce(CheckpointVotes.@Nullable Divergence split, Effects out) {
