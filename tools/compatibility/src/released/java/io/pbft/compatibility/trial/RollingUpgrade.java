@@ -15,9 +15,9 @@ import java.util.regex.Pattern;
 
 /**
  * Upgrades a cluster of real processes from a release to the current build, one replica at a time, and then activates the newest
- * protocol and service versions. A client of each build keeps working throughout. The trial fails if an operation is
- * rejected, lost or executed twice. From release 0.5.0 on, {@link ConsortiumUpgrade} follows, which {@code --consortium}
- * runs alone.
+ * protocol version, service versions and feature level. A client of each build keeps working throughout. The trial fails if an
+ * operation is rejected, lost or executed twice. From release 0.5.0 on, {@link ConsortiumUpgrade} follows, which
+ * {@code --consortium} runs alone.
  *
  * <p>Run it from the root of a clone that has the released commits in its history:
  *
@@ -36,6 +36,8 @@ final class RollingUpgrade {
     private static final String FIRST_RELEASE = "0.1.0";
 
     private static final List<String> BEFORE_PINNED_JARS = List.of("0.1.0", "0.2.0", "0.3.0", "0.4.0");
+
+    private static final String FEATURES = "pbft-features=4";
 
     private static final Pattern BUILD = Pattern.compile("\"build\":\"?([^\",]+)");
     private static final Pattern IN_FORCE = Pattern.compile("\"inForce\":([0-9]+),\"newest\":([0-9]+)");
@@ -131,7 +133,7 @@ final class RollingUpgrade {
             System.out.println(processes.command(today, "upgrade", "activate", "--dir", dir, "--service", version));
         }
         System.out.println(processes.command(today, "limit", "--dir", cluster.toString(), "1GiB"));
-        processes.step("newest services and a size limit activated");
+        processes.step("newest services, feature level and a size limit activated");
         System.out.println("new client: " + processes.command(today, "client", "add", "--dir", cluster.toString()));
         processes.endLoad(cluster, 2);
         // The activation added administrators to cluster.json, which the first release cannot read.
@@ -143,9 +145,9 @@ final class RollingUpgrade {
     /** A cluster starts with the newest versions that its release has. */
     private List<String> servicesToActivate() {
         return switch (release) {
-            case "0.1.0", "0.2.0", "0.3.0" -> List.of("etcd=3", "guest=3", "zookeeper=2", "pbft-layers=2");
-            case "0.4.0" -> List.of("pbft-layers=2");
-            default -> List.of();
+            case "0.1.0", "0.2.0", "0.3.0" -> List.of("etcd=3", "guest=3", "zookeeper=2", "pbft-layers=2", FEATURES);
+            case "0.4.0" -> List.of("pbft-layers=2", FEATURES);
+            default -> List.of(FEATURES);
         };
     }
 
