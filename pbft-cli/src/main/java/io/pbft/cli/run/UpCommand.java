@@ -11,11 +11,11 @@ import io.pbft.cli.support.Exit;
 import io.pbft.cli.support.Failures;
 import io.pbft.cli.support.ShutdownSignal;
 import io.pbft.client.admin.AdminClient;
-import io.pbft.crypto.io.DurableFiles;
 import io.pbft.protocol.ClusterConfig;
 import io.pbft.protocol.Limits;
 import io.pbft.protocol.Quorum;
 import io.pbft.protocol.service.JarVersion;
+import io.pbft.replica.server.DurableFile;
 import io.pbft.replica.server.ReplicaFolder;
 import java.io.IOException;
 import java.io.PrintWriter;
@@ -129,17 +129,15 @@ public final class UpCommand implements Callable<Integer> {
                 .toList();
     }
 
-    private ClusterConfig readOrCreateCluster(ClusterDirectory directory) throws IOException {
+    private ClusterConfig readOrCreateCluster(ClusterDirectory directory) {
         if (!directory.hasConfig()) {
             int count = replicas == null ? 4 : replicas;
-            ClusterConfig created = directory.create(ClusterDirectory.Layout.of(
+            ClusterDirectory.Layout layout = ClusterDirectory.Layout.of(
                             count, clients == null ? 1 : clients, "127.0.0.1", basePort == null ? 7_000 : basePort)
-                    .withLedger(ledger));
+                    .withLedger(ledger);
+            ClusterConfig created = directory.create(layout, config -> markFirstStart(directory));
             printMessage(
                     "created a cluster of " + InitCommand.describeQuorum(created.quorum()) + " in " + directory.path());
-            if (!services.firstVersions().isEmpty()) {
-                DurableFiles.replace(directory.path().resolve(FIRST_START_FILE), new byte[0]);
-            }
             return created;
         }
         ClusterConfig cluster = directory.readNewestConfig();
@@ -158,6 +156,13 @@ public final class UpCommand implements Callable<Integer> {
                     + directory.path() + " ledger=1");
         }
         return cluster;
+    }
+
+    /** Runs before {@code cluster.json} is written, so that a crash cannot leave a new cluster without the marker. */
+    private void markFirstStart(ClusterDirectory directory) {
+        if (!services.firstVersions().isEmpty()) {
+            DurableFile.write(directory.path().resolve(FIRST_START_FILE), new byte[0]);
+        }
     }
 
     private static void requireOptionMatches(
@@ -269,7 +274,8 @@ public final class UpCommand implements Callable<Integer> {
 
     private void activateInitialJars(ClusterDirectory directory) throws IOException {
         Path marker = directory.path().resolve(FIRST_START_FILE);
-        if (!Files.exists(marker)) {
+        // If this start names no jar, the marker remains for a start that does.
+        if (!Files.exists(marker) || services.firstVersions().isEmpty()) {
             return;
         }
         for (JarVersion jar : services.firstVersions()) {
@@ -281,7 +287,7 @@ public final class UpCommand implements Callable<Integer> {
                 }
             }
         }
-        Files.delete(marker);
+        Files.deleteIfExists(marker);
     }
 
     private void printMessage(String line) {
