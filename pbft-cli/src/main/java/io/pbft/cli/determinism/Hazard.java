@@ -7,7 +7,7 @@ import java.util.stream.Stream;
 /** The kinds of library members whose behavior can differ between replicas. */
 enum Hazard {
     CLOCK(
-            "reads the clock. Use Operation.timeMillis",
+            "reads the clock. Use Transaction.now or Operation.timeMillis",
             "java/lang/System\\.(currentTimeMillis|nanoTime)\\(",
             "java/time/.*\\.(now|dateNow)\\((Ljava/time/ZoneId;)?\\)",
             "java/time/(Clock|InstantSource)\\.(system|tick[A-Z])",

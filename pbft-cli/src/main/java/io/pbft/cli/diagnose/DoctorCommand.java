@@ -27,6 +27,8 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.Callable;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
@@ -50,6 +52,8 @@ import picocli.CommandLine.Spec;
                     + " stopped local replicas. Does not modify the cluster."
         })
 public final class DoctorCommand implements Callable<Integer> {
+    private static final Pattern DIR_PLACEHOLDER = Pattern.compile("--dir D\\b(?= --id (\\d{1,9})|)");
+
     @Spec
     private CommandSpec spec;
 
@@ -130,7 +134,8 @@ public final class DoctorCommand implements Callable<Integer> {
                         false,
                         Finding.Kind.REPLICA_UNREACHABLE.summary(seen.id()),
                         "It does not run on this machine.",
-                        "Look at the last lines of its log; start it with: pbft replica --dir D --id " + seen.id()))
+                        "Look at the last lines of its log; start it with: pbft replica --dir D --id " + seen.id() + "."
+                                + Diagnosis.SERVICE_HINT))
                 .toList();
         String headline =
                 "It is unknown whether the cluster serves: there is no client's key here to ask the others with.";
@@ -159,7 +164,8 @@ public final class DoctorCommand implements Callable<Integer> {
                 "While all others work, start them once, one after the other: "
                         + replicas.stream()
                                 .map(id -> "pbft replica --dir " + directory.path() + " --id " + id + " --rejoin")
-                                .collect(Collectors.joining("; ")));
+                                .collect(Collectors.joining("; "))
+                        + "." + Diagnosis.SERVICE_HINT);
     }
 
     private static long freeBytes(ReplicaFolder replicaFolder) {
@@ -238,6 +244,15 @@ public final class DoctorCommand implements Callable<Integer> {
                 + (cluster.charter().exists() ? " --propose FILE" : ""));
     }
 
+    /** Fills in the directory, except in a command for a replica whose data is elsewhere. */
+    static String withDirectory(String remedy, ClusterDirectory directory) {
+        return DIR_PLACEHOLDER.matcher(remedy).replaceAll(found -> {
+            String id = found.group(1);
+            boolean isHere = id == null || Files.isDirectory(directory.replicaDirectory(Integer.parseInt(id)));
+            return isHere ? Matcher.quoteReplacement("--dir " + directory.path()) : found.group();
+        });
+    }
+
     private static void print(
             PrintWriter out, ClusterDirectory directory, ClusterHealth health, List<Finding> findings) {
         out.println(health.headline());
@@ -246,7 +261,7 @@ public final class DoctorCommand implements Callable<Integer> {
             out.println(
                     (finding.blocks() ? "BLOCKED  " : "ATTENTION  ") + finding.what() + " [" + finding.code() + "]");
             out.println("  evidence   " + finding.how());
-            out.println("  remedy     " + finding.todo().replace("--dir D", "--dir " + directory.path()));
+            out.println("  remedy     " + withDirectory(finding.todo(), directory));
         }
         if (findings.isEmpty()) {
             out.println("Nothing is wrong.");

@@ -25,6 +25,7 @@ import io.pbft.protocol.governance.Descriptor;
 import io.pbft.protocol.governance.Organization;
 import io.pbft.protocol.governance.Proposal;
 import io.pbft.replica.server.DurableFile;
+import io.pbft.replica.server.doctor.Diagnosis;
 import java.io.IOException;
 import java.io.PrintWriter;
 import java.nio.charset.StandardCharsets;
@@ -190,10 +191,11 @@ public record OrganizationDirectory(ClusterDirectory directory) {
             }
             ReplicaPack.unpackIfAbsent(pack, directory);
         }
-        return Files.exists(directory.replicaDirectory(replica.id()))
+        String start = Files.exists(directory.replicaDirectory(replica.id()))
                 ? "Start replica " + replica.id() + " with: pbft replica --dir " + directory.path() + " --id "
                         + replica.id()
                 : "Copy " + pack + " to " + replica.host() + ", and run there: pbft replica --dir D --pack "
                         + pack.getFileName();
+        return start + System.lineSeparator() + Diagnosis.SERVICE_HINT.strip();
     }
 }

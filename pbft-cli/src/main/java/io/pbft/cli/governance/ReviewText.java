@@ -129,7 +129,7 @@ final class ReviewText {
 
     /** Quotes an arbitrary value. Spaces are escaped too, so that the value cannot imitate a line when a terminal wraps it. */
     static String quote(Bytes value) {
-        return '"' + escape(value, " \"\\") + '"';
+        return '"' + escape(value, " \\").replace("\"", "\\\"") + '"';
     }
 
     private static String escape(Bytes text, String reserved) {

@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import io.pbft.cli.CommandRun;
+import io.pbft.cli.cluster.ClusterDirectory;
 import io.pbft.cli.support.Exit;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -45,8 +46,16 @@ class DoctorCommandTest {
                 .contains(
                         "It is unknown whether the cluster serves",
                         "Replica 1 is unreachable. [REPLICA_UNREACHABLE]",
-                        "pbft replica --dir " + dir + " --id 1")
+                        "pbft replica --dir " + dir + " --id 1",
+                        "add --service")
                 .doesNotContain("Replica 0", "data directory of replica 1");
+    }
+
+    @Test
+    void remedyNamesThisDirectoryOnlyForReplicasThatItContains() {
+        assertThat(DoctorCommand.withDirectory(
+                        "--dir D --id 1; --dir D --id 2; --dir D 2; --dir Data", new ClusterDirectory(dir)))
+                .isEqualTo("--dir " + dir + " --id 1; --dir D --id 2; --dir " + dir + " 2; --dir Data");
     }
 
     @Test

@@ -103,7 +103,7 @@ class OfflineCommandsTest {
         // A second marker would allow a replica that has lost its journal to vote twice.
         Path marker = orgs.dir("acme").resolve("replica-0/never-started");
         Files.delete(marker);
-        assertThat(orgs.run("acme", "genesis install", genesis, approvals)).contains("--id 0");
+        assertThat(orgs.run("acme", "genesis install", genesis, approvals)).contains("--id 0", "add --service");
         assertThat(marker).doesNotExist();
         orgs.assertPrivateKeysStayedHome();
     }
@@ -583,7 +583,7 @@ class OfflineCommandsTest {
         assertThat(text).matches("[ -~\n]*").containsOnlyOnce("\nResult");
         assertThat(text.lines()
                         .filter(line -> line.endsWith(
-                                "\"\\xd0\\xb0cme/\\x22\\x20\\xe2\\x80\\xae\\xe2\\x80\\x8b\\x1b[2K\\x0d\\x0aResult\"")))
+                                "\"\\xd0\\xb0cme/\\\"\\x20\\xe2\\x80\\xae\\xe2\\x80\\x8b\\x1b[2K\\x0d\\x0aResult\"")))
                 .hasSize(2);
     }
 }

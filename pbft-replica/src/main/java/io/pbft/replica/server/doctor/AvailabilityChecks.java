@@ -108,7 +108,8 @@ final class AvailabilityChecks {
                 "Check with pbft config that this client is not revoked and has its current key. Otherwise compare"
                         + " cluster.json with the one on the replica's machine, and restart it if that was wrong.";
             default ->
-                "Check its machine and the end of its log, then start it with: pbft replica --dir D --id " + seen.id();
+                "Check its machine and the end of its log, then start it there with: pbft replica --dir D --id "
+                        + seen.id() + "." + Diagnosis.SERVICE_HINT;
         };
     }
 

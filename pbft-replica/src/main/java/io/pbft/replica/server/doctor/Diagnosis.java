@@ -28,6 +28,9 @@ import java.util.stream.Stream;
 
 /** Derives the findings for {@code pbft doctor} and the status page from one round of probes. Not thread-safe. */
 public final class Diagnosis {
+    /** Follows a suggested start command, which cannot name the jars because their location is not recorded. */
+    public static final String SERVICE_HINT = " If the cluster runs your own jars, add --service with their location.";
+
     private static final long FREE_BYTES_MIN = 1L << 30;
 
     /** The fraction of the state's size limit from which its use is reported. */
@@ -191,7 +194,7 @@ public final class Diagnosis {
             boolean cut = up >= quorum.quorum();
             boolean leaderless = cut && runningReplicas.stream().allMatch(this::isConnectedToQuorum);
             String leaderlessRemedy = doStatesDiffer(quorum, probes)
-                    ? "Do not restart the replicas. Their states differ, so follow the remedy for STATES_DIFFER."
+                    ? "Their states differ. Follow the remedy for STATES_DIFFER before you restart a replica."
                     : "Wait a few seconds. If this persists, the network between them is losing messages.";
             addFinding(
                     true,
@@ -226,7 +229,7 @@ public final class Diagnosis {
     private String quorumRemedy(long up) {
         boolean off = probes.stream().allMatch(seen -> seen.problem().equals(ProbeResult.CONNECTION_REFUSED));
         return off && probes.stream().allMatch(seen -> seen.address().startsWith("127."))
-                ? "Start all of them with: pbft up --dir D."
+                ? "Start all of them with: pbft up --dir D." + SERVICE_HINT
                 : "Bring back " + (quorum.quorum() - up) + " of them; the findings below explain each failure.";
     }
 
@@ -241,6 +244,11 @@ public final class Diagnosis {
                 "It reports a completed reconfiguration whose members do not include it.",
                 "When the remaining replicas are ready, stop it and remove it from monitoring:"
                         + " systemctl disable --now pbft@" + id);
+    }
+
+    private static boolean isRepairPending(ProbeResult seen) {
+        return status(seen).state().equals("REJOINING")
+                && status(seen).events().getOrDefault(CoreEvent.REPAIR.name(), 0L) > 0;
     }
 
     private void checkReplica(ProbeResult seen) {
@@ -266,8 +274,7 @@ public final class Diagnosis {
                             + status.transfer().seq() + " have arrived"
                             + status.transfer().timeInWords() + ".",
                     "Wait. Do not restart another replica until this one is ready.");
-        } else if (status.state().equals("REJOINING")
-                && status.events().getOrDefault(CoreEvent.REPAIR.name(), 0L) > 0) {
+        } else if (isRepairPending(seen)) {
             addFinding(
                     false,
                     Kind.REPAIR_PENDING.summary(seen.id()),
@@ -359,9 +366,19 @@ public final class Diagnosis {
                 continue;
             }
             boolean alone = inView.getOrDefault(status.view(), 0) < quorum.weak();
+            Finding.Summary summary =
+                    (alone ? Kind.ISOLATED_VIEW_CHANGE : Kind.VIEW_CHANGE).summary(seen.id(), status.view());
+            if (runningReplicas.stream().anyMatch(Diagnosis::isRepairPending)) {
+                addFinding(
+                        false,
+                        summary,
+                        "A peer has accepted a repair, and this replica has not.",
+                        "If the repair is approved, run pbft repair apply for this replica, and then restart it.");
+                continue;
+            }
             addFinding(
                     false,
-                    (alone ? Kind.ISOLATED_VIEW_CHANGE : Kind.VIEW_CHANGE).summary(seen.id(), status.view()),
+                    summary,
                     alone
                             ? "Its peers remain in their view, because they have no problem with the primary."
                             : "Replica " + members.primary(status.view()) + " is the primary of that view.",
@@ -533,7 +550,8 @@ public final class Diagnosis {
                         Kind.LEARNER_NOT_READY.summary(replica),
                         "It was added as a learner and has not yet reported that it is ready.",
                         "Start it on its machine: pbft replica --dir D --id " + replica
-                                + ". If it is already running, wait. To cancel the addition, run: pbft"
+                                + "." + SERVICE_HINT
+                                + " If it is already running, wait. To cancel the addition, run: pbft"
                                 + " member remove --dir D " + replica));
     }
 }

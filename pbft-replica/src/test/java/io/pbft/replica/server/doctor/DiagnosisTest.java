@@ -284,6 +284,17 @@ class DiagnosisTest {
     }
 
     @Test
+    void replicaThatLacksThePendingRepairIsToldToRestart() {
+        seen.replaceAll(one -> with(one.id(), "REJOINING", Map.of("REPAIR", 1L), List.of()));
+        seen.set(3, sighting(3, "VIEW_CHANGE", 8, 0));
+        assertThat(Diagnosis.of(cluster, seen))
+                .filteredOn(finding -> finding.code().equals("ISOLATED_VIEW_CHANGE"))
+                .singleElement()
+                .satisfies(finding ->
+                        assertThat(finding.todo()).contains("restart it").doesNotContain("automatically"));
+    }
+
+    @Test
     void singleDivergenceIsNotReported() {
         seen.set(1, with(1, Map.of("CHECKPOINT_DIVERGED", 1L), List.of()));
         assertThat(said()).isEmpty();
