@@ -2,6 +2,7 @@ package io.pbft.replica.core;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.pbft.crypto.Bytes;
 import io.pbft.protocol.NodeId;
 import io.pbft.protocol.Outcome;
 import io.pbft.protocol.membership.FeatureLevel;
@@ -72,6 +73,18 @@ class SettledProbesTest {
         table.planOperations(1, world.wallMillis, probe.statement());
         assertThat(table.probeReply(probe.statement(), 0)).as("still executing").isNull();
         assertThat(table.planWithoutEffect(world.wallMillis, probe.statement())).isEmpty();
+    }
+
+    /** A faulty client can move its window up to the probe's number. */
+    @Test
+    void featureLevelDoesNotDecideWhetherAProbeIsExecuted() {
+        ClientTable table = new ClientTable(world.parameters, 1);
+        long number = Request.PROBE_NUMBER - 1;
+        table.planOperations(
+                1, world.wallMillis, new Request(0, CoreHarness.EPOCH, number, number, -1, List.of(Bytes.EMPTY)));
+        assertThat(table.planWithoutEffect(world.wallMillis, probe.statement())).isNull();
+        table.setFeatureLevel(FeatureLevel.NEWEST);
+        assertThat(table.planWithoutEffect(world.wallMillis, probe.statement())).isNull();
     }
 
     /** A backup of release 0.5.0 would suspect a primary that does not order the probe. */

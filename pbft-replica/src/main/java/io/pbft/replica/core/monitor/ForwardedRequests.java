@@ -9,7 +9,9 @@ import java.util.ArrayList;
 import java.util.Deque;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.TreeMap;
+import java.util.TreeSet;
 
 /**
  * Times the requests that this backup forwarded, and reports by how much they miss their deadlines (rule: slow primary). Not
@@ -24,6 +26,9 @@ final class ForwardedRequests {
 
     /** The most requests that a correct client has in flight. */
     private static final int TIMED_PER_CLIENT_MAX = 16;
+
+    /** Exceeds the number of a correct client's probes that are not settled. */
+    private static final int PROBES_REMEMBERED_MAX = 256;
 
     /**
      * Lateness counts this many times, up to the whole wait. Otherwise, a primary could make all requests slightly late for a
@@ -41,6 +46,9 @@ final class ForwardedRequests {
 
         final long startTick;
         final long reportedMicrosAtStart;
+
+        /** The sessions whose probes started a round. The primary can replay a probe for as long as it is not settled. */
+        final Set<Long> probedEpochs = new TreeSet<>();
 
         long extensionMicros;
 
@@ -135,7 +143,9 @@ final class ForwardedRequests {
         for (Wait wait : waits) {
             boolean isLater =
                     served.epoch() == wait.request.epoch() && served.firstNumber() >= wait.request.firstNumber();
-            if (isLater || wait.servedInProposal == nextProposal) {
+            if (isLater
+                    || wait.servedInProposal == nextProposal
+                    || (served.isProbe() && !wait.probedEpochs.add(served.epoch()))) {
                 continue;
             }
             wait.servedInProposal = nextProposal;
@@ -144,6 +154,9 @@ final class ForwardedRequests {
             if (!contains(waits, served)) {
                 // The client has a backlog on the primary, which may need one batch for every few requests.
                 wait.extensionMicros += allowance.ownMicros(served);
+            }
+            if (wait.probedEpochs.size() > PROBES_REMEMBERED_MAX) {
+                wait.probedEpochs.clear();
             }
         }
     }

@@ -317,10 +317,7 @@ public final class ClientTable {
     public @Nullable List<PlannedOperation> planWithoutEffect(long timeMillis, Request request) {
         Session session = findSession(request.client(), request.epoch());
         Outcome outcome;
-        if (isSettledProbe(request)) {
-            // A new reply would supersede that of probeReply at the client, and could not be sent again.
-            return List.of();
-        } else if (session != null) {
+        if (session != null) {
             outcome = Outcome.OUT_OF_WINDOW;
         } else if (isSessionExpired(request)) {
             outcome = Outcome.SESSION_EXPIRED;
@@ -343,7 +340,8 @@ public final class ClientTable {
             }
             rejected.add(new PlannedOperation(request, number, request.operation(i), outcome));
         }
-        return rejected;
+        // A new reply to a probe would supersede that of probeReply at the client, and could not be sent again.
+        return isSettledProbe(request) ? List.of() : rejected;
     }
 
     /** The client's clock may be ahead by the skew, and a Byzantine primary may hold the agreed time back by the same amount. */

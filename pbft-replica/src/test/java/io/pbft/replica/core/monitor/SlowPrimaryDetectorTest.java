@@ -19,6 +19,7 @@ import io.pbft.protocol.message.client.Request;
 import io.pbft.replica.core.CoreHarness;
 import io.pbft.replica.core.GenesisRegistry;
 import io.pbft.replica.core.Input;
+import io.pbft.replica.core.replicated.ClientTable;
 import io.pbft.replica.core.state.LogSize;
 import java.util.ArrayList;
 import java.util.Collections;
@@ -296,6 +297,15 @@ class SlowPrimaryDetectorTest {
             viewAfterDelaysBehind(4 * (restarts + 1), probe);
         }
         assertThat(view()).isEqualTo(1);
+    }
+
+    /** A probe is not settled below feature level 4, or while its session is in the future. */
+    @ParameterizedTest
+    @CsvSource({"3, -1", "4, 3600000"})
+    void replayedUnsettledProbeDoesNotHideTheDelay(int featureLevel, long aheadMillis) {
+        world.featureLevel = featureLevel;
+        Signed<Request> probe = world.probe(0, CoreHarness.EPOCH + (aheadMillis << ClientTable.EPOCH_RANDOM_BITS));
+        assertDelayIsNotHiddenBy(() -> batch(probe));
     }
 
     @Test
