@@ -38,8 +38,10 @@ public final class DeferredProposals {
                 || prePrepare.seq() <= DivergenceRecovery.proposalLimitSeq(state, state.highestKnownStableSeq())) {
             return false;
         }
+        // The next view would fill any skipped sequence numbers with null requests, which no share accounts for.
         boolean granted = DivergenceRecovery.isLastIntervalOfEra(state, state.highestKnownStableSeq())
-                || idleCheckpoints.tryGrantReservedSeq(prePrepare.seq());
+                || (prePrepare.seq() <= state.lastExecuted() + 1
+                        && idleCheckpoints.tryGrantReservedSeq(prePrepare.seq()));
         return !(proposal.batch().isNull() && granted);
     }
 

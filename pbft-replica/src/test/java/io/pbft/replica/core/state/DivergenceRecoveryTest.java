@@ -223,6 +223,30 @@ class DivergenceRecoveryTest {
         agreesWithout(3);
     }
 
+    /** The next view would fill the gap with null requests. */
+    @Test
+    void primaryCannotConsumeReservedIntervalBySkippingIt() {
+        order(4);
+        run(" of another version", 2, 3);
+        world.crash(0);
+        long end = 4L + world.parameters.window();
+        long limit = end - world.parameters.checkpointInterval();
+        for (long seq = 5; seq <= limit; seq++) {
+            for (int to = 1; to < 4; to++) {
+                world.receive(to, 0, world.proposal(0, seq, world.batch("op" + seq)));
+            }
+        }
+        for (int to = 1; to < 4; to++) {
+            world.receive(to, 0, new Status(0, false, 4, 4, true, end));
+            world.receive(to, 0, world.proposal(0, end, Batch.NULL));
+        }
+        world.deliver();
+        waitIntervals(20);
+        assertThat(world.node(1).report().lastExecuted()).isEqualTo(limit);
+        run("", 2, 3);
+        agreesWithout(0);
+    }
+
     /** The primary fills the window before the CHECKPOINTs reveal the divergence. */
     @Test
     void primaryCannotConsumeReservedIntervalBeforeDivergenceIsKnown() {
