@@ -5,6 +5,7 @@ import io.pbft.cli.support.CliException;
 import io.pbft.cli.support.Exit;
 import io.pbft.crypto.Digest;
 import io.pbft.crypto.io.DurableFiles;
+import io.pbft.protocol.ClusterConfig;
 import io.pbft.protocol.message.CheckpointCertificate;
 import io.pbft.protocol.message.PreparedBatch;
 import io.pbft.protocol.repair.ApprovedRepair;
@@ -133,21 +134,15 @@ final class RepairPrepareCommand implements Callable<Integer> {
                         + " does not report a stuck call. Pass the sequence number from its log"
                         + " as --at or, if the states differ, pass --keep"));
 
-        // The lower half of the last interval is left to extra checkpoints, and the rest to further attempts.
         long last = RepairRules.resumeSeqMax(base, replica.cluster().parameters());
-        long resume = LongStream.concat(
+        long used = LongStream.concat(
                         LongStream.of(
-                                last - replica.cluster().parameters().checkpointInterval() / 2,
-                                firstDropped,
-                                base.seq() + digests.size() + 1,
-                                before.map(Repair::resumeSeq).orElse(0L) + 1),
-                        replica.signed().stream().mapToLong(vote -> vote.seq() + 1))
+                                base.seq() + digests.size(),
+                                before.map(Repair::resumeSeq).orElse(0L)),
+                        replica.signed().stream().mapToLong(vote -> vote.seq()))
                 .max()
                 .orElseThrow();
-        if (!RepairRules.mayEndAt(
-                resume, replica.cluster().era(), replica.cluster().parameters())) {
-            resume++;
-        }
+        long resume = resumeSeq(replica.cluster(), firstDropped, used, last);
         if (firstDropped <= kept.map(own -> own.state().seq()).orElse(base.seq()) || resume > last) {
             throw CliException.failed("cannot prepare a repair that drops the batches from " + firstDropped
                     + " and ends at " + resume + ", because only the sequence numbers after the checkpoint "
@@ -172,6 +167,25 @@ final class RepairPrepareCommand implements Callable<Integer> {
                 base,
                 batches,
                 kept.map(Kept::entries).orElse(List.of()));
+    }
+
+    /** Chooses the end of a repair after the sequence number {@code used}. Only a wrong --at puts it after {@code last}. */
+    static long resumeSeq(ClusterConfig cluster, long firstDropped, long used, long last) {
+        // The lower half of the last interval is left to extra checkpoints, and the rest to further attempts.
+        long preferred = last - cluster.parameters().checkpointInterval() / 2;
+        // A replica announces the end of its repair. If that were the next number, its peers would order it.
+        long afterGap = Math.min(used + 2, last - 1);
+        long resume = Math.max(Math.max(preferred, afterGap), Math.max(firstDropped, used + 1));
+        if (!RepairRules.mayEndAt(resume, cluster.era(), cluster.parameters())) {
+            resume++;
+        }
+        if (resume > last && firstDropped <= used + 1) {
+            throw CliException.failed("cannot prepare a repair, because it needs an unused sequence number up to "
+                    + last + ". Restarts after a divergence, earlier repairs or a faulty replica have used them all."
+                    + " Keep the data directories, back up every replica with 'pbft backup', and restore the backups"
+                    + " or found a successor. See docs/how-to/back-up-and-restore.md");
+        }
+        return resume;
     }
 
     private void requireKnownService(String name, LocalHistory replica) {
