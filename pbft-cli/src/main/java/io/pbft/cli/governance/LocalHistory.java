@@ -26,7 +26,10 @@ import io.pbft.replica.ledger.HeadFrames;
 import io.pbft.replica.ledger.LedgerException;
 import io.pbft.replica.ledger.LedgerReader;
 import io.pbft.replica.ledger.LedgerScan;
-import io.pbft.replica.ledger.location.LedgerLocation;
+import io.pbft.replica.ledger.LedgerSource;
+import io.pbft.replica.ledger.SupersededTails;
+import io.pbft.replica.ledger.files.DiskLedgerFiles;
+import io.pbft.replica.ledger.files.LedgerFiles;
 import io.pbft.replica.server.ReplicaFolder;
 import io.pbft.replica.server.ReplicaStatus;
 import io.pbft.replica.server.disk.BackupHeaders;
@@ -182,15 +185,23 @@ record LocalHistory(
                 });
     }
 
-    /** Returns the ledger's entries between {@code base} and a signed state, unless a restart has replaced them. */
+    /** Returns the ledger's entries between {@code base} and a signed state, even if a restart has replaced them. */
     Optional<List<RepairFile.KeptEntry>> entries(Checkpoint vote, CheckpointCertificate base) {
+        LedgerFiles files = new DiskLedgerFiles(folder.ledger());
+        return entries(LedgerSource.of(files), vote, base)
+                .or(() -> new SupersededTails(files)
+                        .sources().stream()
+                                .flatMap(tail -> entries(tail, vote, base).stream())
+                                .findFirst());
+    }
+
+    private static Optional<List<RepairFile.KeptEntry>> entries(
+            LedgerSource source, Checkpoint vote, CheckpointCertificate base) {
         List<RepairFile.KeptEntry> entries = new ArrayList<>();
         try {
             vote.ledger().ifPresent(head -> {
-                LedgerReader reader =
-                        new LedgerReader(LedgerLocation.open(folder.ledger().toString()));
                 LedgerScan.forEach(
-                        reader,
+                        new LedgerReader(source),
                         head,
                         HeadFrames.tree(base).size(),
                         head.size(),

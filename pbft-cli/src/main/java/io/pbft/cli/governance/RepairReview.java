@@ -74,6 +74,10 @@ final class RepairReview {
             }
             repair.kept().ifPresent(kept -> compare(kept, replica));
         }
+        if (repair.kept().isPresent()) {
+            text.warn("If replicas were restarted after their states diverged, the kept state may contradict earlier"
+                    + " replies in ways that this review cannot list.");
+        }
         if (isUnverified()) {
             text.warn("The kept state is unverified, because no replica in this directory has a checkpoint to"
                     + " compare it with. It could contain any change, also to the charter.");

@@ -33,6 +33,9 @@ public final class BuggyEcho implements ServiceProvider, StateMachine {
         if (operation.payload().toUtf8().equals("exhaust")) {
             throw new OutOfMemoryError("simulated");
         }
+        if (operation.payload().toUtf8().equals("released")) {
+            return Bytes.utf8(String.valueOf(Boolean.getBoolean(RELEASED)));
+        }
         return query(operation, state);
     }
 

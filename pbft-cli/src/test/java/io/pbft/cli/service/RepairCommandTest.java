@@ -157,6 +157,42 @@ class RepairCommandTest {
     }
 
     @Test
+    void restartedReplicaKeepsTheStateOfItsFirstExecution() throws IOException {
+        run("put", "--dir", dir, "acknowledged", "kept");
+        try (PbftClient client = PbftClient.connect(ClientConfig.fromDirectory(dir, 0))) {
+            client.submit(Service.prefix("echo").concat(Bytes.utf8("released"))).join();
+            client.submit(Service.prefix("echo").concat(Bytes.utf8("differ"))).join();
+        }
+        Path first = temp.resolve("first");
+        run("repair", "prepare", "--dir", dir, "--id", 1, "--keep", first);
+        KeptState before = keptState(first);
+
+        System.setProperty(BuggyEcho.RELEASED, "true");
+        restart(1);
+        Eventually.holds(
+                "the second execution has replaced the ledger's entries",
+                () -> Files.exists(dir.resolve("replica-1/ledger/superseded"))
+                        && SegmentJournal.readWithoutLock(dir.resolve("replica-1"), loss -> {}).stream()
+                                .anyMatch(entry ->
+                                        entry.kind() == JournalEntry.Kind.CHECKPOINT && entry.seq() > before.seq()));
+
+        assertThat(run("repair", "prepare", "--dir", dir, "--id", 1, "--suspend", "echo", "--keep", repair))
+                .contains("If replicas were restarted");
+        assertThat(keptState(repair).root()).isEqualTo(before.root());
+        Path approval = Files.writeString(temp.resolve("approval"), run("proposal", "approve", "--dir", dir, repair));
+        IntStream.range(0, 3).forEach(id -> apply(id, approval));
+        assertThat(run("get", "--dir", dir, "--timeout", PbftProcess.TIMEOUT_SECONDS, "acknowledged"))
+                .isEqualTo("kept");
+    }
+
+    private static KeptState keptState(Path file) throws IOException {
+        return RepairFile.decode(Bytes.wrap(Files.readAllBytes(file)))
+                .repair()
+                .kept()
+                .orElseThrow();
+    }
+
+    @Test
     void haltedReplicaRejectsAnEarlyPositionAndAMisspelledService() throws IOException {
         run("put", "--dir", dir, "acknowledged", "kept");
         try (PbftClient client = PbftClient.connect(ClientConfig.fromDirectory(dir, 0))) {

@@ -19,7 +19,7 @@ import java.util.stream.Stream;
  *
  * <p>Thread-safe.
  */
-final class SupersededTails {
+public final class SupersededTails {
     private static final String FILE = "superseded";
     private static final int FILE_BYTES_MAX = 256 << 20;
 
@@ -29,7 +29,7 @@ final class SupersededTails {
     private final LedgerFiles files;
     private volatile List<Tail> tails;
 
-    SupersededTails(LedgerFiles files) {
+    public SupersededTails(LedgerFiles files) {
         this.files = files;
         this.tails = decode(files.read(FILE, 0, (int) Math.min(FILE_BYTES_MAX, files.size(FILE))));
     }
@@ -63,7 +63,7 @@ final class SupersededTails {
     }
 
     /** Returns one source for each tail, which shows this copy as it was when the tail was retained. */
-    List<LedgerSource> sources() {
+    public List<LedgerSource> sources() {
         return tails.stream().map(this::source).toList();
     }
 
