@@ -29,7 +29,7 @@ import picocli.CommandLine.Option;
 public final class RegistryCommand implements Callable<Integer> {
     private static final double RATIO_MIN = 0.7;
 
-    /** The published ratio with 1,000 in flight is 0.60, and its rounds range from 0.48 to 0.64. */
+    /** Large batches make the protocol cheap, so the slower execution of a transfer lowers the ratio. */
     private static final double SATURATED_RATIO_MIN = 0.5;
 
     @Option(names = "--dir", required = true, paramLabel = "DIR", description = "An empty or missing directory.")
