@@ -315,7 +315,7 @@ public final class Checkpoints {
                 installed.seq(),
                 installed.root().toString());
         if (installed.seq() > state.lowWaterMark()) {
-            divergenceRecovery.allowRollback();
+            divergenceRecovery.allowRollback(installed.seq());
             signUnstableCheckpoints(out);
             CheckpointCertificate proven = votes.certificate(installed.seq(), state.quorum.quorum());
             if (proven != null) {
@@ -411,6 +411,7 @@ public final class Checkpoints {
         if (externallyAwaitedSeq <= state.lowWaterMark() || state.statesDiffer()) {
             externallyAwaitedSeq = seq;
         }
+        divergenceRecovery.ensureCheckpointFrom(seq);
     }
 
     /** Returns the checkpoint at which this replica wants to test whether diverged states agree again, or 0 for none. */
@@ -482,7 +483,7 @@ public final class Checkpoints {
             }
         }
         if (recovered.holdsStable() && recovered.stateSeq() > state.lowWaterMark()) {
-            divergenceRecovery.allowRollback();
+            divergenceRecovery.allowRollback(recovered.stateSeq());
         }
         boolean rootMismatch = state.lowWaterMark() > 0
                 && recovered.stateSeq() == state.lowWaterMark()

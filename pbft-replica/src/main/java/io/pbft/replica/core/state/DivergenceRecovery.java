@@ -32,10 +32,10 @@ public final class DivergenceRecovery {
     private final CheckpointVotes votes;
 
     /**
-     * Whether part of the state was produced by an earlier process or copied without a certificate. Such a state may
-     * come from a different version of the application.
+     * The sequence number up to which the state was produced by an earlier process or copied without a certificate, or
+     * 0. Until a stable checkpoint covers it, that state may come from a different version of the application.
      */
-    private boolean mayRollBack;
+    private long unverifiedSeq;
 
     private long lastReportedSeq;
     private long idleIntervals;
@@ -95,10 +95,22 @@ public final class DivergenceRecovery {
     }
 
     /**
-     * Records that this process did not produce the current state, and that it can roll back to a stable checkpoint.
+     * Records that this process did not produce the state at {@code seq}, and that it can roll back to a stable
+     * checkpoint.
      */
-    public void allowRollback() {
-        mayRollBack = true;
+    public void allowRollback(long seq) {
+        unverifiedSeq = seq;
+    }
+
+    /**
+     * Requests an extra checkpoint if no regular one can cover {@code seq}. A window that starts at the end of a repair,
+     * or at an extra checkpoint, has ordinary proposals after its last regular checkpoint.
+     */
+    public void ensureCheckpointFrom(long seq) {
+        long limit = proposalLimitSeq(state);
+        if (state.statesDiffer() && seq <= limit && state.config.checkpointFrom(seq) > limit) {
+            awaitedSeq = Math.max(awaitedSeq, limit + 1);
+        }
     }
 
     /**
@@ -121,8 +133,8 @@ public final class DivergenceRecovery {
             return false;
         }
         reportOnce(divergenceToReport(false), out);
-        if (mayRollBack) {
-            mayRollBack = false;
+        if (unverifiedSeq > state.lowWaterMark()) {
+            unverifiedSeq = 0;
             idleIntervals = 0;
             return true;
         }

@@ -4,11 +4,13 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.pbft.protocol.NodeId;
 import io.pbft.protocol.message.Batch;
+import io.pbft.protocol.message.Checkpoint;
 import io.pbft.protocol.message.Status;
 import io.pbft.replica.core.Concern;
 import io.pbft.replica.core.CoreEvent;
 import io.pbft.replica.core.CoreHarness;
 import io.pbft.replica.core.Effect;
+import io.pbft.replica.core.Input;
 import io.pbft.replica.core.Promise;
 import io.pbft.replica.core.ReplicaReport;
 import io.pbft.replica.core.RestartTest;
@@ -114,6 +116,52 @@ class DivergenceRecoveryTest {
         split();
         run("", 2, 3);
         serviceGoesOn();
+    }
+
+    /** A second execution of a non-deterministic service would contradict the replies of the first. */
+    @Test
+    void restartBeforeTheStableCheckpointCausesNoRollback() {
+        order(4);
+        world.link = letter -> !CoreHarness.carries(letter, Checkpoint.class);
+        order(4);
+        world.crash(2);
+        world.restart(2);
+        assertThat(world.node(2).report().stableCheckpoint()).isEqualTo(4);
+        world.link = letter -> true;
+        waitIntervals(60);
+
+        setVersions("aabb");
+        order(5);
+        waitIntervals(20);
+
+        assertThat(world.node(2).notes(CoreEvent.STATES_DIFFER)).isNotEmpty();
+        assertThat(world.node(2).notes(CoreEvent.WENT_BACK)).isEmpty();
+    }
+
+    /** A repair keeps the state of a checkpoint, so it would otherwise have to drop the last batches. */
+    @ParameterizedTest
+    @ValueSource(ints = {0, 1})
+    void lastBatchesGetACheckpointIfTheWindowEndsBetweenRegularOnes(int requester) {
+        splitWithoutThree();
+        run("", 1);
+        waitIntervals(10);
+        // This operation waits until an extra checkpoint is stable, and then splits the states again.
+        setVersions("abcd");
+        order(1);
+        run("", 2);
+        waitIntervals(20);
+        order(world.parameters.window());
+        waitIntervals(20);
+        CoreHarness.Node node = world.node(requester);
+        assertThat(node.report().stableCheckpoint()).isEqualTo(14);
+        assertThat(node.report().lastExecuted()).isEqualTo(22);
+        assertThat(node.snapshots.lastKey()).isEqualTo(20);
+
+        for (int attempt = 0; attempt < 2; attempt++) {
+            world.step(requester, new Input.CheckpointAwaited(node.report().lastExecuted()));
+            waitIntervals(20);
+            assertThat(node.snapshots.lastKey()).isEqualTo(23);
+        }
     }
 
     /** Only a few sequence numbers are available for extra checkpoints, and the operator may take arbitrarily long. */
