@@ -221,6 +221,7 @@ public final class Checkpoints {
                 certificate.seq(),
                 certificate.state().toString());
         boundary.onStateMatchedStable();
+        divergenceRecovery.onStateMatchedStable(certificate.seq());
         signBoundaryCheckpoint(out);
         boundary.endEraIfReached(out);
     }
@@ -305,6 +306,7 @@ public final class Checkpoints {
         state.finishStateTransfer(installed.seq());
         execution.resetToCheckpoint(installed.seq(), installed.root(), installed.systemEntries());
         boundary.onStateLoaded(installed.seq(), installed.root());
+        divergenceRecovery.onStateLoaded(installed.seq());
         if (state.lowWaterMark() == target.seq() && target.seq() > 0) {
             out.add(new Effect.TruncateJournal(target));
             boundary.endEraIfReached(out);
@@ -315,7 +317,6 @@ public final class Checkpoints {
                 installed.seq(),
                 installed.root().toString());
         if (installed.seq() > state.lowWaterMark()) {
-            divergenceRecovery.allowRollback(installed.seq());
             signUnstableCheckpoints(out);
             CheckpointCertificate proven = votes.certificate(installed.seq(), state.quorum.quorum());
             if (proven != null) {
@@ -482,8 +483,8 @@ public final class Checkpoints {
                 state.recordCheckpointSigned(vote.statement());
             }
         }
-        if (recovered.holdsStable() && recovered.stateSeq() > state.lowWaterMark()) {
-            divergenceRecovery.allowRollback(recovered.stateSeq());
+        if (recovered.holdsStable()) {
+            divergenceRecovery.onStateLoaded(recovered.stateSeq());
         }
         boolean rootMismatch = state.lowWaterMark() > 0
                 && recovered.stateSeq() == state.lowWaterMark()

@@ -111,7 +111,7 @@ final class DelayAllowance {
         boolean isMissing = unstable >= Math.max(interval, (state.parameters.window() / interval - 2L) * interval)
                 || state.lastExecuted() >= DivergenceRecovery.proposalLimitSeq(state)
                 || (unstable >= interval && state.log.logSize().mayBeFullOnPrimary());
-        return isMissing && !mayPrimaryWithhold(state.lowWaterMark() + interval);
+        return isMissing && !mayPrimaryWithhold(state.config.checkpointFrom(state.lowWaterMark() + 1));
     }
 
     /** A primary can block a checkpoint by keeping one backup behind and withholding its own CHECKPOINT. */

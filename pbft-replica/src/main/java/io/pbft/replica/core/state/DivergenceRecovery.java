@@ -33,7 +33,7 @@ public final class DivergenceRecovery {
 
     /**
      * The sequence number up to which the state was produced by an earlier process or copied without a certificate, or
-     * 0. Until a stable checkpoint covers it, that state may come from a different version of the application.
+     * 0. Until it matches a stable checkpoint, that state may come from a different version of the application.
      */
     private long unverifiedSeq;
 
@@ -95,11 +95,18 @@ public final class DivergenceRecovery {
     }
 
     /**
-     * Records that this process did not produce the state at {@code seq}, and that it can roll back to a stable
-     * checkpoint.
+     * Records that this process did not produce the state at {@code seq}. If that state is above the stable checkpoint,
+     * the replica may roll it back.
      */
-    public void allowRollback(long seq) {
-        unverifiedSeq = seq;
+    public void onStateLoaded(long seq) {
+        unverifiedSeq = seq > state.lowWaterMark() ? seq : 0;
+    }
+
+    /** Records that the local state at {@code seq} equals the stable checkpoint. */
+    public void onStateMatchedStable(long seq) {
+        if (seq >= unverifiedSeq) {
+            unverifiedSeq = 0;
+        }
     }
 
     /**
@@ -133,7 +140,7 @@ public final class DivergenceRecovery {
             return false;
         }
         reportOnce(divergenceToReport(false), out);
-        if (unverifiedSeq > state.lowWaterMark()) {
+        if (unverifiedSeq > 0) {
             unverifiedSeq = 0;
             idleIntervals = 0;
             return true;
