@@ -23,10 +23,10 @@ import picocli.CommandLine.Option;
         mixinStandardHelpOptions = true,
         description = {
             "Compare the voters' CPU time per write in two clusters that take turns under load. One of them has a",
-            "ledger and two observers. Exits with 1 if the ratio has risen above the published one."
+            "ledger and two observers. Exits with 1 if the ratio exceeds its limit in most rounds."
         })
 public final class LedgerCostCommand implements Callable<Integer> {
-    private static final double PUBLISHED_RATIO = 1.29;
+    private static final double RATIO_MAX = 1.29;
     private static final int OBSERVERS = 2;
     private static final int MEASURED_SECONDS = 12;
 
@@ -114,24 +114,24 @@ public final class LedgerCostCommand implements Callable<Integer> {
     }
 
     /**
-     * Applies a sign test, because the median of an unchanged cost would exceed the published one in every second run.
+     * Applies a sign test, because the median of a cost near the limit would exceed it in every second run.
      * Nine of eleven independent rounds do so by chance in 3% of the runs.
      */
     static Verdict judge(List<Double> ratios) {
         List<Double> sorted = ratios.stream().sorted().toList();
         int count = sorted.size();
-        long above = sorted.stream().filter(ratio -> ratio > PUBLISHED_RATIO).count();
+        long above = sorted.stream().filter(ratio -> ratio > RATIO_MAX).count();
         return new Verdict(
                 above <= 0.8 * count,
                 String.format(
                         Locale.ROOT,
-                        "the median ratio is %.2f (%.2f to %.2f), and %d of %d rounds exceed the published %.2f",
+                        "the median ratio is %.2f (%.2f to %.2f), and %d of %d rounds exceed the limit of %.2f",
                         sorted.get(count / 2),
                         sorted.get(0),
                         sorted.get(count - 1),
                         above,
                         count,
-                        PUBLISHED_RATIO));
+                        RATIO_MAX));
     }
 
     private Path observerData(int observer) {
