@@ -14,6 +14,7 @@ import io.pbft.protocol.membership.Registration;
 import io.pbft.protocol.message.Batch;
 import io.pbft.protocol.message.Proposal;
 import io.pbft.protocol.message.Signed;
+import io.pbft.protocol.message.StableProof;
 import io.pbft.protocol.message.Status;
 import io.pbft.protocol.message.client.Request;
 import io.pbft.replica.core.CoreHarness;
@@ -378,14 +379,25 @@ class SlowPrimaryDetectorTest {
     }
 
     /** Replica 3 receives only STATUS messages, and the primary signs no checkpoint. */
-    @Test
-    void checkpointThatThePrimaryBlocksDoesNotExcuseIt() {
+    @ParameterizedTest
+    @ValueSource(booleans = {false, true})
+    void checkpointThatThePrimaryBlocksDoesNotExcuseIt(boolean afterExtraCheckpoint) {
         world = new CoreHarness(
                 4,
                 CoreHarness.PARAMETERS.toBuilder()
                         .checkpointInterval(16)
                         .window(64)
                         .build());
+        if (afterExtraCheckpoint) {
+            sendRequests(16, 1);
+            CoreHarness.Snapshot snapshot = world.node(1).snapshots.get(16L);
+            world.node(1).snapshots.put(24L, snapshot);
+            for (int to : world.all()) {
+                world.receive(to, (to + 1) % 4, new StableProof(world.checkpointCertificate(24, snapshot.root())));
+            }
+            world.tick(60);
+            assertThat(world.nodes).allMatch(node -> node.report().stableCheckpoint() == 24);
+        }
         world.link = letter -> letter.to() == 3
                 ? letter.message() instanceof Status
                 : !(letter.from().equals(NodeId.replica(0)) && letter.message().type() == MessageType.CHECKPOINT)

@@ -2,10 +2,14 @@ package io.pbft.replica.core.state;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.pbft.crypto.Digest;
 import io.pbft.protocol.NodeId;
 import io.pbft.protocol.message.Batch;
 import io.pbft.protocol.message.Checkpoint;
+import io.pbft.protocol.message.CheckpointCertificate;
+import io.pbft.protocol.message.Signed;
 import io.pbft.protocol.message.Status;
+import io.pbft.protocol.message.ViewChange;
 import io.pbft.replica.core.Concern;
 import io.pbft.replica.core.CoreEvent;
 import io.pbft.replica.core.CoreHarness;
@@ -136,6 +140,30 @@ class DivergenceRecoveryTest {
 
         assertThat(world.node(2).notes(CoreEvent.STATES_DIFFER)).isNotEmpty();
         assertThat(world.node(2).notes(CoreEvent.WENT_BACK)).isEmpty();
+    }
+
+    /** The new view starts at an extra checkpoint that the replica did not take, so it cannot compare its state. */
+    @Test
+    void inheritedStateIsRolledBackAfterANewViewHasAdvancedTheWindow() {
+        order(4);
+        world.link = letter -> !CoreHarness.carries(letter, Checkpoint.class);
+        order(4);
+        world.crash(2);
+        world.restart(2);
+        order(4);
+        world.link = letter -> false;
+        Digest otherState = world.node(0).snapshots.get(4L).root();
+        CheckpointCertificate extra = world.checkpointCertificate(9, otherState);
+        List<Signed<ViewChange>> viewChanges =
+                List.of(world.viewChange(0, 1, extra), world.viewChange(1, 1, extra), world.viewChange(3, 1, extra));
+        world.receive(2, 1, world.newView(1, viewChanges, 10));
+        assertThat(world.node(2).report().stableCheckpoint()).isEqualTo(9);
+
+        world.receive(2, 0, world.signed(0, new Checkpoint(12, otherState, 0)));
+        world.receive(2, 1, world.signed(1, new Checkpoint(12, otherState, 1)));
+        waitIntervals(6);
+
+        assertThat(world.node(2).notes(CoreEvent.WENT_BACK)).hasSize(1);
     }
 
     /** A repair keeps the state of a checkpoint, so it would otherwise have to drop the last batches. */
