@@ -76,10 +76,12 @@ public final class PbftService implements Service {
                     List.of("env", options, Subprocess.launcherPath(), "replica", "--dir=" + directory, "--id=" + id);
             replicas.add(Subprocess.startLogged(sites, id, command, directory.resolve("replica-" + id + ".log")));
         }
+        PbftService service = new PbftService(directory, sites, replicas);
         for (int id = 0; id < REPLICAS; id++) {
-            awaitLine(directory.resolve("replica-" + id + ".log"), "replica " + id + " serves");
+            // A replica logs that it serves before it writes admin.json, from which pids() reads.
+            service.awaitStatus(id, "start", any -> true);
         }
-        return new PbftService(directory, sites, replicas);
+        return service;
     }
 
     /** Returns an argument for {@code env} that puts the JVM options before the user's own. */
