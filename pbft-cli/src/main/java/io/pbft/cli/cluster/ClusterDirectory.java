@@ -61,6 +61,10 @@ public record ClusterDirectory(Path path) {
             return new Layout(replicaAddresses, clientCount, services, ledger);
         }
 
+        Layout withAddresses(List<InetSocketAddress> addresses) {
+            return new Layout(addresses, clientCount, disabledServices, ledger);
+        }
+
         public Layout withLedger(boolean enabled) {
             return new Layout(replicaAddresses, clientCount, disabledServices, enabled);
         }

@@ -31,21 +31,19 @@ final class DeploymentFiles {
         List<InetSocketAddress> addresses = IntStream.range(0, replicas)
                 .mapToObj(id -> InetSocketAddress.createUnresolved(deployment.host(id), Deployment.PORT))
                 .toList();
-        return clusterDir.create(
-                ClusterDirectory.Layout.of(addresses, plan.clientCount()).withDisabledServices(plan.disabledServices()),
-                cluster -> {
-                    try {
-                        write(directory, deployment.renderFiles(content(clusterDir, cluster)));
-                        for (int id = 0; id < replicas; id++) {
-                            deleteReplicaDirectory(clusterDir.replicaDirectory(id));
-                        }
-                    } catch (IOException e) {
-                        throw CliException.usage(
-                                "cannot write " + directory + ": " + Failures.describeFileError(e)
-                                        + ". Delete the incomplete cluster and retry",
-                                e);
-                    }
-                });
+        return clusterDir.create(plan.withAddresses(addresses), cluster -> {
+            try {
+                write(directory, deployment.renderFiles(content(clusterDir, cluster)));
+                for (int id = 0; id < replicas; id++) {
+                    deleteReplicaDirectory(clusterDir.replicaDirectory(id));
+                }
+            } catch (IOException e) {
+                throw CliException.usage(
+                        "cannot write " + directory + ": " + Failures.describeFileError(e)
+                                + ". Delete the incomplete cluster and retry",
+                        e);
+            }
+        });
     }
 
     private static Deployment.Content content(ClusterDirectory clusterDir, ClusterConfig cluster) throws IOException {

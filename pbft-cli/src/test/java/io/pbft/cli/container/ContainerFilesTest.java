@@ -7,7 +7,9 @@ import io.pbft.cli.cluster.ClusterDirectory;
 import io.pbft.cli.support.Exit;
 import io.pbft.crypto.Ed25519;
 import io.pbft.crypto.KeyFiles;
+import io.pbft.protocol.BuiltInService;
 import io.pbft.protocol.ClusterConfig;
+import io.pbft.protocol.membership.ClusterIds;
 import io.pbft.replica.server.DirectoryMarkers;
 import io.pbft.replica.server.ReplicaFolder;
 import java.io.IOException;
@@ -56,6 +58,16 @@ class ContainerFilesTest {
                     .isEqualTo(replica.publicKey());
             assertThat(pack).hasBinaryContent(content);
         }
+    }
+
+    @ParameterizedTest
+    @CsvSource({"--compose", "--kubernetes=bank"})
+    void deploymentKeepsTheLedgerAndTheOtherChoices(String target) {
+        Path dir = init(target, "--ledger", "--clients", "3", "--services", "kv,zookeeper,etcd");
+        ClusterConfig cluster = new ClusterDirectory(dir).readNewestConfig();
+        assertThat(cluster.parameters().hasLedger()).isTrue();
+        assertThat(cluster.clients()).hasSize(3);
+        assertThat(ClusterIds.disabledServices(cluster.clusterId())).containsExactly(BuiltInService.GUEST);
     }
 
     /** The cluster's DNS server and the JVM each cache an address for 30 seconds, and redialling takes up to 7. */
