@@ -151,17 +151,22 @@ public final class DoctorCommand implements Callable<Integer> {
             return new Finding(
                     true,
                     Finding.Kind.TOO_MANY_JOURNALS_LOST.summary(),
-                    "The journals of replicas " + replicas + " are gone or damaged, and the cluster bears "
+                    "The journals of replicas " + replicas + " are missing or corrupt, but the cluster tolerates only "
                             + cluster.quorum().faulty() + ".",
-                    "Start none of them with --rejoin: what was answered could be undone. Put their journals back if"
-                            + " you have the folders; otherwise make a new cluster from a backup: "
+                    "Start none of them with --rejoin, because acknowledged writes could be lost. Put their journals"
+                            + " back if you still have them. Otherwise, create a new cluster from a backup: "
                             + (cluster.charter().exists() ? "pbft genesis build --backup" : "pbft restore"));
         }
         return new Finding(
                 false,
                 Finding.Kind.JOURNAL_LOST.summary(replicas),
-                "Their journals are gone or damaged.",
-                "While all others work, start them once, one after the other: "
+                "Their journals are missing or corrupt.",
+                "This command cannot check the journals on other machines, so first run it on the machine of every"
+                        + " stopped replica. If the cluster has lost more than "
+                        + cluster.quorum().faulty()
+                        + " in total, including those of rejoining replicas, do not rejoin, because acknowledged"
+                        + " writes could be lost. Otherwise, start these replicas once, one at a time, while all"
+                        + " their peers are running: "
                         + replicas.stream()
                                 .map(id -> "pbft replica --dir " + directory.path() + " --id " + id + " --rejoin")
                                 .collect(Collectors.joining("; "))
@@ -202,7 +207,7 @@ public final class DoctorCommand implements Callable<Integer> {
                     Finding.Kind.DATA_CORRUPT.summary(id),
                     String.join("; ", found.corruptions()) + ".",
                     found.promisesLost()
-                            ? "Check the disk's health; what to do about its promises is said below."
+                            ? "Check the disk's health, and follow the finding on lost journals."
                             : "Start it as usual: it gets what is damaged from the others."));
         } catch (StorageFailure | ConfigException | KeyFiles.KeyFileException e) {
             if (e instanceof StorageFailure storage && storage.isInUse()) {

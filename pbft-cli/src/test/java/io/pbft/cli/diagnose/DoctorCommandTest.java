@@ -52,6 +52,14 @@ class DoctorCommandTest {
     }
 
     @Test
+    void lostJournalRequiresCheckingTheOtherMachinesBeforeARejoin() throws IOException {
+        Files.delete(dir.resolve("replica-1/never-started"));
+        assertThat(CommandRun.of("doctor", "--dir", dir).out().replaceAll("\\s+", " "))
+                .containsSubsequence(
+                        "[JOURNAL_LOST]", "on other machines", "more than 1 in total", "do not rejoin", "--rejoin");
+    }
+
+    @Test
     void remedyNamesThisDirectoryOnlyForReplicasThatItContains() {
         assertThat(DoctorCommand.withDirectory(
                         "--dir D --id 1; --dir D --id 2; --dir D 2; --dir Data", new ClusterDirectory(dir)))

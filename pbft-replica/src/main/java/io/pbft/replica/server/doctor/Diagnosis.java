@@ -351,8 +351,8 @@ public final class Diagnosis {
                                     .map(damage -> "; " + damage)
                                     .collect(Collectors.joining())
                             + ".",
-                    "Replace the disk, one replica at a time. Copy key.pem to the new disk and start"
-                            + " the replica with --rejoin.");
+                    "Replace the disk, one replica at a time. The replica must then rejoin with its key and"
+                            + " several files of a peer. See \"Recover from a lost disk or journal\" in the manual.");
         }
     }
 
