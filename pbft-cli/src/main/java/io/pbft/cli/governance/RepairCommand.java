@@ -45,6 +45,10 @@ public final class RepairCommand extends CommandGroup {
             return LocalHistory.read(dir.clusterDirectory(), id);
         }
 
+        boolean allowsLoss() {
+            return allowLoss;
+        }
+
         void review(RepairFile file, LocalHistory replica, PrintWriter out) {
             new RepairReview(file, List.of(replica)).printAndCheck(out);
             if (replica.showsLoss(file) && !allowLoss) {

@@ -99,7 +99,10 @@ final class RepairPrepareCommand implements Callable<Integer> {
         RepairFile file = build(replica, earlier);
         if (file.approved().encode().size() > Repair.BYTES_MAX - (1 << 20)) {
             throw CliException.failed("cannot keep this state, because its changes exceed " + (Repair.BYTES_MAX >> 20)
-                    + " MiB. Keep an earlier checkpoint with --at, which drops the later batches");
+                    + " MiB. Keep an earlier checkpoint with --at and --allow-loss, which drops the later batches");
+        }
+        if (!local.allowsLoss() && at.filter(replica::stoppedAt).isEmpty()) {
+            requireKeptStateToCoverBatches(file, earlier, replica);
         }
         local.review(file, replica, spec.commandLine().getOut());
         TextBlock.writeNew(output, file.encode().toByteArray(), DurableFiles.OWNER_ONLY);
@@ -108,6 +111,27 @@ final class RepairPrepareCommand implements Callable<Integer> {
                 .println("Wrote " + output + ". Each approver runs: pbft proposal approve --dir D "
                         + output.getFileName() + " > NAME.approval");
         return Exit.OK;
+    }
+
+    /**
+     * A diverged cluster keeps executing, so any batch after the kept state may have been acknowledged. A stopped or
+     * restarted replica does not know which ones it executed.
+     */
+    private static void requireKeptStateToCoverBatches(
+            RepairFile file, Optional<RepairFile> earlier, LocalHistory replica) {
+        List<Long> droppedBefore =
+                earlier.map(RepairPrepareCommand::droppedSeqs).orElse(List.of());
+        if (file.repair().kept().isPresent() && !droppedBefore.containsAll(droppedSeqs(file))) {
+            throw CliException.failed("cannot prepare the repair, because it would drop batches after the kept state,"
+                    + " which may have been acknowledged. Retry with --keep and without --at, on a replica that is"
+                    + " still running. If all replicas are stopped, start them first. If this replica has logged"
+                    + " 'is stuck', pass the sequence number from that line as --at. As a last resort, accept the"
+                    + " loss with --allow-loss");
+        }
+    }
+
+    private static List<Long> droppedSeqs(RepairFile file) {
+        return file.dropped().stream().map(each -> each.certificate().seq()).toList();
     }
 
     private RepairFile build(LocalHistory replica, Optional<RepairFile> earlier) {
@@ -241,7 +265,7 @@ final class RepairPrepareCommand implements Callable<Integer> {
                 LocalAdminClient.getText(
                         AdminEndpoint.readAddress(replica.folder().admin()).port(), "/checkpoint", CHECKPOINT_WAIT);
             } catch (IOException e) {
-                // The replica is not running. The review lists the batches after its last checkpoint.
+                // The replica is stopped or unresponsive. The caller rejects a state that lacks batches.
                 return replica;
             }
             Thread.sleep(POLL_MILLIS);

@@ -185,6 +185,53 @@ class RepairCommandTest {
                 .isEqualTo("kept");
     }
 
+    @Test
+    void stoppedReplicaCannotDropWritesAfterItsLastCheckpoint() throws IOException {
+        try (PbftClient client = PbftClient.connect(ClientConfig.fromDirectory(dir, 0))) {
+            client.submit(Service.prefix("echo").concat(Bytes.utf8("differ"))).join();
+        }
+        awaitExecution(1, "differ");
+        // The first attempt makes the replicas take a checkpoint, which does not cover the next write.
+        Path first = temp.resolve("first");
+        run("repair", "prepare", "--dir", dir, "--id", 1, "--keep", first);
+        run("put", "--dir", dir, "acknowledged", "kept");
+        long write = awaitExecution(1, "acknowledged");
+        replicas.values().forEach(ReplicaServer::close);
+
+        assertThat(failure("repair", "prepare", "--dir", dir, "--id", 1, "--at", write, repair))
+                .contains("would drop batches that were executed");
+        // A killed replica has no record of its last executed batch.
+        Files.delete(dir.resolve("replica-1/repair.executed"));
+        assertThat(List.of(
+                        failure("repair", "prepare", "--dir", dir, "--id", 1, "--keep", repair),
+                        failure("repair", "prepare", "--dir", dir, "--id", 1, "--keep", "--at", write, repair),
+                        failure("repair", "prepare", "--dir", dir, "--id", 1, "--from", first, repair)))
+                .allSatisfy(error -> assertThat(error).contains("may have been acknowledged"));
+        assertThat(repair).doesNotExist();
+        assertThat(run("repair", "prepare", "--dir", dir, "--id", 1, "--keep", "--allow-loss", temp.resolve("lossy")))
+                .contains("Dropped operations");
+
+        IntStream.range(0, 4).forEach(this::restart);
+        Eventually.holds("the rollback", () -> replicas.get(1).status().events().getOrDefault("WENT_BACK", 0L) > 0);
+        awaitExecution(1, "acknowledged");
+        assertThat(run("repair", "prepare", "--dir", dir, "--id", 1, "--suspend", "echo", "--keep", repair))
+                .doesNotContain("Dropped operations");
+        Path approval = Files.writeString(temp.resolve("approval"), run("proposal", "approve", "--dir", dir, repair));
+        IntStream.range(0, 3).forEach(id -> apply(id, approval));
+        assertThat(run("get", "--dir", dir, "--timeout", PbftProcess.TIMEOUT_SECONDS, "acknowledged"))
+                .isEqualTo("kept");
+    }
+
+    /** Returns the sequence number of the batch that contains the text, once the replica has executed it. */
+    private long awaitExecution(int id, String text) {
+        Eventually.holds(
+                "replica " + id + " has executed " + text,
+                () -> preparedSeq(id, text)
+                        .filter(seq -> seq <= replicas.get(id).status().lastExecuted())
+                        .isPresent());
+        return preparedSeq(id, text).orElseThrow();
+    }
+
     private static KeptState keptState(Path file) throws IOException {
         return RepairFile.decode(Bytes.wrap(Files.readAllBytes(file)))
                 .repair()

@@ -40,7 +40,7 @@ public record RepairStore(ReplicaFolder folder) {
         return folder.path().resolve("repair.executed");
     }
 
-    /** Records the last executed batch when a service stops the replica, because the journal has only its votes. */
+    /** Records the last executed batch when the replica stops or is stuck, because the journal has only its votes. */
     public void recordStop(long lastExecuted) {
         try {
             if (lastExecuted > executedBeforeStop()) {

@@ -3,6 +3,7 @@ package io.pbft.replica.server.runtime;
 import io.pbft.protocol.ClusterConfig;
 import io.pbft.replica.ReplicaDriver;
 import io.pbft.replica.core.Input;
+import io.pbft.replica.core.ReplicaReport;
 import io.pbft.replica.ledger.VoterLedger;
 import io.pbft.replica.server.ReplicaFolder;
 import io.pbft.replica.server.ServerOptions;
@@ -76,6 +77,15 @@ final class EraContext {
     /** Must not be called before the server has created the driver. */
     ReplicaDriver driver() {
         return driver.get();
+    }
+
+    /** Records the last executed batch, so that a repair cannot drop it by mistake. No other thread may run the core. */
+    void recordStop() {
+        ReplicaReport report = driver().report();
+        // A replica with a pending repair executes null requests in place of the dropped batches.
+        if (report.status() != ReplicaReport.Status.REJOINING && report.lastExecuted() > report.stableCheckpoint()) {
+            new RepairStore(directory).recordStop(report.lastExecuted());
+        }
     }
 
     /** Queues an input for the core's thread. */

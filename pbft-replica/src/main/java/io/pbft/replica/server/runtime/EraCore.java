@@ -220,6 +220,7 @@ final class EraCore {
             closeResources.run();
         };
         if (stopCoreThread()) {
+            runOrHalt(context::recordStop);
             finish.run();
             return;
         }

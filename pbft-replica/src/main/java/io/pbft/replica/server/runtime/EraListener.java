@@ -19,7 +19,6 @@ import io.pbft.replica.core.Effect;
 import io.pbft.replica.core.ReplicaReport;
 import io.pbft.replica.server.EraStore;
 import io.pbft.replica.server.disk.EvidenceStore;
-import io.pbft.replica.server.disk.RepairStore;
 import io.pbft.replica.server.net.ConnectionFlow;
 import io.pbft.replica.server.net.TransportOutbox;
 import io.pbft.replica.server.status.HaltCause;
@@ -149,7 +148,7 @@ final class EraListener implements DriverListener {
         context.localStatus.recordHalt(cause);
         outbox.stop();
         if (cause instanceof VirtualMachineError) {
-            recordStop();
+            context.recordStop();
         }
         if (cause instanceof StorageFailure failure && failure.isDamageOf(StorageFailure.Part.STATE)) {
             eraStorage.recordStateCorrupt();
@@ -159,14 +158,6 @@ final class EraListener implements DriverListener {
         // the core.
         newDaemonThread(() -> context.options.onHalt().accept(cause), context.threadNamePrefix() + "-halt")
                 .start();
-    }
-
-    private void recordStop() {
-        ReplicaReport report = context.driver().report();
-        // A replica with a pending repair executes null requests in place of the dropped batches.
-        if (report.status() != ReplicaReport.Status.REJOINING) {
-            new RepairStore(context.directory).recordStop(report.lastExecuted());
-        }
     }
 
     private static Thread newDaemonThread(Runnable task, String name) {
