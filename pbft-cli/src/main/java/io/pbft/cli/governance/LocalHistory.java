@@ -150,11 +150,6 @@ record LocalHistory(
         return file.dropped().stream().anyMatch(each -> each.certificate().seq() <= known);
     }
 
-    /** Returns whether the replica has recorded that it stopped or was stuck before it completed this batch. */
-    boolean stoppedAt(long seq) {
-        return seq == new RepairStore(folder).executedBeforeStop() + 1;
-    }
-
     Map<Long, PreparedBatch> bySeq() {
         Map<Long, PreparedBatch> batches = new TreeMap<>();
         prepared.forEach(each -> batches.put(each.certificate().seq(), each));

@@ -101,8 +101,8 @@ final class RepairPrepareCommand implements Callable<Integer> {
             throw CliException.failed("cannot keep this state, because its changes exceed " + (Repair.BYTES_MAX >> 20)
                     + " MiB. Keep an earlier checkpoint with --at and --allow-loss, which drops the later batches");
         }
-        if (!local.allowsLoss() && at.filter(replica::stoppedAt).isEmpty()) {
-            requireKeptStateToCoverBatches(file, earlier, replica);
+        if (!local.allowsLoss()) {
+            requireKeptStateToCoverBatches(file, earlier);
         }
         local.review(file, replica, spec.commandLine().getOut());
         TextBlock.writeNew(output, file.encode().toByteArray(), DurableFiles.OWNER_ONLY);
@@ -114,19 +114,17 @@ final class RepairPrepareCommand implements Callable<Integer> {
     }
 
     /**
-     * A diverged cluster keeps executing, so any batch after the kept state may have been acknowledged. A stopped or
-     * restarted replica does not know which ones it executed.
+     * A diverged cluster keeps executing, so any batch after the kept state may have been acknowledged. A killed replica
+     * does not know which ones it executed, and a call that is stuck here may have returned in a different state.
      */
-    private static void requireKeptStateToCoverBatches(
-            RepairFile file, Optional<RepairFile> earlier, LocalHistory replica) {
+    private static void requireKeptStateToCoverBatches(RepairFile file, Optional<RepairFile> earlier) {
         List<Long> droppedBefore =
                 earlier.map(RepairPrepareCommand::droppedSeqs).orElse(List.of());
         if (file.repair().kept().isPresent() && !droppedBefore.containsAll(droppedSeqs(file))) {
             throw CliException.failed("cannot prepare the repair, because it would drop batches after the kept state,"
                     + " which may have been acknowledged. Retry with --keep and without --at, on a replica that is"
-                    + " still running. If all replicas are stopped, start them first. If this replica has logged"
-                    + " 'is stuck', pass the sequence number from that line as --at. As a last resort, accept the"
-                    + " loss with --allow-loss");
+                    + " still running. If all replicas are stopped, start them first. If no replica can execute"
+                    + " those batches, accept their loss with --allow-loss");
         }
     }
 
