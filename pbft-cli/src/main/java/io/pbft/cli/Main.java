@@ -1,5 +1,6 @@
 package io.pbft.cli;
 
+import java.util.stream.Stream;
 import io.pbft.cli.support.EnvironmentDefaults;
 import io.pbft.cli.support.Exit;
 import io.pbft.cli.support.Failures;
@@ -51,6 +52,9 @@ public final class Main {
     }
 
     public static int run(PrintWriter out, PrintWriter err, String... args) {
+        if (args.length > 0 && args[0].equals("help")) {
+            return run(out, err, Stream.concat(Stream.of(args).skip(1), Stream.of("--help")).toArray(String[]::new));
+        }
         int exit = commandLine(args).setOut(out).setErr(err).execute(RawArguments.escapeDataDashes(args));
         Optional<IOException> failure =
                 StandardOutput.firstWriteError(out).filter(e -> !StandardOutput.isClosedPipe(e));

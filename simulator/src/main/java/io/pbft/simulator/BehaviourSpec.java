@@ -87,11 +87,9 @@ public record BehaviourSpec(String name, String argument, long fromMicros, long 
             rest = rest.substring(0, at);
         }
         int separator = indexOfEither(rest, '=', ':');
-        String name = separator < 0 ? rest : rest.substring(0, separator);
+        String typed = separator < 0 ? rest : rest.substring(0, separator);
         String argument = separator < 0 ? "" : rest.substring(separator + 1);
-        if (!known.contains(name)) {
-            throw new OptionError(option, "one of the behaviours " + String.join(", ", new TreeSet<>(known)), name);
-        }
+        String name = Spelling.resolve(option, typed, "one of the behaviours", new TreeSet<>(known));
         BehaviourSpec spec = new BehaviourSpec(name, argument, from, to);
         spec.checkArgument(option);
         return spec;

@@ -1,5 +1,8 @@
 package io.pbft.simulator;
 
+import java.util.TreeMap;
+import java.util.Map;
+import io.pbft.simulator.summary.RequestedFault;
 import com.fasterxml.jackson.databind.node.ArrayNode;
 import com.fasterxml.jackson.databind.node.JsonNodeFactory;
 import com.fasterxml.jackson.databind.node.ObjectNode;
@@ -28,6 +31,7 @@ public final class Campaign {
     private final PrintStream progressOut;
     private final CampaignResult result = new CampaignResult();
     private final AtomicLong nextSeedIndex = new AtomicLong();
+    private final Map<String, RequestedFault> requestedFaults = new TreeMap<>();
     private final Object lock = new Object();
     private final long startedNanos = System.nanoTime();
     private long lastProgressNanos = startedNanos;
@@ -78,6 +82,7 @@ public final class Campaign {
             if (!options.useBaseOptionsOnly() && !result.probesNeverHit().isEmpty()) {
                 progressOut.println("never seen: " + String.join("; ", result.probesNeverHit()));
             }
+            requestedFaults.values().stream().filter(fault -> !fault.acted()).forEach(fault -> progressOut.println(fault.describe()));
             return result;
         }
     }
@@ -141,6 +146,10 @@ public final class Campaign {
         result.count("virtualMillis", found.virtualMillis());
         result.count("viewChanges", found.highestView() > 0 ? 1 : 0);
         result.count("undecided", found.linearizabilityDecided() ? 0 : 1);
+        result.count("stalled", found.runEvents().stalled() && found.verdict() == SimResult.Verdict.OK ? 1 : 0);
+        if (options.useBaseOptionsOnly()) {
+            found.runEvents().faults().forEach(fault -> requestedFaults.merge(fault.option(), fault, (old, next) -> old.acted() ? old : next));
+        }
         found.probeHits().forEach(result::addProbeHits);
         if (found.verdict() != SimResult.Verdict.OK || !repeats) {
             recordFailure(seed, found, verdict, stuck);

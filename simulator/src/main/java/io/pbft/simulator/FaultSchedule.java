@@ -64,10 +64,15 @@ final class FaultSchedule {
                             at -> world.eventQueue().scheduleAfter(at, () -> addClient(client)), client::start));
         }
         for (NodeFault fault : options.faults()) {
-            if (!isLateStart(fault)) {
+            if (isLateStart(fault)) {
+                world.faultCounts().add(fault);
+            } else {
                 Runnable beginning = startAction(fault);
                 Runnable schedule = () -> world.eventQueue().scheduleAfter(fault.atMicros(), () -> {
                     world.hitProbe(CoverageProbes.faultProbe(fault.kind()));
+                    if (actsAtStart(fault)) {
+                        world.faultCounts().add(fault);
+                    }
                     beginning.run();
                 });
                 if (fault.kind().needsAdministrators() || fault.kind() == NodeFault.Kind.INSTALL_JARS) {
@@ -111,6 +116,18 @@ final class FaultSchedule {
 
     private ReplicaNode targetReplica(NodeFault fault) {
         return replicas.get(fault.targetId());
+    }
+
+    /** Returns whether the fault has an immediate effect. The other kinds are counted where they take effect. */
+    private boolean actsAtStart(NodeFault fault) {
+        return switch (fault.kind()) {
+            case CRASH, STOP -> targetReplica(fault).isAlive();
+            case PAUSE -> targetReplica(fault).isUp();
+            case RESTART -> !targetReplica(fault).isUp() || targetReplica(fault).isHandingOver();
+            case INSTALL_JARS -> world.application().jars().size() > 1;
+            case LOSE_DISK, LOSE_JOURNAL, STEP_CLOCK, STEP_CLIENT_CLOCK, RESTART_CLIENT -> true;
+            default -> false;
+        };
     }
 
     private Runnable startAction(NodeFault fault) {
@@ -233,6 +250,7 @@ final class FaultSchedule {
             return;
         }
         traceFault(fault, "world");
+        world.faultCounts().add(fault);
         long after = 0;
         for (ReplicaNode replica : replicas) {
             List<ExecutionParameters> parameterHistory = replica.config().terms();

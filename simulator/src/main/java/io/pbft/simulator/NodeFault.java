@@ -201,7 +201,7 @@ public record NodeFault(Kind kind, int targetId, long atMicros, long untilMicros
             return impact == Impact.DISK_LOST;
         }
 
-        String option() {
+        public String option() {
             return option;
         }
 

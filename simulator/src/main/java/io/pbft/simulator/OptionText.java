@@ -26,7 +26,7 @@ public final class OptionText {
             number = text.substring(0, text.length() - 1);
             unit = 1_000_000;
         }
-        if (!number.matches("[0-9]{1,10}(\\.[0-9]{1,6})?")) {
+        if (!number.matches("[0-9]{1,10}(\\.[0-9]{1,6})?|\\.[0-9]{1,6}")) {
             throw new OptionError(option, TIME_FORMAT_HINT, text);
         }
         long micros = new BigDecimal(number).multiply(BigDecimal.valueOf(unit)).longValue();
@@ -55,7 +55,7 @@ public final class OptionText {
         return new long[] {from, to};
     }
 
-    static String interval(long from, long to) {
+    public static String interval(long from, long to) {
         return formatTime(from) + ".." + formatTime(to);
     }
 
@@ -77,7 +77,7 @@ public final class OptionText {
     }
 
     static double probability(String option, String text) {
-        if (text.matches("[0-9]{1,3}(\\.[0-9]{1,12})?")) {
+        if (text.matches("[0-9]{1,3}(\\.[0-9]{1,12})?|\\.[0-9]{1,12}")) {
             double value = Double.parseDouble(text);
             if (value <= 1) {
                 return value;
@@ -86,7 +86,7 @@ public final class OptionText {
         throw new OptionError(option, "a probability from 0 to 1", text);
     }
 
-    static String probability(double value) {
+    public static String probability(double value) {
         return BigDecimal.valueOf(value).stripTrailingZeros().toPlainString();
     }
 
@@ -115,7 +115,7 @@ public final class OptionText {
         return groups;
     }
 
-    static String groups(List<SortedSet<Integer>> groups) {
+    public static String groups(List<SortedSet<Integer>> groups) {
         StringBuilder text = new StringBuilder();
         for (SortedSet<Integer> group : groups) {
             text.append(text.length() == 0 ? "{" : "|{");

@@ -109,6 +109,8 @@ final class SimOptionsParser {
                     options.linkCuts.stream().mapToLong(LinkCut::toMicros).max().orElse(0));
             if (options.dropRate > 0 || options.tailLatencyRate > 0 || !options.dropRateByType.isEmpty()) {
                 options.gstMicros = Math.max(options.gstMicros, GST_DEFAULT_MICROS);
+            } else if (options.gstMicros == 0 && (options.duplicateRate > 0 || options.reorderRate > 0)) {
+                options.gstMicros = GST_DEFAULT_MICROS;
             }
         }
         return options.build();
@@ -152,13 +154,10 @@ final class SimOptionsParser {
         for (int i = 0; i < arguments.size(); i++) {
             String word = arguments.get(i);
             int equals = word.indexOf('=');
-            if (!word.startsWith("--")) {
-                throw new OptionError(word, "is not an option; options begin with --");
-            }
             if (SWITCHES.contains(word)) {
                 pairs.add(Map.entry(word, ""));
             } else if (!optionNames().contains(equals > 0 ? word.substring(0, equals) : word)) {
-                throw new OptionError(word, "is not an option of a simulated run");
+                throw unknownOption(word, equals > 0 ? word.substring(0, equals) : word);
             } else if (equals > 0) {
                 pairs.add(Map.entry(word.substring(0, equals), word.substring(equals + 1)));
             } else if (i + 1 < arguments.size()) {
@@ -168,6 +167,23 @@ final class SimOptionsParser {
             }
         }
         return pairs;
+    }
+
+    private static OptionError unknownOption(String word, String name) {
+        String meant = switch (name.replaceFirst("^-+", "")) {
+            case "n", "f", "nodes" -> "--replicas";
+            case "c" -> "--clients";
+            case "s" -> "--seed";
+            case "b", "faulty" -> "--byzantine";
+            case "operations", "requests" -> "--ops";
+            case "loss" -> "--drop";
+            case "kill" -> "--crash";
+            default -> name;
+        };
+        List<String> known = new ArrayList<>(optionNames());
+        // The command line interface handles these.
+        known.addAll(List.of("--service", "--help", "campaign", "attack", "scale"));
+        return new OptionError(word, "is not an option of a simulated run" + Spelling.suggestion(meant, known).orElse(". See pbft sim --help"));
     }
 
     private void parseOption(String name, String value) {
@@ -325,15 +341,8 @@ final class SimOptionsParser {
     }
 
     private static <E extends Enum<E>> E enumValue(String name, String value, E[] words) {
-        List<String> known = new ArrayList<>();
-        for (E word : words) {
-            String text = word.name().toLowerCase(Locale.ROOT);
-            if (text.equals(value)) {
-                return word;
-            }
-            known.add(text);
-        }
-        throw new OptionError(name, "one of " + String.join(", ", known), value);
+        List<String> known = Arrays.stream(words).map(SimOptionsParser::enumValue).toList();
+        return words[known.indexOf(Spelling.resolve(name, value, "one of", known))];
     }
 
     private static String enumValue(Enum<?> value) {
@@ -345,10 +354,7 @@ final class SimOptionsParser {
         Map<String, Integer> fields = ParameterFields.toMap(SimOptions.DEFAULT_PARAMETERS);
         for (String field : value.split(",", -1)) {
             int equals = equals(name, field, "FIELD=NUMBER[,FIELD=NUMBER...]");
-            String key = field.substring(0, equals);
-            if (!fields.containsKey(key)) {
-                throw new OptionError(name, "one of the fields " + String.join(", ", fields.keySet()), key);
-            }
+            String key = Spelling.resolve(name, field.substring(0, equals), "one of the fields", fields.keySet());
             fields.put(key, OptionText.parseInt(name, field.substring(equals + 1), 0, ParameterFields.VALUE_MAX));
         }
         try {
@@ -429,14 +435,8 @@ final class SimOptionsParser {
                 .forEach((type, p) -> words.add("--drop-type", enumValue(type) + "=" + OptionText.probability(p)));
         words.addProbability("--duplicate", net.duplicateRate(), 0);
         words.addProbability("--reorder", net.reorderRate(), 0);
-        for (Partition partition : net.partitions()) {
-            String interval = OptionText.interval(partition.fromMicros(), partition.toMicros());
-            words.add("--partition", interval + ":" + OptionText.groups(partition.groups()));
-        }
-        for (LinkCut cut : net.linkCuts()) {
-            String interval = OptionText.interval(cut.fromMicros(), cut.toMicros());
-            words.add("--cut", interval + ":" + cut.from() + ">" + cut.to());
-        }
+        net.partitions().forEach(partition -> words.add("--partition", partition));
+        net.linkCuts().forEach(cut -> words.add("--cut", cut));
         words.add("--gst", OptionText.formatTime(net.gstMicros()));
     }
 

@@ -1,5 +1,7 @@
 package io.pbft.simulator;
 
+import io.pbft.simulator.summary.RequestedFault;
+import io.pbft.simulator.summary.RunEvents;
 import com.fasterxml.jackson.databind.node.ArrayNode;
 import com.fasterxml.jackson.databind.node.JsonNodeFactory;
 import com.fasterxml.jackson.databind.node.ObjectNode;
@@ -46,6 +48,7 @@ public record SimResult(
         boolean tooManyFaulty,
         Map<String, Long> probeHits,
         List<FaultPlan.FiredFault> firedFaults,
+        RunEvents runEvents,
         String trace) {
     /** The overall outcome of a run. */
     public enum Verdict {
@@ -108,6 +111,15 @@ public record SimResult(
         ObjectNode counts = json.putObject("probes");
         probeHits.forEach(counts::put);
         json.put("faults", firedFaults.size());
+        json.put("stalled", runEvents.stalled());
+        ArrayNode requested = json.putArray("requestedFaults");
+        for (RequestedFault fault : runEvents.faults()) {
+            ObjectNode entry = requested.addObject().put("option", fault.option());
+            entry.put("actions", fault.count().actions());
+            if (!fault.acted()) {
+                entry.put("reason", fault.reason()).put("example", fault.example());
+            }
+        }
         json.put("command", reproduceCommand());
         return json;
     }

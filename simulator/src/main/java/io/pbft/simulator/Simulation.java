@@ -1,5 +1,7 @@
 package io.pbft.simulator;
 
+import io.pbft.simulator.summary.RequestedFaults;
+import io.pbft.simulator.summary.RunEvents;
 import io.pbft.protocol.Era;
 import io.pbft.protocol.NodeId;
 import io.pbft.protocol.ProtocolParameters;
@@ -61,6 +63,7 @@ public final class Simulation {
     private final boolean tooManyFaulty;
     private final long faultsEndMicros;
     private final int timeoutFactor;
+    private boolean stalled;
 
     private Simulation(SimOptions options, World world, int timeoutFactor) {
         this.options = options;
@@ -201,6 +204,7 @@ public final class Simulation {
             }
             finished = checks.findings().hasSafetyViolation() || (world.now() >= faultsEndMicros && isFinished());
         }
+        stalled = !finished;
         if (!finished && !tooManyFaulty) {
             checks.findings().report(Check.LIVENESS, describeUnfinished(deadline));
         } else if (!tooManyFaulty && !checks.findings().hasSafetyViolation()) {
@@ -386,6 +390,7 @@ public final class Simulation {
                 tooManyFaulty,
                 world.probeHits(),
                 world.faultPlan().fired(),
+ new RunEvents(RequestedFaults.of(world), world.reactions().all(), List.of(), stalled, ForkAttack.find(options).isPresent()),
                 world.trace().text());
     }
 }

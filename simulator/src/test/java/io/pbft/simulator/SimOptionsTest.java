@@ -128,7 +128,7 @@ class SimOptionsTest {
                 "--nonsense; --nonsense: is not an option of a simulated run",
                 "--nonsense=1; --nonsense=1: is not an option of a simulated run",
                 "--seed; --seed: a value is missing",
-                "seed; seed: is not an option; options begin with --",
+                "seed; seed: is not an option of a simulated run. Did you mean --seed?",
                 "--parameters window=1; --parameters: window: expected a number from 16 to 1024, found 1",
             })
     void reportsInvalidOptions(String line, String message) {

@@ -1,5 +1,6 @@
 package io.pbft.cli.sim;
 
+import io.pbft.cli.text.ArgumentBytes;
 import io.pbft.cli.support.CliException;
 import io.pbft.simulator.OptionError;
 import io.pbft.simulator.world.Topology;
@@ -21,7 +22,7 @@ public final class SimArguments {
     /** Parses simulator options and converts their errors into usage errors. */
     public static <T> T parse(Function<List<String>, T> parser, List<String> words) {
         try {
-            return parser.apply(words);
+            return parser.apply(words.stream().map(ArgumentBytes::unescapeDash).toList());
         } catch (OptionError e) {
             throw CliException.usage(String.valueOf(e.getMessage()), e);
         } catch (IllegalArgumentException e) {

@@ -62,7 +62,8 @@ final class SimCampaignCommand implements Callable<Integer> {
         if (options.baseOptions().output().json()) {
             Json.print(spec.commandLine().getOut(), findings.addTo(result.toJson()));
         } else {
-            spec.commandLine().getOut().println(result.count("ok") + " of " + result.count("seeds") + " seeds passed");
+            long stalled = result.count("stalled");
+            spec.commandLine().getOut().println(result.count("ok") + " of " + result.count("seeds") + " seeds passed" + (stalled == 0 ? "" : ", of which " + stalled + " stalled with more than f faulty replicas"));
             findings.print(spec.commandLine().getOut(), spec.commandLine().getErr());
         }
         return result.allPassed() && findings.passed() ? Exit.OK : Exit.NEGATIVE_RESULT;

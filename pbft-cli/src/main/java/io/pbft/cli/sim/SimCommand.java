@@ -1,5 +1,6 @@
 package io.pbft.cli.sim;
 
+import io.pbft.simulator.summary.RunSummary;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.pbft.cli.support.CliException;
 import io.pbft.cli.support.Exit;
@@ -52,7 +53,7 @@ import picocli.CommandLine.Spec;
             "Network:",
             "  --latency MIN..MAX --topology lan|wan5",
             "  --drop P --duplicate P --reorder P --tail P --flip P",
-            "  --drop-type TYPE=P                    loss rate for one message type",
+            "  --drop-type TYPE=P                    such as pre-prepare=0.5",
             "  --partition T1..T2:{0,1}|{2,3} --cut T1..T2:A>B",
             "  --gst T                               time at which the network stabilizes",
             "Replicas and clients:",
@@ -109,7 +110,7 @@ import picocli.CommandLine.Spec;
             "  pbft sim --seed 7 --byzantine 0=equivocate --drop 0.05 --crash 1@500",
             "  pbft sim --service bank.jar --byzantine 0=equivocate",
             "  pbft sim --service bank-1.jar --service bank-2.jar --organizations a,b,c,d",
-            "  pbft sim --byzantine 0=twin --byzantine 1=twin   more than f: may break"
+            "  pbft sim --seed 1 --byzantine 0=collude --byzantine 1=collude"
         })
 public final class SimCommand implements Callable<Integer> {
     @Spec
@@ -210,28 +211,8 @@ public final class SimCommand implements Callable<Integer> {
     }
 
     private void print(SimResult result, PrintWriter out) {
-        if (result.tooManyFaulty()) {
-            out.println("More than f = " + result.options().quorum().faulty()
-                    + " replicas are faulty, so safety and liveness are not guaranteed.");
-        }
-        out.println(String.format(
-                Locale.ROOT,
-                "%s: %d of %d operations answered, %d views, %d messages, %.1f s of virtual time in %.1f s",
-                result.verdict().label(),
-                result.replyCount(),
-                result.options().operationCount(),
-                result.highestView(),
-                result.messageCount(),
-                result.virtualMillis() / 1e3,
-                result.wallMillis() / 1e3));
-        for (ViolationCollector.Violation violation : result.violations()) {
-            out.println(String.format(
-                    Locale.ROOT,
-                    "  %s at %.1f ms: %s",
-                    violation.check().label(),
-                    violation.atMicros() / 1e3,
-                    violation.text()));
-        }
+        out.println(RunSummary.headline(result));
+        RunSummary.details(result).forEach(out::println);
         out.println("Again with: " + runner.command(result));
     }
 }

@@ -17,6 +17,7 @@ import java.nio.charset.StandardCharsets;
 public final class ArgumentBytes {
     private static final char ESCAPE_FIRST = 0xDC00;
     private static final char ESCAPE_LAST = 0xDCFF;
+    static final char ESCAPED_DASH = (char) (ESCAPE_FIRST + '-');
 
     private ArgumentBytes() {}
 
@@ -65,11 +66,11 @@ public final class ArgumentBytes {
      * {@link #unescapeDash} and {@link #toBytes} restore the dash.
      */
     static String escapeDash(String word) {
-        return (char) (ESCAPE_FIRST + '-') + word.substring(1);
+        return ESCAPED_DASH + word.substring(1);
     }
 
     /** Restores an escaped leading dash. */
     public static String unescapeDash(String word) {
-        return !word.isEmpty() && word.charAt(0) == ESCAPE_FIRST + '-' ? "-" + word.substring(1) : word;
+        return !word.isEmpty() && word.charAt(0) == ESCAPED_DASH ? "-" + word.substring(1) : word;
     }
 }

@@ -28,6 +28,8 @@ public final class TerminalText {
         words.codePoints().forEach(c -> {
             if (isUnescaped.test(c) || !isUnsafe(c)) {
                 out.appendCodePoint(c);
+            } else if (c == ArgumentBytes.ESCAPED_DASH) {
+                out.append('-');
             } else if (c == '\n') {
                 out.append("\\n");
             } else if (c == '\t') {

@@ -1,5 +1,6 @@
 package io.pbft.simulator.byzantine;
 
+import io.pbft.simulator.world.FaultCounts;
 import io.pbft.crypto.Bytes;
 import io.pbft.protocol.NodeId;
 import io.pbft.protocol.message.Message;
@@ -99,7 +100,19 @@ public final class ByzantineClient {
 
     private void sendForged(String name, int to, Message message, Optional<Message> instead) {
         world.trace().recordForgery(node.name(), NodeId.replica(to), MessageHash.of(message), name, instead);
+        countAction(name);
         forward(to, message);
+    }
+
+    private void withhold(String name, int to, Message message) {
+        world.trace().recordEvent("withhold", node.name(), MessageHash.of(message), to, name);
+        countAction(name);
+    }
+
+    private void countAction(String name) {
+        specs.stream()
+                .filter(spec -> spec.name().equals(name) && spec.isActive(world.now()))
+                .forEach(spec -> world.faultCounts().add(new FaultCounts.NodeBehaviour(node.node(), spec)));
     }
 
     private void send(int to, Message message) {
@@ -117,11 +130,11 @@ public final class ByzantineClient {
                 && request.operationBytes() > 0
                 && shouldMisbehave(0.8, SplitMix64.mix(request.firstNumber(), ticks))) {
             // Suppress the timely retransmission as well.
-            world.trace().recordEvent("withhold", node.name(), MessageHash.of(message), to, "partial-spread");
+            withhold("partial-spread", to, message);
         } else if (isBehaviourActive("partial-send")
                 && to != request.firstNumber() % world.options().replicas()
                 && shouldMisbehave(1, about)) {
-            world.trace().recordEvent("withhold", node.name(), MessageHash.of(message), to, "partial-send");
+            withhold("partial-send", to, message);
         } else if (isBehaviourActive("conflicting-requests") && canInvent(request) && shouldMisbehave(0.5, about)) {
             sendForged(
                     "conflicting-requests",
@@ -160,7 +173,7 @@ public final class ByzantineClient {
         saveForReplay(broadcast.request());
         long about = SplitMix64.mix(request.firstNumber(), to);
         if (isBehaviourActive("partial-spread") && shouldMisbehave(0.5, about)) {
-            world.trace().recordEvent("withhold", node.name(), MessageHash.of(broadcast), to, "partial-spread");
+            withhold("partial-spread", to, broadcast);
         } else if (isBehaviourActive("conflicting-requests") && canInvent(request) && shouldMisbehave(0.5, about)) {
             sendForged(
                     "conflicting-requests",

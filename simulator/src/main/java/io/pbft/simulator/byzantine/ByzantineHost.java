@@ -1,5 +1,6 @@
 package io.pbft.simulator.byzantine;
 
+import io.pbft.simulator.BehaviourSpec;
 import io.pbft.crypto.SignatureScheme;
 import io.pbft.protocol.NodeId;
 import io.pbft.protocol.Sealer;
@@ -45,6 +46,9 @@ interface ByzantineHost {
     void onWithheld(NodeId to, Message message, String behaviour);
 
     void onDelayed(NodeId to, Message message, long micros, String behaviour);
+
+    /** Records that a behaviour forged, withheld or delayed a message, or crashed the replica. */
+    default void onAction(BehaviourSpec spec) {}
 
     /** Crashes the replica. */
     void crash();

@@ -132,18 +132,21 @@ public final class ByzantineReplica implements Outbox {
 
         @Override
         public void delay(NodeId to, Message message, long micros) {
+            host.onAction(behaviourChain.get(stage).spec);
             host.onDelayed(to, message, micros, behaviourName());
             sendFromStage(stage + 1, to, message, delayMicros + micros);
         }
 
         @Override
         public void sendForged(NodeId to, Message message) {
+            host.onAction(behaviourChain.get(stage).spec);
             host.onForged(to, message, behaviourName(), original);
             sendFromStage(stage + 1, to, message, delayMicros);
         }
 
         @Override
         public void withhold(NodeId to, Message message) {
+            host.onAction(behaviourChain.get(stage).spec);
             host.onWithheld(to, message, behaviourName());
         }
 
@@ -202,6 +205,7 @@ public final class ByzantineReplica implements Outbox {
 
         @Override
         public void crash() {
+            host.onAction(behaviourChain.get(stage).spec);
             host.crash();
         }
 

@@ -1,5 +1,6 @@
 package io.pbft.simulator.byzantine;
 
+import io.pbft.simulator.NodeFault;
 import io.pbft.crypto.Bytes;
 import io.pbft.protocol.Era;
 import io.pbft.protocol.NodeId;
@@ -94,6 +95,7 @@ public final class ReplicaKeyThief {
         });
 
         Decision forged = new Decision(new CommitCertificate(era.firstView(), seq, batch.digest(), commits), batch);
+        signers.forEach(id -> world.faultCounts().addToActive(NodeFault.Kind.BREAK_IN, id));
         world.hitProbe("an intruder forges a decision");
         world.network().send(endpoints.get(signers.get(0)), victim.node(), forged, 0);
     }

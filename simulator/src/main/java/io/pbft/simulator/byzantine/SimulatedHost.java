@@ -1,5 +1,7 @@
 package io.pbft.simulator.byzantine;
 
+import io.pbft.simulator.world.FaultCounts;
+import io.pbft.simulator.BehaviourSpec;
 import io.pbft.crypto.SignatureScheme;
 import io.pbft.protocol.NodeId;
 import io.pbft.protocol.Sealer;
@@ -52,6 +54,11 @@ record SimulatedHost(World world, ReplicaNode node, CollusionState collusionStat
 
     @Override
     public void send(NodeId to, Message message, long delayMicros) {
+        if (node.isSecondTwin()) {
+            world.options().byzantineReplicas().getOrDefault(self(), List.of()).stream()
+                    .filter(spec -> spec.name().equals("twin"))
+                    .forEach(this::onAction);
+        }
         world.network().send(node.endpoint(), to, message, delayMicros);
     }
 
@@ -80,6 +87,11 @@ record SimulatedHost(World world, ReplicaNode node, CollusionState collusionStat
     @Override
     public void onDelayed(NodeId to, Message message, long micros, String behaviour) {
         world.trace().recordEvent("delay", node.name(), MessageHash.of(message), micros, behaviour);
+    }
+
+    @Override
+    public void onAction(BehaviourSpec spec) {
+        world.faultCounts().add(new FaultCounts.NodeBehaviour(node.node(), spec));
     }
 
     @Override

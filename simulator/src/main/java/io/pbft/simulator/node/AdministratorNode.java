@@ -284,6 +284,9 @@ public final class AdministratorNode implements SimNetwork.Endpoint {
         world.trace()
                 .recordEvent(
                         "administered", name(), task.targetId(), 0, task.kind().name());
+        if (!registering) {
+            world.faultCounts().addCompleted(task.kind(), task.targetId());
+        }
         finishedTaskCount++;
         if (registering && tasks.isEmpty()) {
             registering = false;

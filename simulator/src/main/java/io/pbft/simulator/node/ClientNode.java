@@ -1,5 +1,6 @@
 package io.pbft.simulator.node;
 
+import io.pbft.simulator.NodeFault;
 import io.pbft.client.core.AgreedReply;
 import io.pbft.client.core.CallFailure;
 import io.pbft.client.core.Effect;
@@ -301,6 +302,7 @@ public final class ClientNode implements SimNetwork.Endpoint {
         }
         if (reply.attestations().isEmpty() && process.trustsAReplica() && !call.isRead()) {
             world.hitProbe(CoverageProbes.TRUSTED_REPLY);
+            world.faultCounts().addToActive(NodeFault.Kind.TRUST_REPLICA, process.trustedReplica());
         } else if (correct) {
             ReceiptCheck.problems(
                             call, reply, process.verifier(), world.options().quorum())

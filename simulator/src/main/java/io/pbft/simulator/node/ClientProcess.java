@@ -115,6 +115,10 @@ final class ClientProcess {
         step(new Input.TrustChanged(trustedReplica));
     }
 
+    int trustedReplica() {
+        return trustedReplica;
+    }
+
     boolean trustsAReplica() {
         return trustedReplica >= 0;
     }
@@ -151,7 +155,10 @@ final class ClientProcess {
         linkMeter.onMessage(
                 parcel.from(),
                 millis -> step(new Input.RoundTripMeasured(parcel.from().index(), millis)));
-        if (verify(parcel).orElse(null) instanceof VerifierResult.Accepted accepted) {
+        VerifierResult verdict = verify(parcel).orElse(null);
+        if (verdict instanceof VerifierResult.Rejected rejected) {
+            world.reactions().onRejected(node, parcel.from(), rejected.reason());
+        } else if (verdict instanceof VerifierResult.Accepted accepted) {
             if (accepted.message().message() instanceof ReadReply reply) {
                 lastReadReplyNonce = reply.nonce();
             }

@@ -137,6 +137,7 @@ public final class RecoveryAgentNodes {
     /** Submits a plan that breaks exactly one of the rules for renewals. */
     private void submitForbiddenPlan(Plan plan, RecoveryPolicy.Agent agent) {
         int agentReplica = agent.replica();
+        world.faultCounts().addToActive(NodeFault.Kind.STEAL_RECOVERY_KEY, agentReplica);
         int other = plan.members().ids().stream()
                 .filter(id -> id != agentReplica)
                 .findFirst()

@@ -134,6 +134,7 @@ public final class ReplicaNode implements SimNetwork.Endpoint, ProcessHost {
         this.endpoint = world.network().addEndpoint(this);
         this.clock = new NodeClock(world, index, endpoint);
         this.outbox = new HonestOutbox();
+        diskHealth.setFaultObserver(kind -> world.faultCounts().addToActive(kind, index));
         if (correct) {
             journalDisk.setEntryObserver(entry -> runObserver.onJournalEntryDurable(index, entry));
         }
@@ -216,12 +217,21 @@ public final class ReplicaNode implements SimNetwork.Endpoint, ProcessHost {
         onTick = everyTick;
     }
 
+    public boolean isSecondTwin() {
+        return name.endsWith("'");
+    }
+
     public void setTwinFilter(TwinFilter half) {
         twinFilter = half;
     }
 
     public boolean isUp() {
         return process != null;
+    }
+
+    /** Returns whether the process runs, or is about to continue in the next era or with a missing jar. */
+    public boolean isAlive() {
+        return isUp() || enteringNextEra || waitingForJar;
     }
 
     public boolean wasDiskLost() {
@@ -603,6 +613,7 @@ public final class ReplicaNode implements SimNetwork.Endpoint, ProcessHost {
             p.receive(new Input.Received(accepted.message()));
         } else if (verdict instanceof VerifierResult.Rejected rejected) {
             world.hitProbe(CoverageProbes.rejectionProbe(rejected.reason()));
+            world.reactions().onRejected(node, from, rejected.reason());
             world.trace()
                     .recordEvent(
                             "reject",

@@ -1,5 +1,6 @@
 package io.pbft.simulator.node;
 
+import io.pbft.protocol.Era;
 import io.pbft.checkpoint.StateView;
 import io.pbft.checkpoint.StorageFailure;
 import io.pbft.checkpoint.store.StateStore;
@@ -47,7 +48,7 @@ final class SimProcess {
     private final ProcessHost host;
     private final RunObserver observer;
     private final Resources resources;
-    private final long era;
+    private final Era era;
     private Verifier verifier;
 
     /** The client keys that the replicated state authorizes, if the cluster has a registry. */
@@ -69,7 +70,7 @@ final class SimProcess {
         this.observer = observer;
         this.resources = resources;
         this.verifier = world.verifier(config);
-        this.era = config.era().number();
+        this.era = config.era();
         // The journal may contain requests from clients that are no longer authorized.
         Verifier journalVerifier = world.hasReplicatedRegistry() ? verifier.forLocalJournal() : verifier;
         Recovered recovered = host.withRepair(
@@ -79,6 +80,9 @@ final class SimProcess {
         host.repairProofs(recovered.system());
         this.lostVoteDetector = new LostVoteDetector(host.index(), recovered);
         boolean isMember = config.era().members().has(host.index());
+        if (isMember && era.number() > 0) {
+            world.reactions().onViewEntered(NodeId.replica(host.index()), era, era.firstView());
+        }
         Core core = new ObservedCore(
                 isMember ? Replica.withInvariantChecks(config, recovered) : new Learner(config, recovered),
                 world,
@@ -88,7 +92,10 @@ final class SimProcess {
             core = new DivergingCore(
                     core,
                     resources.store(),
-                    () -> world.options().runsWrongVersion(host.index(), world.now()),
+                    () -> {
+                        world.faultCounts().addToActive(NodeFault.Kind.DIVERGE, host.index());
+                        return world.options().runsWrongVersion(host.index(), world.now());
+                    },
                     observer);
         }
         if (rejoin
@@ -234,6 +241,7 @@ final class SimProcess {
         @Override
         public void onCoreEvent(Effect.ReportEvent note) {
             world.hitProbe(CoverageProbes.coreEventProbe(note.event()));
+            world.reactions().onCoreEvent(NodeId.replica(host.index()), era, note);
             world.trace()
                     .recordEvent("note", host.name(), note.view(), note.seq(), note.event() + ": " + note.detail());
             if (host.isCorrect()) {
@@ -250,6 +258,7 @@ final class SimProcess {
                             0,
                             0,
                             String.valueOf(first.statement().signer()));
+            world.reactions().onEvidence(NodeId.replica(host.index()), second);
             observer.onEvidenceStored(host.index(), first, second);
         }
 
@@ -261,7 +270,7 @@ final class SimProcess {
         @Override
         public void onClientsChanged(Map<Integer, PublicKey> clients, List<Succession> successions) {
             clientKeys = clients;
-            verifier = world.eras().verifierFor(era, clients);
+            verifier = world.eras().verifierFor(era.number(), clients);
         }
 
         @Override

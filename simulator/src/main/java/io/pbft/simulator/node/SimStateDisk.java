@@ -40,12 +40,12 @@ public final class SimStateDisk {
         long micros = health.writeLatencyMicros(
                 world.keyedRandom(), ~randomKey, writeCount++, latency.latencyMinMicros(), latency.latencyMaxMicros());
         lastWriteEndMicros =
-                Math.max(lastWriteEndMicros, Math.max(world.now(), health.stateStalledUntilMicros()) + micros);
+                Math.max(lastWriteEndMicros, health.stateWriteStartMicros(world.now()) + micros);
         world.eventQueue().scheduleAt(lastWriteEndMicros, () -> {
             if (by != openGeneration) {
                 return;
             }
-            if (health.isFailing()) {
+            if (health.failsWrite()) {
                 openGeneration++;
                 failed.accept(new StorageFailure("the disk refuses to write the state"));
             } else {

@@ -1,5 +1,7 @@
 package io.pbft.simulator.node;
 
+import io.pbft.simulator.world.Reactions;
+import io.pbft.simulator.world.FaultCounts;
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Digest;
 import io.pbft.crypto.Ed25519;
@@ -65,6 +67,8 @@ public final class World {
     private final FaultPlan faultPlan;
     private final KeyedRandom keyedRandom;
     private final Trace trace;
+    private final FaultCounts faultCounts;
+    private final Reactions reactions;
     private final SimNetwork network;
     private final SignatureScheme scheme;
     private final VerifierContext verifierContext;
@@ -131,7 +135,9 @@ public final class World {
         this.keyedRandom = new KeyedRandom(options.seed(), faultPlan);
         this.application = applications.apply(keyedRandom);
         this.trace = new Trace(eventQueue, keepTrace);
-        this.network = new SimNetwork(eventQueue, keyedRandom, trace, options);
+        this.faultCounts = new FaultCounts(eventQueue, options.faults());
+        this.reactions = new Reactions(eventQueue, node -> (node.isReplica() ? options.byzantineReplicas() : options.byzantineClients()).containsKey(node.index()));
+        this.network = new SimNetwork(eventQueue, keyedRandom, trace, faultCounts, options);
         this.scheme = options.realCrypto() ? new Ed25519() : new InsecureSignatureScheme();
         this.clientKeys = generateKeys(NodeId.Kind.CLIENT, options.clientsMax());
         List<PublicKey> replicaKeys = generateKeys(NodeId.Kind.REPLICA, options.replicas());
@@ -430,6 +436,14 @@ public final class World {
     /** Counts a rare event that a campaign is expected to cover. */
     public void hitProbe(String name) {
         probeHits.merge(name, 1L, Long::sum);
+    }
+
+    public FaultCounts faultCounts() {
+        return faultCounts;
+    }
+
+    public Reactions reactions() {
+        return reactions;
     }
 
     public Map<String, Long> probeHits() {

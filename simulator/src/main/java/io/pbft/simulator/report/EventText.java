@@ -1,5 +1,8 @@
 package io.pbft.simulator.report;
 
+import io.pbft.protocol.message.client.Request;
+import io.pbft.protocol.MessageType;
+import io.pbft.simulator.world.MessageNames;
 import com.fasterxml.jackson.databind.JsonNode;
 import java.util.List;
 import java.util.Locale;
@@ -20,7 +23,7 @@ final class EventText {
                 "%-3s → %-3s %-13s",
                 line.path("from").asText(),
                 line.path("to").asText(),
-                line.path("m").asText()));
+                typeName(line)));
         appendFields(line, out);
         out.append(" #").append(line.path("id").asText());
         return out.append(behaviour.isEmpty() ? "" : "  LIE: " + behaviour).toString();
@@ -70,10 +73,14 @@ final class EventText {
         }
         out.append(event.detail().replace('\n', ' '));
         if (line.has("instead")) {
-            out.append("; honest: ").append(line.path("instead").path("m").asText());
+            out.append("; honest: ").append(typeName(line.path("instead")));
             appendFields(line.path("instead"), out);
         }
         return out.toString();
+    }
+
+    private static String typeName(JsonNode message) {
+        return MessageNames.of(MessageType.valueOf(message.path("m").asText()));
     }
 
     private static StringBuilder linePrefix(long atMicros, String kind) {
@@ -83,7 +90,7 @@ final class EventText {
     private static void appendFields(JsonNode line, StringBuilder out) {
         for (Map.Entry<String, JsonNode> field : line.properties()) {
             if (!HEADER_FIELDS.contains(field.getKey())) {
-                String value = field.getValue().asText();
+                String value = field.getValue().asText().replace(Long.toString(Request.PROBE_NUMBER), "probe");
                 boolean digest = field.getKey().equals("digest") && value.length() > DIGEST_CHARS;
                 out.append(' ').append(field.getKey()).append(' ');
                 out.append(digest ? value.substring(0, DIGEST_CHARS) : value.isEmpty() ? "-" : value);

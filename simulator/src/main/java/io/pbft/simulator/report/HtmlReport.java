@@ -1,5 +1,7 @@
 package io.pbft.simulator.report;
 
+import io.pbft.protocol.message.client.Request;
+import io.pbft.simulator.summary.RunSummary;
 import com.fasterxml.jackson.core.JsonProcessingException;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import com.fasterxml.jackson.databind.node.ArrayNode;
@@ -68,7 +70,7 @@ public final class HtmlReport {
     private static String renderPage(List<RunSection> parts) {
         SimResult originalResult = parts.get(parts.size() - 1).result;
         String title = "PBFT run, seed " + originalResult.options().seed() + ": "
-                + originalResult.verdict().label();
+                + RunSummary.outcome(originalResult);
         StringBuilder page = new StringBuilder(1 << 20);
         for (String line : readResource("page.html").split("(?=\\{\\{)|(?<=\\}\\})")) {
             switch (line) {
@@ -117,6 +119,7 @@ public final class HtmlReport {
         json.put("n", options.replicas());
         json.put("f", options.quorum().faulty());
         json.put("quorum", options.quorum().quorum());
+        json.put("probe", Request.PROBE_NUMBER);
         json.put("gst", options.net().gstMicros());
         json.put("window", options.parameters().window());
         json.put("tick", options.parameters().tickMillis() * 1_000L);
@@ -132,29 +135,9 @@ public final class HtmlReport {
     }
 
     private static void appendVerdict(ReportModel model, SimResult result, StringBuilder page) {
-        page.append("<p class=\"verdict ").append(result.verdict().label()).append("\"><strong>");
-        page.append(
-                switch (result.verdict()) {
-                    case OK -> "All checks passed.";
-                    case SAFETY -> "Safety is violated.";
-                    case LIVENESS -> "Liveness is violated.";
-                });
-        page.append("</strong> ")
-                .append(result.replyCount())
-                .append(" of ")
-                .append(result.options().operationCount())
-                .append(" operations answered, highest view ")
-                .append(result.highestView())
-                .append(", ")
-                .append(result.messageCount())
-                .append(" messages, ")
-                .append(result.virtualMillis())
-                .append(" ms of virtual time.</p>\n");
-        if (result.tooManyFaulty()) {
-            page.append("<p class=\"note\">More than f = ")
-                    .append(result.options().quorum().faulty())
-                    .append(" replicas are faulty in this run, so PBFT gives no guarantees.</p>\n");
-        }
+        page.append("<p class=\"verdict ").append(RunSummary.outcome(result)).append("\"><strong>");
+        page.append(RunSummary.headline(result)).append("</strong></p>\n<pre class=\"summary\">");
+        page.append(escapeHtml(String.join("\n", RunSummary.details(result)))).append("</pre>\n");
         appendViolations(result, page);
         model.firstByzantineEvent().ifPresent(event -> appendEventLink("First Byzantine message", event, model, page));
         model.violationEvent().ifPresent(event -> appendEventLink("Violation detected at", event, model, page));
@@ -165,7 +148,7 @@ public final class HtmlReport {
         }
     }
 
-    /** Lists each failed check with an explanation and its violations. */
+    /** Explains each failed check. */
     private static void appendViolations(SimResult result, StringBuilder page) {
         List<Check> checks = result.violations().stream()
                 .map(ViolationCollector.Violation::check)
@@ -178,14 +161,6 @@ public final class HtmlReport {
         for (Check check : checks) {
             page.append("<li><strong>").append(check.label()).append("</strong>: ");
             page.append(escapeHtml(explainViolation(check)));
-            for (ViolationCollector.Violation violation : result.violations()) {
-                if (violation.check() == check) {
-                    page.append("<br>").append(EventText.formatMillis(violation.atMicros()));
-                    page.append(" ms <code>")
-                            .append(escapeHtml(violation.text()))
-                            .append("</code>");
-                }
-            }
             page.append("</li>\n");
         }
         page.append("</ul>\n");

@@ -1,5 +1,7 @@
 package io.pbft.simulator.world;
 
+import java.util.function.Consumer;
+import io.pbft.simulator.NodeFault;
 /**
  * The condition of a replica's disk, which stores both its journal and its state. A failing disk reports an error for
  * every write or fsync that completes during the failure. A slow disk takes 10 to 100 times as long. Not thread-safe.
@@ -11,8 +13,22 @@ public final class DiskHealth {
     private boolean failing;
     private boolean slow;
     private long stateStalledUntilMicros;
+    private Consumer<NodeFault.Kind> observer = kind -> {};
 
-    public boolean isFailing() {
+    /** Notifies {@code observer} whenever a fault affects a write. */
+    public void setFaultObserver(Consumer<NodeFault.Kind> observer) {
+        this.observer = observer;
+    }
+
+    void reportIf(boolean affectsWrite, NodeFault.Kind fault) {
+        if (affectsWrite) {
+            observer.accept(fault);
+        }
+    }
+
+    /** Returns whether the write that completes now fails. */
+    public boolean failsWrite() {
+        reportIf(failing, NodeFault.Kind.FAIL_DISK);
         return failing;
     }
 
@@ -29,13 +45,16 @@ public final class DiskHealth {
         stateStalledUntilMicros = Math.max(stateStalledUntilMicros, untilMicros);
     }
 
-    public long stateStalledUntilMicros() {
-        return stateStalledUntilMicros;
+    /** Returns the time at which a write of the state store starts if it is submitted now. */
+    public long stateWriteStartMicros(long nowMicros) {
+        reportIf(nowMicros < stateStalledUntilMicros, NodeFault.Kind.STALL_STATE);
+        return Math.max(nowMicros, stateStalledUntilMicros);
     }
 
     /** Returns the latency of write {@code number} on the disk identified by {@code key}, in virtual microseconds. */
     public long writeLatencyMicros(KeyedRandom keyed, long key, long number, long minMicros, long maxMicros) {
         long micros = keyed.randomBetween(RandomDecisionKind.DISK_LATENCY, key, number, minMicros, maxMicros);
+        reportIf(slow, NodeFault.Kind.SLOW_DISK);
         return slow
                 ? micros
                         * keyed.randomBetween(

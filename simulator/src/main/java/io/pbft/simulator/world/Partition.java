@@ -1,5 +1,6 @@
 package io.pbft.simulator.world;
 
+import io.pbft.simulator.OptionText;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
@@ -26,6 +27,12 @@ public record Partition(long fromMicros, long toMicros, List<SortedSet<Integer>>
         int groupOfFrom = groupOf(from);
         int groupOfTo = groupOf(to);
         return groupOfFrom >= 0 && groupOfTo >= 0 && groupOfFrom != groupOfTo;
+    }
+
+    /** Returns the value of {@code --partition}. */
+    @Override
+    public String toString() {
+        return OptionText.interval(fromMicros, toMicros) + ":" + OptionText.groups(groups);
     }
 
     private int groupOf(int replica) {

@@ -1,5 +1,6 @@
 package io.pbft.simulator.world;
 
+import io.pbft.simulator.NodeFault;
 import io.pbft.checkpoint.StorageFailure;
 import io.pbft.checkpoint.journal.Journal;
 import io.pbft.checkpoint.journal.JournalEntry;
@@ -224,7 +225,7 @@ public final class SimJournal implements Journal {
         if (closed) {
             return;
         }
-        if (health.isFailing()) {
+        if (health.failsWrite()) {
             crash();
             onFailure.accept(new StorageFailure("the disk reports an error of a synchronous write of the journal"));
             return;
@@ -282,8 +283,10 @@ public final class SimJournal implements Journal {
         }
         double share = disk.misdirectsWrites ? MISDIRECTED_SHARE : 0;
         if (keyedRandom.shouldInjectFault(RandomDecisionKind.MISDIRECT, share, randomKey, number, events.now())) {
+            health.reportIf(true, NodeFault.Kind.MISDIRECT_DISK);
             disk.putMisdirected(entry, keyedRandom.randomBits(RandomDecisionKind.MISDIRECT, randomKey, ~number));
         } else {
+            health.reportIf(disk.corruptsWrites, NodeFault.Kind.CORRUPT_DISK);
             disk.put(entry);
         }
     }

@@ -67,6 +67,7 @@ public final class SimNetwork {
     private final EventQueue events;
     private final KeyedRandom keyedRandom;
     private final Trace trace;
+    private final FaultCounts faultCounts;
     private final SimOptions.Net options;
     private final boolean useWireCodec;
     private final double bitFlipRate;
@@ -83,10 +84,11 @@ public final class SimNetwork {
     private long sentCount;
     private @Nullable InFlightMessage lastMessage;
 
-    public SimNetwork(EventQueue events, KeyedRandom keyedRandom, Trace trace, SimOptions options) {
+    public SimNetwork(EventQueue events, KeyedRandom keyedRandom, Trace trace, FaultCounts faultCounts, SimOptions options) {
         this.events = events;
         this.keyedRandom = keyedRandom;
         this.trace = trace;
+        this.faultCounts = faultCounts;
         this.options = options.net();
         this.useWireCodec = options.useWireCodec();
         this.bitFlipRate = options.bitFlipRate();
@@ -150,28 +152,25 @@ public final class SimNetwork {
         long occurrence = occurrences.getAndIncrement(key);
         long now = events.now();
         trace.recordMessage("send", fromName, toName, contentKey, id, message);
-        if (isCut(endpoints.get(from).node(), endpoints.get(to).node(), now)) {
+        if (cutsMessage(endpoints.get(from).node(), endpoints.get(to).node())) {
             trace.recordMessage("cut", fromName, toName, contentKey, id, message);
             return;
         }
         boolean stable = now >= options.gstMicros();
         if (!stable
-                && keyedRandom.shouldInjectFault(
-                        RandomDecisionKind.DROP, dropRateOf(message.type()), key, occurrence, now)) {
+                && drops(message.type(), key, occurrence)) {
             trace.recordMessage("drop", fromName, toName, contentKey, id, message);
             return;
         }
         long latency = latencyMicros(from, to, key, occurrence);
         if (!stable
-                && keyedRandom.shouldInjectFault(
-                        RandomDecisionKind.TAIL, options.tailLatencyRate(), key, occurrence, now)) {
+                && injects(RandomDecisionKind.TAIL, options.tailLatencyRate(), key, occurrence)) {
             latency *= keyedRandom.randomBetween(RandomDecisionKind.TAIL, key, ~occurrence, 2, TAIL_FACTOR_MAX);
         }
         long arrival = now + extraMicros + latency;
         int link = from * endpoints.size() + to;
         if (!stable
-                && keyedRandom.shouldInjectFault(
-                        RandomDecisionKind.REORDER, options.reorderRate(), key, occurrence, now)) {
+                && injects(RandomDecisionKind.REORDER, options.reorderRate(), key, occurrence)) {
             arrival += latency
                     * keyedRandom.randomBetween(RandomDecisionKind.REORDER, key, ~occurrence, 0, REORDER_FACTOR_MAX);
         } else if (extraMicros == 0) {
@@ -180,8 +179,7 @@ public final class SimNetwork {
         }
         scheduleArrival(from, to, parcel, id, key, occurrence, arrival);
         if (!stable
-                && keyedRandom.shouldInjectFault(
-                        RandomDecisionKind.DUPLICATE, options.duplicateRate(), key, occurrence, now)) {
+                && injects(RandomDecisionKind.DUPLICATE, options.duplicateRate(), key, occurrence)) {
             long again = arrival
                     + latency
                             * keyedRandom.randomBetween(
@@ -190,10 +188,37 @@ public final class SimNetwork {
         }
     }
 
-    private double dropRateOf(MessageType type) {
-        return options.dropRateByType().isEmpty()
-                ? options.dropRate()
-                : Math.max(options.dropRate(), options.dropRateByType().getOrDefault(type, 0.0));
+    private boolean injects(RandomDecisionKind kind, double rate, long key, long occurrence) {
+        boolean injects = keyedRandom.shouldInjectFault(kind, rate, key, occurrence, events.now());
+        if (injects) {
+            faultCounts.add(kind);
+        }
+        return injects;
+    }
+
+    /** All rates are compared with the same random number, so the highest one applies. */
+    private boolean drops(MessageType type, long key, long occurrence) {
+        if (injects(RandomDecisionKind.DROP, options.dropRate(), key, occurrence)) {
+            return true;
+        }
+        for (MessageType named : List.of(type, MessageNames.inPaper(type))) {
+            double rate = options.dropRateByType().getOrDefault(named, 0.0);
+            if (keyedRandom.shouldInjectFault(RandomDecisionKind.DROP, rate, key, occurrence, events.now())) {
+                faultCounts.add(named);
+                return true;
+            }
+        }
+        return false;
+    }
+
+    private boolean cutsMessage(NodeId from, NodeId to) {
+        long now = events.now();
+        if (!isCut(from, to, now)) {
+            return false;
+        }
+        options.partitions().stream().filter(split -> split.separates(from.index(), to.index(), now)).forEach(faultCounts::add);
+        options.linkCuts().stream().filter(cut -> cut.separates(from.index(), to.index(), now)).forEach(faultCounts::add);
+        return true;
     }
 
     private void scheduleArrival(
@@ -204,7 +229,7 @@ public final class SimNetwork {
         }
         byte[] frame = Codec.encode(parcel.message());
         trafficCounters(parcel.message().type())[1] += frame.length;
-        if (keyedRandom.shouldInjectFault(RandomDecisionKind.FLIP, bitFlipRate, key, occurrence, events.now())) {
+        if (injects(RandomDecisionKind.FLIP, bitFlipRate, key, occurrence)) {
             long bits = keyedRandom.randomBits(RandomDecisionKind.FLIP, key, occurrence ^ Long.MIN_VALUE);
             frame[(int) Long.remainderUnsigned(bits, frame.length)] ^= (byte) (1 << (bits >>> 61));
             events.scheduleAt(arrival, () -> arriveCorrupted(from, to, id, frame, parcel));
@@ -236,7 +261,7 @@ public final class SimNetwork {
     private void arrive(int from, int to, long id, InFlightMessage parcel) {
         Endpoint sender = endpoints.get(from);
         Endpoint receiver = endpoints.get(to);
-        boolean cut = isCut(sender.node(), receiver.node(), events.now()) || !areConnected(sender, receiver);
+        boolean cut = cutsMessage(sender.node(), receiver.node()) || !areConnected(sender, receiver);
         trace.recordMessage(
                 cut ? "cut" : "deliver", sender.name(), receiver.name(), parcel.contentHash(), id, parcel.message());
         if (!cut) {

@@ -25,6 +25,9 @@ const darkGround = matchMedia('(prefers-color-scheme: dark)'), tone = colour => 
 const STYLES = {};
 const style = type => STYLES[type + darkGround.matches] ||= (([colour, dash]) => [tone(colour), dash])(plain(type));
 const plain = type => STYLE[type] || ['#8c8c5a', [4, 2, 1, 2]];
+// The trace uses the types of the wire format, which has three forms of the paper's PRE-PREPARE.
+const NAMES = { PROPOSAL: 'PRE-PREPARE', OUTLINE: 'PRE-PREPARE (outline)', PRE_PREPARE: 'PRE-PREPARE (no batch)' };
+const typeName = t => NAMES[t] || t.replace('_', '-');
 const VOTES = { PREPARE: 'P', COMMIT: 'C', CHECKPOINT: 'K', REPLY: 'R', VIEW_CHANGE: 'VC' };
 const types = Object.keys(STYLE).concat([...new Set(msgs.map(m => m.c.m))].sort()).filter((t, i, all) => all.indexOf(t) === i && msgs.some(m => m.c.m === t));
 const on = new Set(types.filter(t => t !== 'STATUS'));
@@ -226,9 +229,10 @@ function arrow(m, wide, alpha, head, bad) {
 }
 function short(m) {
   const c = m.c, d = c.digest ? ' ' + c.digest.slice(0, 4) : '';
-  if (c.m === 'REQUEST') return 'request ' + c.client + '#' + c.first;
+  if (c.m === 'REQUEST') return c.first === D.probe ? 'probe' : 'request ' + c.client + '#' + c.first;
   if (c.m === 'VIEW_CHANGE' || c.m === 'NEW_VIEW') return c.m.toLowerCase().replace('_', '-') + ' ' + c.view;
-  return c.m.toLowerCase() + (c.seq !== undefined ? ' ' + c.seq : '') + d;
+  const onlyProbes = c.requests && c.requests.split(' ').every(r => r.endsWith('#' + D.probe));
+  return typeName(c.m).toLowerCase() + (c.seq !== undefined ? ' ' + c.seq : '') + d + (onlyProbes ? ' (probe)' : '');
 }
 function drawMessages(fg, bg, bad) {
   let list = inSight();
@@ -339,7 +343,7 @@ function showState() {
   if (lane >= 0) { const s = stateAt(lane, at); box.append(text('p', lanes[lane].replica ? lanes[lane].name + ' last noted: ' + (s.note || 'nothing') : lanes[lane].name + ': ' + s.answered + ' of ' + s.asked + ' operations answered', 'note')); }
 }
 function fields(m, box) {
-  const title = text('p', lanes[m.from].name + ' → ' + lanes[m.to].name + ' ' + m.c.m); title.style.fontWeight = 700; box.append(title);
+  const title = text('p', lanes[m.from].name + ' → ' + lanes[m.to].name + ' ' + typeName(m.c.m)); title.style.fontWeight = 700; box.append(title);
   const table = document.createElement('table');
   const add = (k, v, cls) => { const row = document.createElement('tr'); row.append(text('th', k), text('td', v, cls)); table.append(row); };
   add('sent', ms(ev[m.s].t));
@@ -484,7 +488,7 @@ const counts = {}; msgs.forEach(m => { counts[m.c.m] = (counts[m.c.m] || 0) + 1;
 for (const t of types) {
   const b = document.createElement('button'), [colour, dash] = style(t);
   b.innerHTML = '<svg width="30" height="8" aria-hidden="true"><line x1="0" y1="4" x2="30" y2="4" stroke="' + colour + '" stroke-width="2.5" stroke-dasharray="' + dash.join(' ') + '"/></svg>';
-  b.append(t + ' ' + counts[t]); b.title = 'show or hide'; b.dataset.type = t; b.setAttribute('aria-pressed', on.has(t));
+  b.append(typeName(t) + ' ' + counts[t]); b.title = 'show or hide'; b.dataset.type = t; b.setAttribute('aria-pressed', on.has(t));
   b.addEventListener('click', () => { if (on.has(t)) on.delete(t); else on.add(t); b.setAttribute('aria-pressed', on.has(t)); later(); });
   $('legend').append(b);
 }

@@ -115,7 +115,7 @@ class MinimizerTest {
                 r.linearizabilityDecided(),
                 r.tooManyFaulty(),
                 r.probeHits(),
-                r.firedFaults(),
+                r.firedFaults(), r.runEvents(),
                 r.trace());
     }
 

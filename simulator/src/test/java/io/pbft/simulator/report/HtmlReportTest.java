@@ -105,7 +105,7 @@ class HtmlReportTest {
                 plain.linearizabilityDecided(),
                 plain.tooManyFaulty(),
                 plain.probeHits(),
-                plain.firedFaults(),
+                plain.firedFaults(), plain.runEvents(),
                 plain.trace() + evil);
         String page = HtmlReport.render(spiked);
         assertThat(page).doesNotContain("<img").contains("&lt;img onerror=x&gt;");
@@ -124,7 +124,7 @@ class HtmlReportTest {
                 .allSatisfy(lie -> assertThat(lie.honestContent).isPresent());
         assertThat(model.firstByzantineEvent()).hasValue(lies.get(0).sendEvent);
         assertThat(model.eventLines().get(model.firstByzantineEvent().getAsInt()))
-                .contains("PROPOSAL", "LIE: equivocate");
+                .contains("PRE-PREPARE", "LIE: equivocate");
     }
 
     @Test

@@ -1,0 +1,151 @@
+package io.pbft.simulator.summary;
+
+import io.pbft.protocol.MessageType;
+import io.pbft.protocol.NodeId;
+import io.pbft.simulator.SimResult;
+import io.pbft.simulator.world.MessageNames;
+import io.pbft.simulator.world.Reactions.Kind;
+import io.pbft.simulator.world.Reactions.Reaction;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.List;
+import java.util.Locale;
+import java.util.stream.Collectors;
+
+/** Summarizes a run in about ten lines, for the terminal and for the HTML report. */
+public final class RunSummary {
+    /** Of later reactions, a summary shows only the evidence and the last change of the primary. */
+    private static final int REACTIONS_MAX = 6;
+
+    /** A node that reacts this much later than the first one is named separately. */
+    private static final long LATE_MICROS = 50_000;
+
+    private static final List<MessageType> PHASES = List.of(
+            MessageType.REQUEST,
+            MessageType.PRE_PREPARE,
+            MessageType.PREPARE,
+            MessageType.COMMIT,
+            MessageType.REPLY,
+            MessageType.CHECKPOINT,
+            MessageType.VIEW_CHANGE,
+            MessageType.NEW_VIEW);
+
+    private record Line(long atMicros, String text) {}
+
+    private RunSummary() {}
+
+    /** Returns the verdict, unless "ok" would hide that the cluster forked or stalled or that a fault was not tested. */
+    public static String outcome(SimResult result) {
+        RunEvents events = result.runEvents();
+        if (result.verdict() != SimResult.Verdict.OK) {
+            return result.verdict().label() + " violated";
+        } else if (!events.forkedHistories().isEmpty()) {
+            return "forked";
+        } else if (events.stalled()) {
+            return "stalled";
+        }
+        return events.faults().stream().allMatch(RequestedFault::acted) ? "ok" : "inconclusive";
+    }
+
+    public static String headline(SimResult result) {
+        return String.format(
+                Locale.ROOT,
+                "%s: %d of %d operations answered in %d ms of virtual time%s",
+                outcome(result),
+                result.replyCount(),
+                result.options().operationCount(),
+                result.virtualMillis(),
+                outcome(result).equals("ok") ? ", and no check failed" : "");
+    }
+
+    /** Returns the lines below the headline. */
+    public static List<String> details(SimResult result) {
+        RunEvents events = result.runEvents();
+        List<String> lines = timeline(result);
+        events.forkedHistories().forEach(row -> lines.add("    " + row));
+        events.faults().stream().filter(fault -> !fault.acted()).forEach(fault -> lines.add(fault.describe()));
+        String absent = (has(events, Kind.NEW_PRIMARY) ? "" : "No correct replica entered a new view. ")
+                + (has(events, Kind.EVIDENCE) ? "" : "No correct replica stored evidence.");
+        addIf(!absent.isEmpty(), absent.strip(), lines);
+        addIf(
+                result.tooManyFaulty(),
+                "More than f = " + result.options().quorum().faulty()
+                        + " replicas are faulty, so safety and liveness are not guaranteed.",
+                lines);
+        addIf(
+                !result.options().byzantineClients().isEmpty(),
+                "The operations of Byzantine clients do not count as answered.",
+                lines);
+        addIf(events.checkedOnlyBlame(), "Only the check \"blame\" applies to twins with a period.", lines);
+        addIf(!result.linearizabilityDecided(), "The linearizability search was too large to finish.", lines);
+        lines.add(messages(result));
+        return lines;
+    }
+
+    private static boolean has(RunEvents events, Kind kind) {
+        return events.reactions().stream().anyMatch(reaction -> reaction.kind() == kind);
+    }
+
+    private static void addIf(boolean condition, String line, List<String> lines) {
+        if (condition) {
+            lines.add(line);
+        }
+    }
+
+    private static List<String> timeline(SimResult result) {
+        List<Line> lines = new ArrayList<>();
+        result.runEvents().faults().stream()
+                .filter(RequestedFault::acted)
+                .forEach(fault -> lines.add(new Line(fault.count().firstMicros(), fault.describe())));
+        List<Reaction> reactions = result.runEvents().reactions();
+        int lastNewPrimary = reactions.stream().map(Reaction::kind).toList().lastIndexOf(Kind.NEW_PRIMARY);
+        List<Reaction> omitted = new ArrayList<>();
+        for (int i = 0; i < reactions.size(); i++) {
+            Reaction reaction = reactions.get(i);
+            if (i < REACTIONS_MAX || i == lastNewPrimary || reaction.kind() == Kind.EVIDENCE) {
+                lines.add(new Line(reaction.atMicros(), describe(reaction)));
+            } else {
+                omitted.add(reaction);
+            }
+        }
+        if (!omitted.isEmpty()) {
+            String rest = omitted.size() == 1 ? "" : "; see --report for " + (omitted.size() - 1) + " more";
+            lines.add(new Line(omitted.get(0).atMicros(), describe(omitted.get(0)) + rest));
+        }
+        result.violations()
+                .forEach(found -> lines.add(
+                        new Line(found.atMicros(), "check \"" + found.check().label() + "\" failed: " + found.text())));
+        return lines.stream()
+                .sorted(Comparator.comparingLong(Line::atMicros))
+                .map(line -> String.format(Locale.ROOT, "%6d ms  %s", line.atMicros / 1_000, line.text))
+                .collect(Collectors.toCollection(ArrayList::new));
+    }
+
+    private static String describe(Reaction reaction) {
+        List<NodeId> prompt = new ArrayList<>();
+        List<NodeId> late = new ArrayList<>();
+        reaction.nodes().forEach((node, micros) -> (micros - reaction.atMicros() > LATE_MICROS ? late : prompt).add(node));
+        return names(prompt) + (late.isEmpty() ? "" : " and later " + names(late)) + " " + reaction.action() + (reaction.reason().isEmpty() ? "" : " (" + reaction.reason() + ")");
+    }
+
+    private static String names(List<NodeId> nodes) {
+        String kind = (nodes.get(0).isReplica() ? "replica" : "client") + (nodes.size() == 1 ? "" : "s");
+        return nodes.size() > 6
+                ? nodes.size() + " " + kind
+                : nodes.stream().map(node -> "" + node.index()).collect(Collectors.joining(", ", kind + " ", ""));
+    }
+
+    private static String messages(SimResult result) {
+        StringBuilder text = new StringBuilder("Messages: ");
+        long others = result.messageCount();
+        for (MessageType phase : PHASES) {
+            long count = result.traffic().entrySet().stream()
+                    .filter(sent -> MessageNames.inPaper(sent.getKey()) == phase)
+                    .mapToLong(sent -> sent.getValue().messageCount())
+                    .sum();
+            text.append(count == 0 ? "" : count + " " + MessageNames.of(phase) + ", ");
+            others -= count;
+        }
+        return text.append(others).append(" other").toString();
+    }
+}

@@ -1,0 +1,113 @@
+package io.pbft.simulator.summary;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.pbft.simulator.SimOptions;
+import io.pbft.simulator.SimResult;
+import io.pbft.simulator.Simulation;
+import java.util.List;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
+
+class RunSummaryTest {
+    static SimResult run(String line) {
+        return Simulation.run(parse(line));
+    }
+
+    private static SimOptions parse(String line) {
+        return SimOptions.parse(List.of(line.replace("'", "").split(" ")));
+    }
+
+    private static String text(SimResult result) {
+        return RunSummary.headline(result) + "\n" + String.join("\n", RunSummary.details(result));
+    }
+
+    @ParameterizedTest
+    @CsvSource(
+            delimiter = ';',
+            value = {
+                "--byzantine 1=equivocate; replica 1 was never the primary",
+                "--byzantine 0=censor=0,censor=99; the run has no client 99",
+                "--byzantine 0=bad-new-view; it acts only if a view change makes the replica the primary",
+                "--byzantine 0=mute@60s..61s; the run ended at",
+                "--byzantine-client 0=replay@60s..61s; the run ended at",
+                "--drop 0.5 --gst 0; the network is stable from 0 ms on",
+                "--drop-type new-view=1; it acts only in a view change",
+                "--restart 1@10; it acts only on a replica that is down",
+                "--crash 1@10 --crash 1@20; it acts only on a running replica",
+                "--crash 1@10 --fail-disk 1@20..50; it acts only on writes",
+                "--configure 10=window=64; it acts only while all replicas are stopped",
+                "--install-jars 1@10; it acts only in a rollout",
+            })
+    void faultThatNeverActsIsExplained(String options, String reason) {
+        SimResult result = run("--ops 6 " + options);
+        assertThat(text(result))
+                .startsWith("inconclusive: ")
+                .containsOnlyOnce("never acted")
+                .contains("never acted, because " + reason, "Try: pbft sim --");
+        assertThat(result.toJson().path("verdict").asText()).isEqualTo("ok");
+        assertThat(result.toJson().path("requestedFaults").findValuesAsText("reason")).singleElement().asString().startsWith(reason);
+    }
+
+    @ParameterizedTest
+    @CsvSource({
+        "--byzantine 0=equivocate, lie",
+        "--byzantine 3=mute, withhold",
+        "--byzantine-client 1=partial-send, withhold",
+        "--drop .05, drop",
+        "--drop-type pre-prepare=1 --gst 100, drop",
+        "--cut 0..50:0>1, cut",
+        "--flip 0.05, spoilt",
+    })
+    void countMatchesTheTrace(String options, String event) {
+        SimResult result = Simulation.run(parse("--ops 6 " + options), true);
+        assertThat(result.runEvents().faults().get(0).count().actions())
+                .isPositive()
+                .isEqualTo(result.trace().lines().filter(line -> line.contains("\"e\":\"" + event + "\"")).count());
+    }
+
+    @Test
+    void summaryNamesTheFaultTheEvidenceAndTheNewPrimary() {
+        assertThat(text(run("--seed 7 --byzantine 0=equivocate")))
+                .containsSubsequence(
+                        "ok: 48 of 48",
+                        "--byzantine 0=equivocate acted",
+                        "replicas 1, 2, 3 stored evidence that replica 0 signed conflicting PRE-PREPAREs",
+                        "replica 1 and later replicas 2, 3 requested view 1",
+                        "replicas 1, 2, 3 entered view 1, whose primary is replica 1")
+                .doesNotContain("No correct replica");
+    }
+
+    @Test
+    void messagesAreCountedByPhase() {
+        SimResult result = Simulation.run(parse("--ops 1 --clients 1"), true);
+        long commits = result.trace().lines().filter(line -> line.matches(".*\"send\".*\"COMMIT\".*")).count();
+        // One round orders the client's probe, and one its operation.
+        assertThat(text(result)).contains(" 6 PRE-PREPARE, ", " " + commits + " COMMIT, 8 REPLY", "No correct replica entered a new view");
+    }
+
+    @Test
+    void manyViewChangesFitIntoAShortSummary() {
+        SimResult result = run("--ops 6 --drop-type commit=1 --gst 20s");
+        assertThat(result.runEvents().reactions()).hasSizeGreaterThan(10);
+        assertThat(RunSummary.details(result))
+                .hasSizeLessThan(12)
+                .anyMatch(line -> line.contains("entered view " + result.highestView() + ","));
+    }
+
+    @Test
+    void stalledRunIsNotCalledOk() {
+        SimResult result = run("--ops 3 --byzantine 0=mute --byzantine 1=mute");
+        assertThat(text(result)).startsWith("stalled: 0 of 3");
+        assertThat(result.toJson().path("verdict").asText()).isEqualTo("ok");
+        assertThat(result.toJson().path("stalled").asBoolean()).isTrue();
+    }
+
+    @Test
+    void deliberateForkIsNotCalledOk() {
+        assertThat(text(run("--parameters ledger=1 --byzantine 0=twin=300ms --byzantine 1=twin")))
+                .startsWith("forked")
+                .contains("Only the check \"blame\" applies");
+    }
+}
