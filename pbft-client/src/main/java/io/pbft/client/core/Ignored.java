@@ -25,5 +25,7 @@ public enum Ignored {
     /** The read is unknown or has already completed. */
     UNKNOWN_READ,
     /** An operation exceeded a session window that was reduced after it was sent. The client sends it again. */
-    WINDOW_REDUCED
+    WINDOW_REDUCED,
+    /** The reply was validly signed, but f + 1 replicas then agreed on a different result. */
+    OUTVOTED
 }

@@ -185,6 +185,22 @@ final class PendingOperation {
         return true;
     }
 
+    /** Returns the number of replicas that signed a different result than f + 1 replicas did. */
+    int countOutvoted(Quorum quorum) {
+        ReplyLeaf agreed = agreedLeaf;
+        if (agreed == null) {
+            return 0;
+        }
+        int count = 0;
+        for (Vote vote : votes) {
+            if (vote != null && !vote.leaf.result().equals(agreed.result())) {
+                count++;
+            }
+        }
+        // A trusted replica completes an operation without a vote.
+        return count > 0 && countMatching(agreed) >= quorum.weak() ? count : 0;
+    }
+
     private int countMatching(ReplyLeaf leaf) {
         int count = 0;
         for (Vote vote : votes) {

@@ -120,6 +120,9 @@ final class ReplyCollector {
 
     /** Handles agreement by f + 1 replicas, after which this operation no longer needs retransmission. */
     private void onAgreed(PendingOperation operation, long tick, Effects out) {
+        for (int i = operation.countOutvoted(replicas.quorum()); i > 0; i--) {
+            onIgnored.accept(Ignored.OUTVOTED);
+        }
         RequestInFlight inFlight = operation.parentRequest;
         inFlight.unagreedCount--;
         if (!operation.isAbandoned()) {

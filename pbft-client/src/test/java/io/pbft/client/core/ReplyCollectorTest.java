@@ -74,6 +74,9 @@ class ReplyCollectorTest extends ClientCoreFixture {
             assertThat(completed(receive(2, cluster.reply(2, 0, request, 7, MACHINE, true))))
                     .extracting(AgreedReply::leaf)
                     .containsExactly(truth);
+            assertThat(core.report().ignored().getOrDefault(Ignored.OUTVOTED, 0L))
+                    .as("only a false result is counted: " + lie)
+                    .isEqualTo(lie.result().equals(truth.result()) ? 0L : 1L);
         }
     }
 
