@@ -1,6 +1,7 @@
 package io.pbft.protocol.service;
 
 import static io.pbft.protocol.service.JsonSchema.TYPE_FIELD;
+import static io.pbft.protocol.service.NestedTypes.simpleName;
 
 import com.fasterxml.jackson.core.io.JsonStringEncoder;
 import com.fasterxml.jackson.databind.JavaType;
@@ -84,7 +85,7 @@ final class ExactCodecs {
             return map(type, location);
         } else if (raw.isSealed() && !raw.getName().startsWith("java.")) {
             Stream<JavaType> members = membersOf(raw).map(each -> types.constructSpecializedType(type, each, true));
-            return union(raw.getSimpleName(), members.toList(), location);
+            return union(simpleName(raw), members.toList(), location);
         }
         Codec record = record(type, "", location);
         return new Codec(
@@ -202,7 +203,7 @@ final class ExactCodecs {
         Map<String, Codec> byName = new TreeMap<>();
         Map<String, Object> references = new TreeMap<>();
         for (JavaType member : members) {
-            String tag = member.getRawClass().getSimpleName();
+            String tag = simpleName(member.getRawClass());
             Codec codec = record(member, name, tag);
             supported(byName.put(tag, codec) == null, "Two types of " + name + " are named " + tag + ". Rename one.");
             references.put(tag, codec.schema().get("$ref"));
@@ -217,7 +218,7 @@ final class ExactCodecs {
         };
         Writer writer = (value, out, depth) -> {
             Codec member = byName.get(
-                    as(Object.class, value, location, "present").getClass().getSimpleName());
+                    simpleName(as(Object.class, value, location, "present").getClass()));
             as(Codec.class, member, location, "one of its types").writer().write(value, out, depth);
         };
         List<?> schemas = byName.values().stream().map(Codec::schema).toList();
@@ -232,7 +233,7 @@ final class ExactCodecs {
             return known;
         }
         RecordAccess access = new RecordAccess(type.getRawClass(), location);
-        String name = type.getRawClass().getSimpleName();
+        String name = simpleName(type.getRawClass());
         Map<String, Field> fields = new LinkedHashMap<>();
         Map<String, Object> properties = new LinkedHashMap<>();
         List<String> required = new ArrayList<>();

@@ -1,5 +1,7 @@
 package io.pbft.protocol.service;
 
+import static io.pbft.protocol.service.NestedTypes.simpleName;
+
 import com.fasterxml.jackson.databind.JavaType;
 import io.pbft.crypto.Bytes;
 import java.io.IOException;
@@ -19,7 +21,7 @@ record ExactJsonFormat<T>(String name, ExactCodecs.Codec codec, boolean tolerant
     }
 
     static <T> ExactJsonFormat<T> of(JavaType type, boolean tolerant) {
-        String name = type.getRawClass().getSimpleName();
+        String name = simpleName(type.getRawClass());
         return new ExactJsonFormat<>(name, new ExactCodecs(tolerant).codec(type, name), tolerant);
     }
 

@@ -19,6 +19,7 @@ import com.fasterxml.jackson.databind.introspect.NopAnnotationIntrospector;
 import com.fasterxml.jackson.databind.module.SimpleModule;
 import com.fasterxml.jackson.databind.ser.BeanPropertyWriter;
 import com.fasterxml.jackson.databind.ser.BeanSerializerModifier;
+import java.lang.reflect.AnnotatedElement;
 import java.lang.reflect.RecordComponent;
 import java.util.List;
 import java.util.Optional;
@@ -145,9 +146,14 @@ final class JsonRecords {
 
     /** Accepts any annotation named Nullable that is retained at run time, such as JSpecify's or Jakarta's. */
     private static boolean isNullable(RecordComponent component) {
-        return Stream.of(component.getAnnotatedType(), component.getAccessor())
-                .flatMap(annotated -> Stream.of(annotated.getAnnotations()))
-                .anyMatch(annotation ->
-                        annotation.annotationType().getSimpleName().equals("Nullable"));
+        boolean onType = NestedTypes.reflect(
+                () -> hasNullable(component.getAnnotatedType()),
+                () -> NullableFields.of(component.getDeclaringRecord(), true).contains(component.getName()));
+        return onType || hasNullable(component.getAccessor());
+    }
+
+    private static boolean hasNullable(AnnotatedElement element) {
+        return Stream.of(element.getAnnotations())
+                .anyMatch(each -> NestedTypes.simpleName(each.annotationType()).equals("Nullable"));
     }
 }

@@ -14,15 +14,18 @@ import java.util.Set;
 final class NullableFields {
     private NullableFields() {}
 
-    static Set<String> of(Class<?> type) {
+    /** With {@code onType}, reads the run-time annotations of the fields' types instead, for {@link NestedTypes}. */
+    static Set<String> of(Class<?> type, boolean onType) {
         try (InputStream file = type.getResourceAsStream("/" + type.getName().replace('.', '/') + ".class")) {
-            return file == null ? Set.of() : read(new DataInputStream(new ByteArrayInputStream(file.readAllBytes())));
+            return file == null ? Set.of() : read(file.readAllBytes(), onType);
         } catch (IOException e) {
             throw new IllegalArgumentException("Cannot read the class file of " + type.getName() + ".", e);
         }
     }
 
-    private static Set<String> read(DataInputStream in) throws IOException {
+    private static Set<String> read(byte[] file, boolean onType) throws IOException {
+        String attribute = onType ? "RuntimeVisibleTypeAnnotations" : "RuntimeInvisibleAnnotations";
+        DataInputStream in = new DataInputStream(new ByteArrayInputStream(file));
         in.skipNBytes(8); // the magic number and the version
         String[] texts = new String[in.readChar()];
         for (int i = 1; i < texts.length; i++) {
@@ -45,11 +48,13 @@ final class NullableFields {
             String name = texts[in.readChar()];
             in.skipNBytes(2); // the descriptor
             for (int attributes = in.readChar(); attributes > 0; attributes--) {
-                boolean annotations = texts[in.readChar()].equals("RuntimeInvisibleAnnotations");
+                boolean annotations = texts[in.readChar()].equals(attribute);
                 int bytes = in.readInt();
                 in.skipNBytes(annotations ? 0 : bytes);
                 for (int left = annotations ? in.readChar() : 0; left > 0; left--) {
-                    if (texts[readAnnotation(in)].matches("L(.*[/$])?Nullable;")) {
+                    int path = onType ? in.readChar() & 0xff : 0; // the target's kind, then the length of its path
+                    in.skipNBytes(2L * path); // A path leads to a part of the type, such as an element.
+                    if (texts[readAnnotation(in)].matches("L(.*[/$])?Nullable;") && path == 0) {
                         nullable.add(name);
                     }
                 }

@@ -1,5 +1,7 @@
 package io.pbft.protocol.service;
 
+import static io.pbft.protocol.service.NestedTypes.simpleName;
+
 import com.fasterxml.jackson.databind.JavaType;
 import com.fasterxml.jackson.databind.type.TypeFactory;
 import com.fasterxml.jackson.databind.util.LRUMap;
@@ -38,14 +40,14 @@ final class RecordAccess {
         this.components = type.isRecord() ? List.of(type.getRecordComponents()) : List.of();
         this.accessors =
                 components.stream().map(each -> open(each.getAccessor())).toList();
-        this.nullable = type.isRecord() ? NullableFields.of(type) : Set.of();
+        this.nullable = type.isRecord() ? NullableFields.of(type, false) : Set.of();
         ExactCodecs.supported(
                 type.isRecord() || isSingleton(type),
                 location + " has the unsupported type " + type.getTypeName() + ". Use a record (in Kotlin, a data class"
                         + " with @JvmRecord), a sealed interface, a List, a Set or a Map.");
         ExactCodecs.supported(
                 JsonSchema.findJacksonAnnotation(type).isEmpty(),
-                type.getSimpleName() + " has an annotation of Jackson, which this format would ignore. Remove it.");
+                simpleName(type) + " has an annotation of Jackson, which this format would ignore. Remove it.");
         try {
             if (type.isRecord()) {
                 Constructor<?> constructor = open(type.getDeclaredConstructor(
@@ -108,7 +110,7 @@ final class RecordAccess {
             throw Rejection.find(cause, Rejection.REJECTED)
                     .map(IllegalArgumentException.class::cast)
                     .orElseGet(() -> new IllegalArgumentException(
-                            type.getSimpleName() + " threw " + cause.getClass().getName() + ".", cause));
+                            simpleName(type) + " threw " + cause.getClass().getName() + ".", cause));
         }
     }
 }

@@ -1,5 +1,7 @@
 package io.pbft.protocol.service;
 
+import static io.pbft.protocol.service.NestedTypes.simpleName;
+
 import com.fasterxml.jackson.databind.JavaType;
 import com.fasterxml.jackson.databind.type.TypeFactory;
 import io.pbft.crypto.Bytes;
@@ -13,11 +15,9 @@ import org.jetbrains.annotations.ApiStatus;
 @ApiStatus.Internal
 @SuppressWarnings("exports")
 public final class TypedOperations {
-    private static final ClassValue<Format<Object>> RECORDS =
-            perClass(type -> format(type.getSimpleName(), List.of(type)));
+    private static final ClassValue<Format<Object>> RECORDS = perClass(type -> format(simpleName(type), List.of(type)));
     private static final ClassValue<Format<Object>> RESULTS = perClass(type -> {
-        ExactCodecs.Codec codec =
-                new ExactCodecs(true).codec(resultType(type), "The result of " + type.getSimpleName());
+        ExactCodecs.Codec codec = new ExactCodecs(true).codec(resultType(type), "The result of " + simpleName(type));
         return new ExactJsonFormat<>("the result", codec, true);
     });
 
