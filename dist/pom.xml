@@ -16,6 +16,7 @@
     <maven.deploy.skip>true</maven.deploy.skip>
     <top>${project.basedir}/..</top>
     <executable.jar>${top}/pbft-cli/target/pbft.jar</executable.jar>
+    <manual>${project.build.directory}/manual</manual>
   </properties>
 
   <dependencies>
@@ -25,6 +26,32 @@
 
   <build>
     <plugins>
+      <plugin>
+        <groupId>org.apache.maven.plugins</groupId>
+        <artifactId>maven-antrun-plugin</artifactId>
+        <version>3.1.0</version>
+        <executions>
+          <execution>
+            <id>manual</id>
+            <phase>prepare-package</phase>
+            <goals><goal>run</goal></goals>
+            <configuration>
+              <target>
+                <delete dir="${manual}"/>
+                <copy todir="${manual}">
+                  <fileset dir="${top}" includes="docs/ CHANGELOG.md SECURITY.md examples/verify_*.py examples/ledger-vectors/"/>
+                </copy>
+                <copy file="src/README.md.template" tofile="${manual}/README.md"/>
+                <!-- The packages contain no sources, so a link to them becomes a path. PackagesIT finds any that this misses. -->
+                <replaceregexp flags="g" encoding="UTF-8" replace="\1 (`\2` in the source repository)">
+                  <regexp pattern="\[([^\[\]]+)\]\((?:\.\./)*(CONTRIBUTING\.md|(?:spec/|tools/|examples/(?!verify_|ledger-)|[\w/-]+/src/)[^)#]*)[^)]*\)"/>
+                  <fileset dir="${manual}" includes="**/*.md"/>
+                </replaceregexp>
+              </target>
+            </configuration>
+          </execution>
+        </executions>
+      </plugin>
       <plugin>
         <groupId>org.apache.maven.plugins</groupId>
         <artifactId>maven-assembly-plugin</artifactId>
@@ -89,8 +116,8 @@
                   <mapper><type>perm</type></mapper>
                 </data>
                 <data>
-                  <type>directory</type><src>${top}/docs</src>
-                  <mapper><type>perm</type><prefix>/usr/share/doc/pbft/docs</prefix></mapper>
+                  <type>directory</type><src>${manual}</src>
+                  <mapper><type>perm</type><prefix>/usr/share/doc/pbft</prefix></mapper>
                 </data>
                 <data>
                   <type>directory</type><src>src/licences</src>
@@ -98,14 +125,6 @@
                 </data>
                 <data>
                   <type>file</type><src>src/deb/copyright</src><dst>/usr/share/doc/pbft/copyright</dst>
-                  <mapper><type>perm</type></mapper>
-                </data>
-                <data>
-                  <type>file</type><src>${top}/README.md</src><dst>/usr/share/doc/pbft/README.md</dst>
-                  <mapper><type>perm</type></mapper>
-                </data>
-                <data>
-                  <type>file</type><src>${top}/CHANGELOG.md</src><dst>/usr/share/doc/pbft/CHANGELOG.md</dst>
                   <mapper><type>perm</type></mapper>
                 </data>
               </dataSet>

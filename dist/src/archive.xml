@@ -7,11 +7,9 @@
     <file><source>${top}/pbft</source><outputDirectory>bin</outputDirectory><fileMode>0755</fileMode></file>
     <file><source>${executable.jar}</source><outputDirectory>lib</outputDirectory><fileMode>0644</fileMode></file>
     <file><source>${top}/LICENSE</source><fileMode>0644</fileMode></file>
-    <file><source>${top}/README.md</source><fileMode>0644</fileMode></file>
-    <file><source>${top}/CHANGELOG.md</source><fileMode>0644</fileMode></file>
   </files>
   <fileSets>
-    <fileSet><directory>${top}/docs</directory><outputDirectory>docs</outputDirectory><fileMode>0644</fileMode><directoryMode>0755</directoryMode></fileSet>
+    <fileSet><directory>${manual}</directory><outputDirectory></outputDirectory><fileMode>0644</fileMode><directoryMode>0755</directoryMode></fileSet>
     <fileSet><directory>src/licences</directory><outputDirectory>licences</outputDirectory><fileMode>0644</fileMode><directoryMode>0755</directoryMode></fileSet>
     <fileSet><directory>src/service</directory><outputDirectory>service</outputDirectory><fileMode>0644</fileMode><directoryMode>0755</directoryMode></fileSet>
   </fileSets>

@@ -7,14 +7,19 @@ import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Tests the distribution packages as users install them, without access to the rest of the project. */
 class PackagesIT {
     private static final long DEADLINE_SECONDS = 120;
+    private static final Pattern LINK = Pattern.compile("\\]\\((?!\\w+:)([^)#\\s]+)(#[^)\\s]*)?\\)");
 
     @TempDir
     @SuppressWarnings("NullAway.Init")
@@ -30,6 +35,7 @@ class PackagesIT {
         assertThat(first.resolve("licences/README.md")).isNotEmptyFile();
         assertThat(first.resolve("docs/monitoring/alerts.yml")).isNotEmptyFile();
         assertThat(first.resolve("service/pbft@.service")).isNotEmptyFile();
+        assertSelfContainedManual(first);
 
         Run prepares = run(first, first + "/bin/pbft", "--version");
         assertThat(prepares.exit()).isZero();
@@ -59,6 +65,8 @@ class PackagesIT {
                         .out())
                 .isEqualTo("Package: pbft\nArchitecture: all\n");
         assertThat(run(temporary, "dpkg-deb", "--info", deb, "conffiles").out()).isEqualTo("/etc/pbft/pbft.env\n");
+        assertThat(run(temporary, "dpkg-deb", "--extract", deb, "root").exit()).isZero();
+        assertSelfContainedManual(temporary.resolve("root/usr/share/doc/pbft"));
     }
 
     @Test
@@ -83,6 +91,27 @@ class PackagesIT {
                 .isZero();
         assertThat(wants.toFile().list()).containsExactly("ssh.service");
         assertThat(data).exists();
+    }
+
+    /** {@code ManualTest} checks the links to headings, but only against the README of the repository. */
+    private static void assertSelfContainedManual(Path root) throws IOException {
+        Path readme = root.resolve("README.md");
+        List<String> dead = new ArrayList<>();
+        try (Stream<Path> files =
+                Files.walk(root).filter(file -> file.toString().endsWith(".md"))) {
+            for (Path page : files.toList()) {
+                Matcher link = LINK.matcher(Files.readString(page).replaceAll("(?s)```.*?```", ""));
+                while (link.find()) {
+                    Path target = page.resolveSibling(link.group(1)).normalize();
+                    boolean uncheckedHeading = link.group(2) != null && (page.equals(readme) || target.equals(readme));
+                    if (!target.startsWith(root) || !Files.exists(target) || uncheckedHeading) {
+                        dead.add(root.relativize(page) + ": " + link.group());
+                    }
+                }
+            }
+        }
+        assertThat(dead).isEmpty();
+        assertThat(readme).content().contains("bin/pbft").doesNotContain("    ./pbft", "    mvn", "pom.xml");
     }
 
     private static Path onlyFolder(Path parent) throws IOException {
