@@ -35,10 +35,6 @@ import org.junit.jupiter.params.provider.ValueSource;
 class ReadmeTest {
     private static final Pattern LISTING = Pattern.compile("```java\\n(.*?)```", Pattern.DOTALL);
 
-    /** The service that {@code pbft service new} writes, and that {@code StarterProjectIT} compiles and runs. */
-    private static final Path STARTER =
-            Path.of("../pbft-cli/src/main/resources/io/pbft/cli/service/starter/service.template");
-
     @Test
     @Timeout(180)
     void embeddedReplicasServeRequests(@TempDir Path temporary) {
@@ -108,7 +104,7 @@ class ReadmeTest {
                     .map(ReadmeTest::read)
                     .collect(Collectors.joining("\n"));
         }
-        sources += read(STARTER).replace("@CLASS@", "NotesService").replace("@NAME@", "notes");
+        sources += withoutIndentation(Starter.source("api") + Starter.source("service"));
         Matcher listings = LISTING.matcher(read(Path.of("..", page)));
         int count = 0;
         while (listings.find()) {

@@ -3,10 +3,10 @@ package io.pbft.examples.bank;
 import io.pbft.client.ClientConfig;
 import io.pbft.client.PbftClient;
 import io.pbft.client.service.TypedClient;
-import io.pbft.examples.bank.BankService.Account;
-import io.pbft.examples.bank.BankService.Get;
-import io.pbft.examples.bank.BankService.Open;
-import io.pbft.examples.bank.BankService.Transfer;
+import io.pbft.examples.bank.BankApi.Account;
+import io.pbft.examples.bank.BankApi.Get;
+import io.pbft.examples.bank.BankApi.Open;
+import io.pbft.examples.bank.BankApi.Transfer;
 import java.nio.file.Path;
 
 /**

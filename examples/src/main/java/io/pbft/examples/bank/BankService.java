@@ -1,8 +1,5 @@
 package io.pbft.examples.bank;
 
-import io.pbft.protocol.service.Command;
-import io.pbft.protocol.service.Page;
-import io.pbft.protocol.service.Query;
 import io.pbft.protocol.service.TypedOperation;
 import io.pbft.replica.service.Transaction;
 import io.pbft.replica.service.TypedService;
@@ -15,27 +12,13 @@ import java.util.Optional;
 import java.util.random.RandomGenerator;
 
 /** A bank whose accounts cannot be overdrawn, with escrows that return their money unless the payer releases them in time. */
-public final class BankService extends TypedService {
-    public record Account(String id, String owner, long balance) {}
-
+public final class BankService extends TypedService implements BankApi {
     public record Escrow(String id, String from, String to, long amount, Instant deadline) {}
 
     static final Index<Account> BY_OWNER = Index.of("owner", String.class, Account::owner);
     static final Table<String, Account> ACCOUNTS =
             Table.of("accounts", Account.class, String.class, Account::id, BY_OWNER);
     static final Table<String, Escrow> ESCROWS = Table.of("escrows", Escrow.class, String.class, Escrow::id);
-
-    public record Open(String id, long amount) implements Command<Account> {}
-
-    public record Transfer(String from, String to, long amount) implements Command<Account> {}
-
-    public record Hold(String id, String from, String to, long amount, Duration timeout) implements Command<Account> {}
-
-    public record Release(String id) implements Command<Account> {}
-
-    public record Get(String id) implements Query<Account> {}
-
-    public record ListAccounts(String owner, Optional<String> cursor) implements Query<Page<Account>> {}
 
     public record Expire(String id) {}
 

@@ -1,7 +1,5 @@
 package io.pbft.examples.registry;
 
-import io.pbft.protocol.service.Command;
-import io.pbft.protocol.service.Query;
 import io.pbft.protocol.service.Rejection;
 import io.pbft.protocol.service.TypedOperation;
 import io.pbft.replica.service.Transaction;
@@ -11,26 +9,7 @@ import java.util.List;
 import java.util.random.RandomGenerator;
 
 /** A registry of assets. They belong to organizations, so they outlive the clients that created them. */
-public final class Registry extends TypedService {
-    /** An asset and the organization that owns it. Each operation returns the asset as it is afterwards. */
-    public record Asset(String id, String owner) {}
-
-    /** Creates an asset that belongs to the caller's organization. */
-    public record Register(String id) implements Command<Asset> {
-        public Register {
-            require(
-                    id.matches("[a-z0-9-]{1,64}"),
-                    "INVALID_ID",
-                    "an ID has 1 to 64 lower-case letters, digits and hyphens");
-        }
-    }
-
-    /** Gives an asset to the organization {@code to}. */
-    public record Transfer(String id, String to) implements Command<Asset> {}
-
-    /** Reads an asset. */
-    public record Get(String id) implements Query<Asset> {}
-
+public final class Registry extends TypedService implements RegistryApi {
     private static final Table<String, Asset> ASSETS = Table.of("assets", Asset.class, String.class, Asset::id);
 
     public Registry() {

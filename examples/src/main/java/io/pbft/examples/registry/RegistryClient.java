@@ -3,10 +3,10 @@ package io.pbft.examples.registry;
 import io.pbft.client.ClientConfig;
 import io.pbft.client.PbftClient;
 import io.pbft.client.service.TypedClient;
-import io.pbft.examples.registry.Registry.Asset;
-import io.pbft.examples.registry.Registry.Get;
-import io.pbft.examples.registry.Registry.Register;
-import io.pbft.examples.registry.Registry.Transfer;
+import io.pbft.examples.registry.RegistryApi.Asset;
+import io.pbft.examples.registry.RegistryApi.Get;
+import io.pbft.examples.registry.RegistryApi.Register;
+import io.pbft.examples.registry.RegistryApi.Transfer;
 import java.nio.file.Path;
 
 /**

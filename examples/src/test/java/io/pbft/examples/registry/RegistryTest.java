@@ -3,10 +3,10 @@ package io.pbft.examples.registry;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import io.pbft.examples.registry.Registry.Asset;
-import io.pbft.examples.registry.Registry.Get;
-import io.pbft.examples.registry.Registry.Register;
-import io.pbft.examples.registry.Registry.Transfer;
+import io.pbft.examples.registry.RegistryApi.Asset;
+import io.pbft.examples.registry.RegistryApi.Get;
+import io.pbft.examples.registry.RegistryApi.Register;
+import io.pbft.examples.registry.RegistryApi.Transfer;
 import io.pbft.protocol.Rights;
 import io.pbft.replica.service.PinnedJar;
 import io.pbft.simulator.junit.SimulatedCluster;

@@ -121,19 +121,20 @@ public final class NewProjectCommand implements Callable<Integer> {
         return Map.ofEntries(
                 Map.entry("pom.xml", "pom.xml"),
                 Map.entry(".gitignore", "gitignore"),
-                Map.entry("src/main/java/" + folder + className() + ".java", "service"),
+                Map.entry("src/main/java/" + folder + classPrefix() + "Api.java", "api"),
+                Map.entry("src/main/java/" + folder + classPrefix() + "Service.java", "service"),
                 Map.entry("src/main/resources/META-INF/services/io.pbft.replica.service.ServiceProvider", "provider"),
-                Map.entry("src/test/java/" + folder + className() + "Test.java", "test"),
+                Map.entry("src/test/java/" + folder + classPrefix() + "ServiceTest.java", "test"),
                 Map.entry("src/test/java/" + folder + "SimulationIT.java", "simulation"));
     }
 
-    /** Returns {@code LandRegistryService} for {@code land-registry}. */
-    private String className() {
+    /** Returns {@code LandRegistry} for {@code land-registry}. */
+    private String classPrefix() {
         String words = Pattern.compile("(?:^|-)-*(.?)")
                 .matcher(name)
                 .replaceAll(start -> start.group(1).toUpperCase(Locale.ROOT));
         // A class can neither start with a digit nor have the name of its superclass.
-        return (words.matches("\\d.*|Typed") ? "My" : "") + words + "Service";
+        return (words.matches("\\d.*|Typed") ? "My" : "") + words;
     }
 
     private byte[] render(String template) throws IOException {
@@ -142,7 +143,8 @@ public final class NewProjectCommand implements Callable<Integer> {
             return new String(Objects.requireNonNull(in).readAllBytes(), StandardCharsets.UTF_8)
                     .replace("@NAME@", name)
                     .replace("@PACKAGE@", packageName)
-                    .replace("@CLASS@", className())
+                    .replace("@CLASS@", classPrefix() + "Service")
+                    .replace("@API@", classPrefix() + "Api")
                     .replace("@VERSION@", Objects.requireNonNullElse(version, "unknown"))
                     .getBytes(StandardCharsets.UTF_8);
         }
