@@ -37,6 +37,19 @@ class BadInputTest {
     }
 
     @Test
+    void upRejectsUnsafeOrImpossibleByzantineReplicas() {
+        refused(CommandRun.of("up"), "Missing required option: '--dir=D'");
+        refused(CommandRun.of("up", "--byzantine", "0=mute", "--dir", dir), "cannot be combined with --dir");
+        assertThat(dir.resolve("cluster.json")).exists();
+        refused(CommandRun.of("up", "--byzantine", "mute"), "expected REPLICA=BEHAVIOUR");
+        refused(CommandRun.of("up", "--byzantine", "0=nod"), "equivocate", "nod");
+        refused(CommandRun.of("up", "--byzantine", "0=mute,twin"), "twin cannot run in a real process");
+        refused(CommandRun.of("up", "--byzantine", "4=mute"), "there is no replica 4; expected 0 to 3");
+        refused(CommandRun.of("up", "--byzantine", "0=selective=1,7", "--replicas", 7), "there is no replica 7");
+        refused(CommandRun.of("up", "--byzantine", "0=mute", "--byzantine", "1=mute"), "tolerates only f = 1");
+    }
+
+    @Test
     void rejectsAFileAsClusterDirectory() throws Exception {
         Path file = Files.createFile(temp.resolve("file"));
         for (String command : List.of("status", "up")) {

@@ -5,12 +5,14 @@ import io.pbft.cli.cluster.StatusResult;
 import io.pbft.cli.run.ReplicaProcess;
 import io.pbft.cli.support.CliException;
 import io.pbft.cli.support.Exit;
+import io.pbft.cli.support.Failures;
 import io.pbft.client.ClientConfig;
 import io.pbft.client.Receipt;
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Ed25519;
 import io.pbft.protocol.ClusterConfig;
 import io.pbft.replica.server.ReplicaStatus;
+import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
@@ -24,7 +26,8 @@ import java.util.function.Supplier;
 import java.util.function.ToLongFunction;
 
 /**
- * Runs the demo scenario. It applies load, kills and restarts a backup and then the primary, and checks the results.
+ * Runs the demo scenario under load and checks the results. The first primary is Byzantine. Once it is a backup, it is
+ * killed and restarted as a correct replica. The new primary is killed only after that, so at most one replica is faulty.
  */
 final class Demo {
     /** Longer than the stall timeout, so that one slow operation does not fail a run that is making progress. */
@@ -37,6 +40,9 @@ final class Demo {
 
     private static final long STAGE_NANOS_MAX = TimeUnit.SECONDS.toNanos(6);
     private static final long STAGE_OPERATIONS_MIN = 50;
+
+    /** If the misbehavior is still not visible after this many further operations, its checks fail. */
+    private static final long MISBEHAVIOR_OPERATIONS_MAX = 10_000;
 
     private final DemoCluster cluster;
     private final int clients;
@@ -77,20 +83,27 @@ final class Demo {
                 config.replicas().size(),
                 config.quorum().faulty(),
                 cluster.clusterDirectory().path());
-        config.replicas().forEach(replica -> cluster.start(replica.id()));
+        List<String> byzantine = ReplicaProcess.byzantineOptions(Misbehavior.BEHAVIORS);
+        for (int id : config.era().members().ids()) {
+            cluster.start(id, id == Misbehavior.REPLICA ? byzantine : List.of());
+        }
         awaitAllReplicas();
-        printProgress("%d replica processes are up", config.replicas().size());
+        printProgress(
+                "%d replica processes are up; replica %d, the primary, will equivocate and forge replies",
+                config.replicas().size(), Misbehavior.REPLICA);
         try (DemoWorkload load = new DemoWorkload(clientConfigs(), workersPerClient)) {
             return run(load);
         }
     }
 
     private DemoReport run(DemoWorkload load) throws InterruptedException {
+        awaitConnections(load);
         load.start();
         long loadStartNanos = System.nanoTime();
         printProgress("started %d clients with %d operations in flight each", clients, workersPerClient);
         awaitCompleted(load, targetOperationCount / 6);
-        DemoReport.KillResult backup = killAndRestart(load, "a backup", (primary(awaitAllReplicas()) + 2) % 4);
+        Misbehavior misbehavior = awaitMisbehavior(load);
+        DemoReport.KillResult backup = killAndRestart(load, "the Byzantine replica", Misbehavior.REPLICA);
         awaitCompleted(load, load.completedCount() + targetOperationCount / 6);
         DemoReport.KillResult primary = killAndRestart(load, "the primary", primary(awaitAllReplicas()));
         awaitCompleted(load, Math.max(targetOperationCount, load.completedCount() + targetOperationCount / 6));
@@ -112,15 +125,49 @@ final class Demo {
             checkReceipt(load.putAndGetReceipt());
         }
         DemoReport.FinalState agreement = awaitAgreement();
+        checks.addAll(misbehavior.check(cluster.clusterDirectory()));
         return new DemoReport(
                 cluster.config().replicas().size(),
                 cluster.config().quorum().faulty(),
                 clients,
                 DemoReport.LoadSummary.of(load.completedCount(), seconds, load.latencyMicros()),
+                misbehavior,
                 backup,
                 primary,
                 agreement,
                 checks);
+    }
+
+    /** Waits for every connection, because the backups would replace an unreachable primary before it can equivocate. */
+    private void awaitConnections(DemoWorkload load) {
+        int replicas = cluster.config().replicas().size();
+        await(
+                "all clients and replicas to connect",
+                () -> awaitAllReplicas().stream()
+                        .mapToInt(row -> row.requireStatus().connectedReplicas().size())
+                        .reduce(load.connectionCount(), Integer::sum),
+                count -> count == replicas * (replicas - 1 + clients),
+                Integer::longValue);
+    }
+
+    private Misbehavior awaitMisbehavior(DemoWorkload load) {
+        long limit = load.completedCount() + MISBEHAVIOR_OPERATIONS_MAX;
+        Path directory = cluster.clusterDirectory().path();
+        Misbehavior observed = await(
+                "forged replies, evidence and a view change",
+                () -> {
+                    requireNoFailure(load);
+                    List<StatusResult> rows = awaitAllReplicas();
+                    List<Path> evidence = Misbehavior.findEvidence(directory, rows.size());
+                    return new Misbehavior(load.outvotedReplies(), medianView(rows), primary(rows), evidence);
+                },
+                seen -> seen.isComplete() || load.completedCount() >= limit,
+                seen -> load.completedCount());
+        printProgress(
+                "the backups stored %s of equivocation; replica %d is now the primary, in view %d",
+                Failures.pluralize(observed.evidence().size(), "proof"), observed.primary(), observed.view());
+        printProgress("clients received and outvoted %,d forged replies", observed.outvotedReplies());
+        return observed;
     }
 
     private List<ClientConfig> clientConfigs() {
@@ -145,7 +192,7 @@ final class Demo {
         awaitCompleted(load, after + targetOperationCount / 6);
         double pause = load.pauseMeter().longestMillis();
         printProgress(
-                "%,d operations without it; longest client wait %.0f ms; restarting it",
+                "%,d operations without it; longest client wait %.0f ms; restarting it as a correct replica",
                 load.completedCount() - after, pause);
         long goal = highestExecuted(awaitReplicas(cluster.config().quorum().quorum()));
         long restarted = System.nanoTime();

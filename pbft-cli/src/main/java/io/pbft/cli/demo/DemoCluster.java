@@ -4,16 +4,12 @@ import com.google.errorprone.annotations.concurrent.GuardedBy;
 import io.pbft.cli.cluster.ClusterDirectory;
 import io.pbft.cli.cluster.StatusResult;
 import io.pbft.cli.run.ReplicaProcess;
+import io.pbft.cli.run.TemporaryDirectory;
 import io.pbft.cli.support.CliException;
 import io.pbft.protocol.ClusterConfig;
 import io.pbft.protocol.Limits;
 import io.pbft.replica.server.net.FreePorts;
-import java.io.IOException;
-import java.nio.file.FileVisitResult;
-import java.nio.file.Files;
 import java.nio.file.Path;
-import java.nio.file.SimpleFileVisitor;
-import java.nio.file.attribute.BasicFileAttributes;
 import java.time.Duration;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
@@ -21,6 +17,7 @@ import java.util.Deque;
 import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
+import org.jspecify.annotations.Nullable;
 
 /**
  * A cluster of local replica processes. Closing it, or shutting down this JVM, stops the processes and deletes a
@@ -37,7 +34,7 @@ public final class DemoCluster implements AutoCloseable {
 
     private final ClusterDirectory clusterDirectory;
     private final List<String> jvmOptions;
-    private final boolean temporary;
+    private final @Nullable TemporaryDirectory temporary;
     private final ClusterConfig config;
     private final Thread shutdownHook;
 
@@ -51,8 +48,12 @@ public final class DemoCluster implements AutoCloseable {
     private boolean closed;
 
     private DemoCluster(
-            ClusterDirectory clusterDirectory, boolean temporary, int replicas, int clients, List<String> jvmOptions) {
-        this.clusterDirectory = clusterDirectory;
+            Path directory,
+            @Nullable TemporaryDirectory temporary,
+            int replicas,
+            int clients,
+            List<String> jvmOptions) {
+        this.clusterDirectory = new ClusterDirectory(directory);
         this.jvmOptions = List.copyOf(jvmOptions);
         this.temporary = temporary;
         this.shutdownHook = new Thread(this::killAndCleanUp, "demo-end");
@@ -69,18 +70,13 @@ public final class DemoCluster implements AutoCloseable {
 
     /** Creates a cluster in a temporary directory that is deleted on close. */
     public static DemoCluster temporary(int replicas, int clients, List<String> jvmOptions) {
-        try {
-            return new DemoCluster(
-                    new ClusterDirectory(Files.createTempDirectory("pbft-demo-")), true, replicas, clients, jvmOptions);
-        } catch (IOException e) {
-            throw CliException.usage(
-                    "cannot create a temporary directory: " + e + ". Choose a directory with --dir", e);
-        }
+        TemporaryDirectory directory = new TemporaryDirectory("pbft-demo-");
+        return new DemoCluster(directory.path(), directory, replicas, clients, jvmOptions);
     }
 
     /** Creates a cluster in a directory that is retained. */
     static DemoCluster inDirectory(Path directory, int clients, List<String> jvmOptions) {
-        return new DemoCluster(new ClusterDirectory(directory), false, Limits.REPLICAS_MIN, clients, jvmOptions);
+        return new DemoCluster(directory, null, Limits.REPLICAS_MIN, clients, jvmOptions);
     }
 
     public ClusterDirectory clusterDirectory() {
@@ -91,7 +87,11 @@ public final class DemoCluster implements AutoCloseable {
         return config;
     }
 
-    synchronized ReplicaProcess start(int id) {
+    ReplicaProcess start(int id) {
+        return start(id, List.of());
+    }
+
+    synchronized ReplicaProcess start(int id, List<String> options) {
         if (closed) {
             throw CliException.unreachable("the demonstration was interrupted");
         }
@@ -100,6 +100,7 @@ public final class DemoCluster implements AutoCloseable {
                 clusterDirectory.path(),
                 id,
                 jvmOptions,
+                options,
                 line -> recordLine(lines, line),
                 ended -> recordLine(
                         lines, ReplicaProcess.describeExit(ended.exitCode().join())));
@@ -164,32 +165,8 @@ public final class DemoCluster implements AutoCloseable {
         }
         ReplicaProcess.killAll(all);
         all.forEach(ReplicaProcess::kill);
-        if (temporary) {
-            delete(clusterDirectory.path());
-        }
-    }
-
-    private static void delete(Path directory) {
-        if (!Files.exists(directory)) {
-            return;
-        }
-        try {
-            Files.walkFileTree(directory, new SimpleFileVisitor<>() {
-                @Override
-                public FileVisitResult visitFile(Path file, BasicFileAttributes attributes) throws IOException {
-                    Files.deleteIfExists(file);
-                    return FileVisitResult.CONTINUE;
-                }
-
-                @Override
-                public FileVisitResult postVisitDirectory(
-                        Path visited, @org.jspecify.annotations.Nullable IOException error) throws IOException {
-                    Files.deleteIfExists(visited);
-                    return FileVisitResult.CONTINUE;
-                }
-            });
-        } catch (IOException e) {
-            throw CliException.usage("cannot remove " + directory + ": " + e + "; remove it by hand", e);
+        if (temporary != null) {
+            temporary.close();
         }
     }
 }

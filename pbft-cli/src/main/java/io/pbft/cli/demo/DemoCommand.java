@@ -2,6 +2,7 @@ package io.pbft.cli.demo;
 
 import io.pbft.cli.support.Exit;
 import io.pbft.cli.support.Json;
+import io.pbft.cli.support.LogSetup;
 import io.pbft.crypto.NativeProvider;
 import io.pbft.protocol.Limits;
 import java.io.PrintWriter;
@@ -19,9 +20,11 @@ import picocli.CommandLine.Spec;
 @Command(
         name = "demo",
         description = {
-            "Demonstrate that a cluster keeps working while replicas crash.",
-            "Starts 4 replica processes, puts them under load, kills a backup and then the primary with SIGKILL,"
-                    + " restarts them, and compares every result with a model. Removes its files afterwards.",
+            "Demonstrate that a cluster tolerates a Byzantine replica and crashes.",
+            "Starts 4 replica processes under load. The first primary forges replies and proposes conflicting batches."
+                    + " After a view change, the demo kills that replica and then the new primary with SIGKILL, and"
+                    + " restarts them. It compares every result with a model, verifies the evidence offline, and"
+                    + " removes its files.",
             "Runs for as long as it makes progress. Exits with 1 if a check failed, or with 3 if it made no progress"
                     + " for two minutes."
         },
@@ -62,6 +65,8 @@ public final class DemoCommand implements Callable<Integer> {
     @Override
     public Integer call() throws InterruptedException {
         NativeProvider.register();
+        // Every client would warn repeatedly about the forged replies, which are expected here.
+        LogSetup.limitToErrors("io.pbft.client.ClientLoop");
         PrintWriter err = spec.commandLine().getErr();
         Demo.Timeouts timeouts = new Demo.Timeouts(STALL_TIMEOUT, secondsMax.map(Duration::ofSeconds));
         DemoReport report;

@@ -15,6 +15,7 @@ record DemoReport(
         int faultyMax,
         int clients,
         LoadSummary loadSummary,
+        Misbehavior misbehavior,
         KillResult backupKill,
         KillResult primaryKill,
         FinalState agreement,
@@ -74,6 +75,12 @@ record DemoReport(
                 .put("median", round(loadSummary.medianMillis))
                 .put("p99", round(loadSummary.p99Millis))
                 .put("longest", round(loadSummary.longestMillis));
+        var evidence = document.putObject("byzantine")
+                .put("replica", Misbehavior.REPLICA)
+                .put("outvotedReplies", misbehavior.outvotedReplies())
+                .put("viewAfter", misbehavior.view())
+                .putArray("evidence");
+        misbehavior.evidence().forEach(file -> evidence.add(file.toString()));
         document.set("backupKilled", toJson(backupKill));
         document.set("primaryKilled", toJson(primaryKill));
         document.putObject("agreement")
@@ -123,6 +130,13 @@ record DemoReport(
                 loadSummary.longestMillis);
         printLine(
                 out,
+                "forged",
+                "clients outvoted %,d signed false results while replica %d was Byzantine",
+                misbehavior.outvotedReplies(),
+                Misbehavior.REPLICA);
+        misbehavior.evidence().forEach(file -> printLine(out, "evidence", "%s", file));
+        printLine(
+                out,
                 "backup",
                 "replica %d killed by SIGKILL; clients waited %.0f ms at most; back after %.1f s",
                 backupKill.replica,
@@ -153,8 +167,7 @@ record DemoReport(
         out.println();
         out.println(
                 passed()
-                        ? "All checks passed. Clients received correct results while replicas crashed"
-                                + " and recovered."
+                        ? "All checks passed. Clients accepted no false result, despite forged replies and crashes."
                         : "At least one check failed.");
         out.flush();
     }

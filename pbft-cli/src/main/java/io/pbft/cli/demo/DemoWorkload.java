@@ -6,6 +6,7 @@ import io.pbft.client.PbftException;
 import io.pbft.client.ReadMode;
 import io.pbft.client.Receipt;
 import io.pbft.client.Reply;
+import io.pbft.client.core.Ignored;
 import io.pbft.crypto.Bytes;
 import io.pbft.protocol.kv.KvOperation;
 import io.pbft.protocol.kv.KvResult;
@@ -78,6 +79,20 @@ final class DemoWorkload implements AutoCloseable {
 
     long completedCount() {
         return completedCount.get();
+    }
+
+    /** Returns the total number of connections from the clients to the replicas. */
+    int connectionCount() {
+        return clients.stream()
+                .mapToInt(client -> PbftClient.await(client.connectedReplicas()))
+                .sum();
+    }
+
+    long outvotedReplies() {
+        return clients.stream()
+                .map(client -> PbftClient.await(client.report()).ignored())
+                .mapToLong(ignored -> ignored.getOrDefault(Ignored.OUTVOTED, 0L))
+                .sum();
     }
 
     PauseMeter pauseMeter() {

@@ -4,7 +4,6 @@ import io.pbft.cli.cluster.ClusterDirOption;
 import io.pbft.cli.cluster.ClusterDirectory;
 import io.pbft.cli.cluster.ReplicaPack;
 import io.pbft.cli.service.ServiceOptions;
-import io.pbft.cli.sim.SimArguments;
 import io.pbft.cli.support.CliException;
 import io.pbft.cli.support.Exit;
 import io.pbft.cli.support.HostPort;
@@ -260,8 +259,7 @@ public final class ReplicaCommand implements Callable<Integer> {
             throw CliException.usage("--byzantine: a cluster tolerates at most f faulty replicas. If this is a test,"
                     + " add --i-know-this-is-a-test");
         }
-        List<BehaviourSpec> specs = SimArguments.parse(
-                words -> BehaviourSpec.parseReplicaBehaviours("--byzantine", words.get(0)), List.of(byzantine.get()));
+        List<BehaviourSpec> specs = ByzantineOption.parseBehaviours(byzantine.get());
         try {
             return Optional.of(new LiveByzantineReplica(
                     specs, byzantineSeed, () -> Runtime.getRuntime().halt(Exit.NEGATIVE_RESULT)));

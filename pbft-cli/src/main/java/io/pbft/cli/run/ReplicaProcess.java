@@ -29,10 +29,9 @@ public final class ReplicaProcess {
         this.process = process;
     }
 
-    /** Starts a replica with the default options. */
-    public static ReplicaProcess start(
-            Path dir, int id, List<String> jvmOptions, Consumer<String> lines, Consumer<ReplicaProcess> atEnd) {
-        return start(dir, id, jvmOptions, List.of(), lines, atEnd);
+    /** Returns the options that make a replica misbehave. Use them only in a cluster that this process has created. */
+    public static List<String> byzantineOptions(String behaviours) {
+        return List.of("--byzantine=" + behaviours, "--i-know-this-is-a-test");
     }
 
     /**

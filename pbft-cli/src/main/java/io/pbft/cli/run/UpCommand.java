@@ -1,6 +1,5 @@
 package io.pbft.cli.run;
 
-import io.pbft.cli.cluster.ClusterDirOption;
 import io.pbft.cli.cluster.ClusterDirectory;
 import io.pbft.cli.cluster.InitCommand;
 import io.pbft.cli.cluster.LayoutOptions;
@@ -17,6 +16,7 @@ import io.pbft.protocol.Quorum;
 import io.pbft.protocol.service.JarVersion;
 import io.pbft.replica.server.DurableFile;
 import io.pbft.replica.server.ReplicaFolder;
+import io.pbft.replica.server.net.FreePorts;
 import java.io.IOException;
 import java.io.PrintWriter;
 import java.nio.file.Files;
@@ -24,6 +24,7 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
 import java.util.Set;
 import java.util.TreeSet;
 import java.util.concurrent.BlockingQueue;
@@ -36,6 +37,7 @@ import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Option;
+import picocli.CommandLine.ParameterException;
 import picocli.CommandLine.Spec;
 
 /** {@code pbft up}: runs each replica of a cluster in a local child process and merges their output. */
@@ -54,12 +56,14 @@ import picocli.CommandLine.Spec;
             "  pbft up --dir my-cluster",
             "  pbft up --dir my-cluster --replicas 7 --clients 2 --base-port 9000",
             "  pbft up --dir my-bank --service bank.jar",
+            "  pbft up --byzantine 0=equivocate,lie-reply",
             "",
             "In another terminal:",
             "  pbft put --dir my-cluster greeting hello",
             "  pbft status --dir my-cluster"
         })
 public final class UpCommand implements Callable<Integer> {
+    private static final String HOST = "127.0.0.1";
     private static final Duration STOP_TIMEOUT = Duration.ofSeconds(10);
     private static final long STARTUP_POLL_MILLIS = 250;
     private static final long RUNNING_POLL_MILLIS = 1_000;
@@ -70,8 +74,16 @@ public final class UpCommand implements Callable<Integer> {
     @Spec
     private CommandSpec spec;
 
-    @Mixin
-    private ClusterDirOption dir;
+    @Option(names = "--dir", paramLabel = "D", description = "The cluster directory. Required without --byzantine.")
+    private @Nullable Path dir;
+
+    @Option(
+            names = "--byzantine",
+            paramLabel = "I=BEHAVIOUR",
+            description = "Run a throwaway cluster in which replica I misbehaves, as in 'pbft sim'. The cluster uses"
+                    + " free ports and a temporary directory, which is deleted on exit. Repeatable for up to f"
+                    + " replicas.")
+    private List<String> byzantine = List.of();
 
     @Option(
             names = "--replicas",
@@ -101,23 +113,55 @@ public final class UpCommand implements Callable<Integer> {
 
     @Override
     public Integer call() throws Exception {
+        if (!byzantine.isEmpty()) {
+            return ShutdownSignal.runWithStopHook(this::runThrowawayCluster, this::requestStop);
+        }
+        if (dir == null) {
+            throw new ParameterException(spec.commandLine(), "Missing required option: '--dir=D'");
+        }
+        ClusterDirectory directory = new ClusterDirectory(dir);
         // Report a broken jar once, and before a cluster is created.
         services.requireLoadable();
-        ClusterDirectory directory = dir.clusterDirectory();
-        ClusterConfig cluster = readOrCreateCluster(directory);
+        ClusterConfig cluster = directory.hasConfig() ? readCluster(directory) : createCluster(directory, layout());
+        return ShutdownSignal.runWithStopHook(() -> run(directory, cluster, Map.of()), this::requestStop);
+    }
+
+    private void requestStop() {
+        exitEvents.add(new ExitEvent(null));
+    }
+
+    /** Never uses {@link #dir}, which {@code PBFT_DIR} may have set to a cluster with real data. */
+    private int runThrowawayCluster() throws InterruptedException, IOException {
+        if (spec.commandLine().getParseResult().hasMatchedOption("--dir")) {
+            throw CliException.usage("--byzantine cannot be combined with --dir, because it must not affect real data."
+                    + " Omit --dir to run a throwaway cluster in a temporary directory");
+        }
+        services.requireLoadable();
+        ClusterDirectory.Layout layout = layout();
+        int count = layout.replicaAddresses().size();
+        Map<Integer, String> behaviours = ByzantineOption.parse(byzantine, new Quorum(count));
+        if (basePort == null) {
+            layout = new ClusterDirectory.Layout(HOST, FreePorts.reserveOn(HOST, count), layout.clientCount());
+        }
+        try (TemporaryDirectory temporary = new TemporaryDirectory("pbft-throwaway-")) {
+            ClusterDirectory directory = new ClusterDirectory(temporary.path());
+            ClusterConfig cluster = createCluster(directory, layout);
+            printMessage("this is a throwaway cluster, so its data and evidence are deleted when this command exits");
+            return run(directory, cluster, behaviours);
+        }
+    }
+
+    private int run(ClusterDirectory directory, ClusterConfig cluster, Map<Integer, String> behaviours)
+            throws InterruptedException, IOException {
         List<ReplicaProcess> running = new ArrayList<>();
-        return ShutdownSignal.runWithStopHook(
-                () -> {
-                    try {
-                        for (int replica : replicaIds(directory, cluster)) {
-                            running.add(start(directory, replica));
-                        }
-                        return supervise(directory, cluster, running);
-                    } finally {
-                        ReplicaProcess.stopAll(running, STOP_TIMEOUT);
-                    }
-                },
-                () -> exitEvents.add(new ExitEvent(null)));
+        try {
+            for (int replica : replicaIds(directory, cluster)) {
+                running.add(start(directory, replica, behaviours.get(replica)));
+            }
+            return supervise(directory, cluster, running);
+        } finally {
+            ReplicaProcess.stopAll(running, STOP_TIMEOUT);
+        }
     }
 
     /** Returns the IDs of the members and the joining replicas. */
@@ -129,17 +173,20 @@ public final class UpCommand implements Callable<Integer> {
                 .toList();
     }
 
-    private ClusterConfig readOrCreateCluster(ClusterDirectory directory) {
-        if (!directory.hasConfig()) {
-            int count = replicas == null ? 4 : replicas;
-            ClusterDirectory.Layout layout = ClusterDirectory.Layout.of(
-                            count, clients == null ? 1 : clients, "127.0.0.1", basePort == null ? 7_000 : basePort)
-                    .withLedger(ledger);
-            ClusterConfig created = directory.create(layout, config -> markFirstStart(directory));
-            printMessage(
-                    "created a cluster of " + InitCommand.describeQuorum(created.quorum()) + " in " + directory.path());
-            return created;
-        }
+    private ClusterDirectory.Layout layout() {
+        int count = replicas == null ? 4 : replicas;
+        int port = basePort == null ? 7_000 : basePort;
+        return ClusterDirectory.Layout.of(count, clients == null ? 1 : clients, HOST, port);
+    }
+
+    private ClusterConfig createCluster(ClusterDirectory directory, ClusterDirectory.Layout layout) {
+        ClusterConfig created = directory.create(layout.withLedger(ledger), config -> markFirstStart(directory));
+        printMessage(
+                "created a cluster of " + InitCommand.describeQuorum(created.quorum()) + " in " + directory.path());
+        return created;
+    }
+
+    private ClusterConfig readCluster(ClusterDirectory directory) {
         ClusterConfig cluster = directory.readNewestConfig();
         for (int id : cluster.era().members().ids()) {
             if (cluster.charter().exists() && !Files.isDirectory(directory.replicaDirectory(id))) {
@@ -173,12 +220,16 @@ public final class UpCommand implements Callable<Integer> {
         }
     }
 
-    private ReplicaProcess start(ClusterDirectory directory, int id) {
+    private ReplicaProcess start(ClusterDirectory directory, int id, @Nullable String behaviours) {
+        List<String> options = new ArrayList<>(services.arguments());
+        if (behaviours != null) {
+            options.addAll(ReplicaProcess.byzantineOptions(behaviours));
+        }
         return ReplicaProcess.start(
                 directory.path(),
                 id,
                 List.of(),
-                services.arguments(),
+                options,
                 line -> printMessage("replica " + id + " | " + line),
                 ended -> exitEvents.add(new ExitEvent(ended)));
     }

@@ -159,10 +159,19 @@ public final class LogSetup {
 
     /** Limits a package to warnings, unless a level was set for it or debug logging is on. */
     public static void limitToWarnings(String packageName) {
-        if (LoggerFactory.getLogger(packageName) instanceof ch.qos.logback.classic.Logger logger
+        raiseLevel(packageName, Level.INFO, Level.WARN);
+    }
+
+    /** Limits a logger to errors, unless a level was set for it or more detailed logging is on. */
+    public static void limitToErrors(String name) {
+        raiseLevel(name, Level.WARN, Level.ERROR);
+    }
+
+    private static void raiseLevel(String name, Level from, Level to) {
+        if (LoggerFactory.getLogger(name) instanceof ch.qos.logback.classic.Logger logger
                 && logger.getLevel() == null
-                && logger.getEffectiveLevel() == Level.INFO) {
-            logger.setLevel(Level.WARN);
+                && from.equals(logger.getEffectiveLevel())) {
+            logger.setLevel(to);
         }
     }
 }

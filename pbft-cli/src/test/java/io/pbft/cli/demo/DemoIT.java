@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
+import io.pbft.cli.CommandRun;
 import io.pbft.cli.PbftProcess;
 import io.pbft.cli.support.Exit;
 import java.nio.file.Files;
@@ -36,7 +37,16 @@ class DemoIT {
         assertThat(report.get("primaryKilled").get("viewAfter").asLong())
                 .isGreaterThan(report.get("primaryKilled").get("viewBefore").asLong());
         report.get("checks").forEach(passed -> assertThat(passed.asBoolean()).isTrue());
-        assertThat(report.get("checks")).hasSizeGreaterThanOrEqualTo(7);
+        assertThat(report.get("checks")).hasSizeGreaterThanOrEqualTo(10);
+        JsonNode byzantine = report.get("byzantine");
+        assertThat(byzantine.get("outvotedReplies").asLong()).isPositive();
+        assertThat(byzantine.get("viewAfter").asLong()).isPositive();
+        assertThat(report.get("backupKilled").get("replica").asInt())
+                .as("killing any other replica would be a second fault")
+                .isEqualTo(byzantine.get("replica").asInt());
+        Path evidence = dir.resolve(byzantine.get("evidence").get(0).asText());
+        CommandRun verified = CommandRun.of("verify", "--config", dir.resolve("cluster.json"), evidence);
+        assertThat(verified.out()).contains("The evidence is valid: replica-0");
         for (int id = 0; id < 4; id++) {
             assertThat(dir.resolve("replica-" + id).resolve("admin.json")).doesNotExist();
         }
