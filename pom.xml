@@ -154,20 +154,20 @@
       LMDB is native, and Mockito and Jazzer attach agents to the test JVM. Newer JDKs warn about both unless
       these flags are set. Older JDKs ignore the flags.
     -->
-    <test.jvm.flags>${test.jvm.compiler} -XX:+UseSerialGC -Xmn128m -Dtests.slow=${tests.slow} -XX:+IgnoreUnrecognizedVMOptions -XX:+EnableDynamicAgentLoading --enable-native-access=ALL-UNNAMED --sun-misc-unsafe-memory-access=allow -Xlog:disable -Xlog:all=error:stderr "-Djava.io.tmpdir=${project.build.directory}"</test.jvm.flags>
+    <test.jvm.flags>${test.jvm.compiler} -XX:+UseSerialGC -Xmn128m -Dtests.long=${tests.long} -XX:+IgnoreUnrecognizedVMOptions -XX:+UseTransparentHugePages -XX:+EnableDynamicAgentLoading --enable-native-access=ALL-UNNAMED --sun-misc-unsafe-memory-access=allow -Xlog:disable -Xlog:all=error:stderr "-Djava.io.tmpdir=${project.build.directory}"</test.jvm.flags>
     <test.jvm.coverage/>
     <!--
-      Most test JVMs exit before the optimizing compiler pays off. Modules whose tests hash or simulate a lot set this to
-      ${test.jvm.optimizing}, which limits inlining so that the optimizing compiler finishes sooner.
+      In the first tier, test JVMs exit before the optimizing compiler pays off. Modules whose tests hash or simulate a lot set
+      test.jvm.compiler to ${test.jvm.optimizing}. The profile "slow" overrides both.
     -->
     <test.jvm.compiler>-XX:TieredStopAtLevel=1</test.jvm.compiler>
-    <test.jvm.optimizing>-XX:MaxInlineLevel=6 -XX:MaxRecursiveInlineLevel=0 -XX:InlineSmallCode=700 -XX:FreqInlineSize=75</test.jvm.optimizing>
-    <!-- Surefire and Failsafe read these: two JVMs share the test classes of a module. -->
-    <forkCount>2</forkCount>
+    <test.jvm.optimizing>-XX:TieredStopAtLevel=1</test.jvm.optimizing>
+    <!-- Each test JVM has to warm up. A second one pays off only in the modules that no other module is built alongside. -->
+    <forkCount>1</forkCount>
     <surefire.includesFile>${maven.multiModuleProjectDirectory}/tools/test-tiers/first.txt</surefire.includesFile>
     <failsafe.includes>DemoIT</failsafe.includes>
-    <excludedGroups>slow</excludedGroups>
-    <tests.slow>false</tests.slow>
+    <excludedGroups>slow,long</excludedGroups>
+    <tests.long>false</tests.long>
     <fuzz.phase>none</fuzz.phase>
     <!-- The name of the jar on the module path. Every module overrides it. -->
     <module.name>io.pbft</module.name>
@@ -518,7 +518,7 @@
         </plugins>
       </build>
     </profile>
-    <!-- "mvn verify -Pslow" runs all tests, a fuzzing search, and more seeds for the randomized tests. -->
+    <!-- "mvn verify -Pslow" runs all tests except those tagged "long", and a fuzzing search. -->
     <profile>
       <id>slow</id>
       <modules>
@@ -527,9 +527,26 @@
       <properties>
         <surefire.includesFile>${maven.multiModuleProjectDirectory}/tools/test-tiers/slow.txt</surefire.includesFile>
         <failsafe.includes>*IT</failsafe.includes>
-        <excludedGroups/>
-        <tests.slow>true</tests.slow>
+        <excludedGroups>long</excludedGroups>
         <fuzz.phase>integration-test</fuzz.phase>
+        <forkCount>2</forkCount>
+        <!-- Limited inlining lets the optimizing compiler finish sooner. -->
+        <test.jvm.optimizing>-XX:MaxInlineLevel=6 -XX:MaxRecursiveInlineLevel=0 -XX:InlineSmallCode=700 -XX:FreqInlineSize=75</test.jvm.optimizing>
+        <!--
+          Tests of clusters spend most of their time in TLS handshakes, so they optimize only the cryptography. Without the last
+          flag, the JVM would announce the directives on Surefire's channel.
+        -->
+        <test.jvm.compiler>${test.jvm.optimizing} -XX:+UnlockDiagnosticVMOptions "-XX:CompilerDirectivesFile=${maven.multiModuleProjectDirectory}/tools/test-tiers/compiler.json" -XX:-DisplayVMOutput</test.jvm.compiler>
+      </properties>
+    </profile>
+    <!-- "mvn verify -Pslow,long" runs only the tests tagged "long", and those tagged "seeded" with more seeds. -->
+    <profile>
+      <id>long</id>
+      <properties>
+        <groups>long,seeded</groups>
+        <excludedGroups/>
+        <tests.long>true</tests.long>
+        <fuzz.phase>none</fuzz.phase>
       </properties>
     </profile>
     <profile>

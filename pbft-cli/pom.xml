@@ -12,6 +12,7 @@
 
   <properties>
     <module.name>io.pbft.cli</module.name>
+    <forkCount>2</forkCount>
     <fixtures.assembler>services/guest/src/fixtures/java</fixtures.assembler>
     <maven.deploy.skip>true</maven.deploy.skip>
   </properties>

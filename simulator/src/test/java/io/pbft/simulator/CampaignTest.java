@@ -12,9 +12,10 @@ import java.util.stream.LongStream;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
+@Tag("seeded")
 class CampaignTest {
-    /** The slow tier runs four times as many seeds. */
-    private static final long SCALE = Boolean.getBoolean("tests.slow") ? 4 : 1;
+    /** The long tier runs four times as many seeds. */
+    private static final long SCALE = Boolean.getBoolean("tests.long") ? 4 : 1;
 
     private static CampaignResult run(String line) throws InterruptedException {
         ByteArrayOutputStream output = new ByteArrayOutputStream();
@@ -60,6 +61,7 @@ class CampaignTest {
      * One replica has lost its disk and cannot vote, and a second is Byzantine. The cluster may stall but stays safe.
      */
     @Test
+    @Tag("slow")
     void lostDiskInAdditionToFByzantineReplicasIsSafe() throws InterruptedException {
         List<Long> beyond = LongStream.rangeClosed(1, 600)
                 .filter(seed -> SwarmGenerator.generateMoreThanF(seed, SimOptions.defaults())
@@ -131,6 +133,7 @@ class CampaignTest {
     }
 
     @Test
+    @Tag("slow")
     void mergedShardsEqualTheWholeCampaign() throws InterruptedException {
         CampaignResult whole = run("--seeds 10..21 --ops 6");
         CampaignResult merged = new CampaignResult();

@@ -212,6 +212,7 @@ class TransportTest {
     }
 
     @Test
+    @Tag("slow")
     void framesOfAnySizeArriveWholeAndInOrder() throws Exception {
         net.start(R0, at0);
         Transport replica1 = net.start(R1, at1);

@@ -464,6 +464,7 @@ public class LmdbStateStoreTest extends StateStoreContract {
 
     /** After a kill, the store must contain one complete checkpoint that is no older than the last one reported. */
     @Test
+    @Tag("slow")
     void killedProcessRecoversReportedCheckpoint() throws IOException, InterruptedException {
         MemoryStateStore model = new MemoryStateStore(new MemoryStateStore.Disk());
         for (int round = 1; round <= 3; round++) {

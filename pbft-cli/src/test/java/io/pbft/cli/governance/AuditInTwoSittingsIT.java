@@ -45,7 +45,7 @@ import org.junit.jupiter.api.io.TempDir;
  * Audits a chartered cluster twice through an unreliable proxy, with pruning, a proactive recovery and a new observer in between.
  * The replicas run in this process. The observers and the audits have their own.
  */
-@Tag("slow")
+@Tag("long")
 class AuditInTwoSittingsIT {
     private static final List<String> FOUNDERS = List.of("acme", "birch", "cedar", "delta");
     private static final int CHECKPOINT_INTERVAL = 64;

@@ -59,7 +59,7 @@ import org.junit.jupiter.api.io.TempDir;
  * Plays the life of a cluster that several organizations govern, on real processes. The replicas' clocks start six days in
  * the past. Acme has replica 0, which is the primary after each proposal that starts an era.
  */
-@Tag("slow")
+@Tag("long")
 class OrganizationsIT {
     private static final String[] FOUNDERS = {"acme", "birch", "cedar", "delta"};
     private static final ObjectMapper JSON = new ObjectMapper();

@@ -43,7 +43,7 @@ import org.junit.jupiter.api.io.TempDir;
  * A consortium with a ledger survives five bugs in its pinned jar, under load and on real processes. The repairs use the
  * commands of docs/how-to/repair-a-cluster.md.
  */
-@Tag("slow")
+@Tag("long")
 class ServiceBugsIT {
     private static final List<String> ORGS = FourFounders.NAMES;
     private static final String EXCEEDED = "the service exceeded its limit";

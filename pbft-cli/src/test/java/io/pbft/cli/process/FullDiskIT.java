@@ -39,7 +39,7 @@ import org.slf4j.LoggerFactory;
  * fails to sync. The tests use small real file systems, so they need permission to mount.
  */
 @EnabledOnOs(OS.LINUX)
-@Tag("slow")
+@Tag("long")
 class FullDiskIT {
     private static final Logger LOG = LoggerFactory.getLogger(FullDiskIT.class);
     private static final int ID = 3;

@@ -45,7 +45,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** The replicas run in this process, with one service that the observers lack. Each observer has its own process. */
-@Tag("slow")
+@Tag("long")
 class ObserverIT {
     private static final String MARKUP = "<b id=injected>bold</b>";
     private static final String RIGHT_TO_LEFT = Character.toString(0x202e);

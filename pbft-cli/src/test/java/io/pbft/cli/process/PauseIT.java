@@ -23,7 +23,7 @@ import org.junit.jupiter.api.condition.OS;
  * suspect the primary because of the time that it missed (rule: a pause is one tick).
  */
 @EnabledOnOs(OS.LINUX)
-@Tag("slow")
+@Tag("long")
 class PauseIT extends ClusterUnderLoad {
     private static final ObjectMapper JSON = new ObjectMapper();
 

@@ -28,7 +28,7 @@ import org.junit.jupiter.api.io.TempDir;
  * Follows the manual's procedures with one directory per machine. Files move between machines only through {@link
  * #send}, which rejects private keys, and the operator has no key but the administrator's.
  */
-@Tag("slow")
+@Tag("long")
 class SeparateMachinesIT {
     @TempDir
     private Path temp;

@@ -22,7 +22,7 @@ import org.junit.jupiter.api.io.TempDir;
  * Runs processes in which the lookup of a host name never returns. Their JVMs read names from a hosts file instead of DNS,
  * and that file is a pipe without a writer.
  */
-@Tag("slow")
+@Tag("long")
 class SilentNameServerIT {
     private final List<PbftProcess> processes = new ArrayList<>();
 

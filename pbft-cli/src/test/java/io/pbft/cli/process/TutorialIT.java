@@ -27,7 +27,7 @@ import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Runs the shell blocks of the tutorials with the real jar, and compares the output that the pages show. */
-@Tag("slow")
+@Tag("long")
 class TutorialIT {
     private static final Path PAGES = Path.of("..", "docs", "tutorial");
     private static final ObjectMapper JSON = new ObjectMapper();

@@ -1,5 +1,6 @@
 package io.pbft.cli.process;
 
+import org.junit.jupiter.api.Tag;
 import static io.pbft.cli.ClusterFixture.run;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
@@ -51,6 +52,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Replicas 0 to 2 run in this process. Replica 3 runs in a separate process, so that it can be killed. */
+@Tag("long")
 class VoterLedgerIT {
     private final List<ReplicaServer> servers = new ArrayList<>();
 

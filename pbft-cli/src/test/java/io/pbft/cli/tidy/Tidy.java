@@ -73,11 +73,11 @@ final class Tidy {
         }
     }
 
-    private static final Pattern EMPTY_CATCH = Pattern.compile("\\bcatch\\s*\\([^)]*\\)\\s*\\{\\s*\\}");
+    private static final Pattern EMPTY_CATCH = compile("\\bcatch\\s*\\([^)]*\\)\\s*\\{\\s*\\}");
     private static final Pattern SLEEP =
             Pattern.compile("\\b(Thread|TimeUnit|SECONDS|MILLISECONDS)\\s*\\.\\s*sleep\\s*\\(");
     private static final Pattern UNFINISHED = Pattern.compile("\\b(TODO|FIXME|XXX)\\b");
-    private static final Pattern OURS = Pattern.compile("\\bio\\.pbft\\.(?<first>[a-z]\\w*)[\\w.]*");
+    private static final Pattern OURS = compile("\\bio\\.pbft\\.(?<first>[a-z]\\w*)[\\w.]*");
     private static final Pattern COLLECTOR = Pattern.compile("\\b(?<name>toMap|groupingBy)\\s*\\(");
 
     static final List<Rule> RULES = List.of(
@@ -230,7 +230,7 @@ final class Tidy {
     }
 
     private static Rule scoped(Predicate<Source> scope, String name, String because, String regex) {
-        Pattern pattern = Pattern.compile(regex);
+        Pattern pattern = compile(regex);
         return new Rule(name, because, (source, report) -> {
             if (scope.test(source)) {
                 matches(source, source.code(), pattern, report);
@@ -243,12 +243,17 @@ final class Tidy {
     }
 
     private static Rule outside(String name, String because, List<String> packages, String regex) {
-        Pattern pattern = Pattern.compile(regex);
+        Pattern pattern = compile(regex);
         return new Rule(name, because, (source, report) -> {
             if (packages.stream().noneMatch(source::isIn)) {
                 matches(source, source.code(), pattern, report);
             }
         });
+    }
+
+    /** Tests a leading word boundary only after the literal that follows it, because a literal is much faster to find. */
+    private static Pattern compile(String regex) {
+        return Pattern.compile(regex.replaceFirst("^\\\\b((?:\\w|\\\\\\.)++)(?![?*+{])", "$1(?<=\\\\b$1)"));
     }
 
     private static void matches(Source source, String view, Pattern pattern, Report report) {

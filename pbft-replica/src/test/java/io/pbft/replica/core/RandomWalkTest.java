@@ -18,9 +18,10 @@ import org.junit.jupiter.params.provider.ValueSource;
  * Runs correct cores under random reordering, loss, duplication, disk stalls, partitions and crashes. The replicas must
  * never execute different batches, and once the faults stop, every request must be executed exactly once.
  */
+@Tag("seeded")
 class RandomWalkTest {
     private static final int OPERATIONS = 60;
-    private static final int SEEDS = Boolean.getBoolean("tests.slow") ? 100 : 25;
+    private static final int SEEDS = Boolean.getBoolean("tests.long") ? 100 : 25;
     private static final int SEEDS_OF_OTHER_SIZES = 5;
 
     @ParameterizedTest

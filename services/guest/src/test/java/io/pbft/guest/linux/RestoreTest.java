@@ -1,5 +1,6 @@
 package io.pbft.guest.linux;
 
+import org.junit.jupiter.api.Tag;
 import static io.pbft.guest.cpu.assembler.ElfWriter.DATA_ADDRESS;
 import static io.pbft.guest.linux.TestGuests.PORT;
 import static io.pbft.guest.linux.TestProcess.BUFFER;
@@ -20,8 +21,9 @@ import java.util.stream.IntStream;
 import org.junit.jupiter.api.Test;
 
 /** Checks that restoring a guest is invisible, and that no system call makes the kernel throw. */
+@Tag("seeded")
 class RestoreTest {
-    private static final boolean SLOW = Boolean.getBoolean("tests.slow");
+    private static final boolean LONG = Boolean.getBoolean("tests.long");
     private static final List<String> PATHS = List.of("a", "b", "/d", "/d/a", "/etc", "/etc/hosts", "..", "/dev/zero");
     private static final long[] EXTREMES = {
         0, 0, 1, 2, 3, 4, 8, -1, -100, 100, 4096, 1 << 20, 1L << 31, 1L << 37, 1L << 38, Long.MAX_VALUE, Long.MIN_VALUE
@@ -29,7 +31,7 @@ class RestoreTest {
 
     @Test
     void restoredGuestMatchesOneThatKeepsRunning() {
-        for (int seed = 0; seed < (SLOW ? 60 : 12); seed++) {
+        for (int seed = 0; seed < (LONG ? 60 : 12); seed++) {
             TestProcess running = new TestProcess();
             TestProcess restored = new TestProcess();
             Random schedule = new Random(seed);
