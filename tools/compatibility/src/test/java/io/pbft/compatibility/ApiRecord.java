@@ -36,7 +36,7 @@ import org.objectweb.asm.tree.ClassNode;
  */
 final class ApiRecord {
     /** The releases that have a baseline, oldest first. */
-    static final List<String> RELEASES = List.of("0.1.0", "0.2.0", "0.3.0", "0.4.0", "0.5.0");
+    static final List<String> RELEASES = List.of("0.1.0", "0.2.0", "0.3.0", "0.4.0", "0.5.0", "0.6.0");
 
     private static final String ROOT_PACKAGE = "io/pbft/";
 
