@@ -190,14 +190,18 @@ final class OutputScenario implements AutoCloseable {
     private void startReplicas() throws IOException {
         Path dir = temp.resolve("c");
         ReleasedArchive.movePorts(dir, DEFAULT_PORT, ports);
-        ClusterConfig cluster = ClusterConfig.read(dir.resolve("cluster.json"), new Ed25519());
-        List<Path> jars = List.of(Files.createDirectories(temp.resolve("jars")));
+        Path jars = Files.createDirectories(temp.resolve("jars"));
         for (int id = 0; id < REPLICAS; id++) {
-            Services services =
-                    BuiltInServices.of(cluster).withJars(ServiceFiles.of(jars).store());
-            servers.add(
-                    ReplicaServer.start(cluster, id, dir.resolve("replica-" + id), services, ServerOptions.DEFAULT));
+            servers.add(startReplica(dir, id, jars));
         }
+    }
+
+    /** Starts a replica in this process, with the services of {@code pbft replica --service JARS}. */
+    static ReplicaServer startReplica(Path dir, int id, Path jars) {
+        ClusterConfig cluster = ClusterConfig.read(dir.resolve("cluster.json"), new Ed25519());
+        Services services = BuiltInServices.of(cluster)
+                .withJars(ServiceFiles.of(List.of(jars)).store());
+        return ReplicaServer.start(cluster, id, dir.resolve("replica-" + id), services, ServerOptions.DEFAULT);
     }
 
     /** Waits until all replicas are ready, connected and equally far, so that their reports are predictable. */

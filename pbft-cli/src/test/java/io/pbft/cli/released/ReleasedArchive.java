@@ -1,7 +1,10 @@
 package io.pbft.cli.released;
 
+import io.pbft.cli.Eventually;
+import io.pbft.replica.server.net.FreePorts;
 import java.io.IOException;
 import java.io.InputStream;
+import java.net.InetSocketAddress;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.attribute.PosixFilePermissions;
@@ -24,6 +27,14 @@ public final class ReleasedArchive {
                 Files.copy(in, file);
                 Files.setPosixFilePermissions(file, PosixFilePermissions.fromString("rw-------"));
             }
+        }
+    }
+
+    /** Reserves the signed ports of a recorded cluster, once a concurrent build on this machine has released them. */
+    static void reserveFourPorts(int first) {
+        for (int port = first; port < first + 4; port++) {
+            InetSocketAddress address = new InetSocketAddress("127.0.0.1", port);
+            Eventually.holds("port " + port + " is free", () -> FreePorts.reserve(address));
         }
     }
 

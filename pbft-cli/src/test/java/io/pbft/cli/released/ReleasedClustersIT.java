@@ -15,8 +15,6 @@ import io.pbft.client.PbftClient;
 import io.pbft.client.ReadMode;
 import io.pbft.crypto.Bytes;
 import io.pbft.protocol.service.Service;
-import io.pbft.replica.server.net.FreePorts;
-import java.net.InetSocketAddress;
 import java.net.URI;
 import java.net.http.HttpRequest;
 import java.net.http.HttpRequest.BodyPublishers;
@@ -55,14 +53,9 @@ class ReleasedClustersIT {
 
     private final List<PbftProcess> replicas = new ArrayList<>();
 
-    /** Waits for a concurrent build on this machine to release the ports. */
     @BeforeAll
     static void reservePorts() {
-        IntStream.of(28_500, 28_600, 28_700)
-                .flatMap(first -> IntStream.range(first, first + 4))
-                .forEach(port -> Eventually.holds(
-                        "port " + port + " is free",
-                        () -> FreePorts.reserve(new InetSocketAddress("127.0.0.1", port))));
+        IntStream.of(28_500, 28_600, 28_700).forEach(ReleasedArchive::reserveFourPorts);
     }
 
     @AfterEach

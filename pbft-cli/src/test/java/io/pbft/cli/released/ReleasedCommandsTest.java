@@ -16,7 +16,7 @@ import picocli.CommandLine.ParseResult;
 /** Checks that every command, option and value syntax of each release is still accepted. */
 class ReleasedCommandsTest {
     @ParameterizedTest
-    @ValueSource(strings = {"0.1.0", "0.2.0", "0.3.0", "0.4.0", "0.5.0"})
+    @ValueSource(strings = {"0.1.0", "0.2.0", "0.3.0", "0.4.0", "0.5.0", "0.6.0"})
     void releasedCommandLinesStillParse(String release) throws IOException {
         List<String> lines;
         try (var released = ReleasedCommandsTest.class.getResourceAsStream("/commands-" + release + ".txt")) {

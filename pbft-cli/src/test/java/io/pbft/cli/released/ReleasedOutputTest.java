@@ -19,7 +19,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 /** Checks that the exit codes, JSON fields, HTTP routes and metrics recorded from each release are still produced. */
 class ReleasedOutputTest {
     @ParameterizedTest
-    @ValueSource(strings = {"0.1.0", "0.2.0", "0.3.0", "0.4.0", "0.5.0"})
+    @ValueSource(strings = {"0.1.0", "0.2.0", "0.3.0", "0.4.0", "0.5.0", "0.6.0"})
     @Tag("slow")
     void outputContainsEverythingThatTheReleaseProduced(String release, @TempDir Path temp) throws Exception {
         List<OutputScenario.Step> steps;
