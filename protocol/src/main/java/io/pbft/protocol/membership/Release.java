@@ -7,7 +7,8 @@ public enum Release {
     V0_3(1),
     V0_4(2),
     V0_5(3),
-    V0_6(4);
+    V0_6(4),
+    V0_7(5);
 
     /** The release of this build. */
     public static final Release CURRENT = values()[values().length - 1];

@@ -35,7 +35,8 @@ final class ConsortiumUpgrade {
     /** Replica 1 becomes the primary when replica 0 stops, so each build leads backups of the other build. */
     private static final List<Integer> UPGRADE_ORDER = List.of(1, 0, 2, 3);
 
-    private static final int FEATURE_LEVEL = 4;
+    /** The newest level of the current build, which no released cluster has. */
+    static final int FEATURE_LEVEL = 5;
 
     private static final long WAIT_SECONDS_MAX = 120;
 

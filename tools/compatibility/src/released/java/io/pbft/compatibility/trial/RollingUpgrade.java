@@ -30,14 +30,19 @@ import java.util.regex.Pattern;
  */
 final class RollingUpgrade {
     private static final Map<String, String> COMMITS = new TreeMap<>(Map.of(
-            "0.1.0", "6cda222", "0.2.0", "cf2f71c7", "0.3.0", "76724ddf", "0.4.0", "0b866269", "0.5.0", "9b069391"));
+            "0.1.0", "6cda222",
+            "0.2.0", "cf2f71c7",
+            "0.3.0", "76724ddf",
+            "0.4.0", "0b866269",
+            "0.5.0", "9b069391",
+            "0.6.0", "8b128f6e"));
 
     /** This release has no status protocol and no administrators. */
     private static final String FIRST_RELEASE = "0.1.0";
 
     private static final List<String> BEFORE_PINNED_JARS = List.of("0.1.0", "0.2.0", "0.3.0", "0.4.0");
 
-    private static final String FEATURES = "pbft-features=4";
+    private static final String FEATURES = "pbft-features=" + ConsortiumUpgrade.FEATURE_LEVEL;
 
     private static final Pattern BUILD = Pattern.compile("\"build\":\"?([^\",]+)");
     private static final Pattern IN_FORCE = Pattern.compile("\"inForce\":([0-9]+),\"newest\":([0-9]+)");
