@@ -27,8 +27,12 @@ module io.pbft.replica {
     exports io.pbft.replica.core;
     exports io.pbft.replica.core.engine to
             io.pbft.simulator;
+    exports io.pbft.replica.core.monitor to
+            io.pbft.simulator;
     exports io.pbft.replica.core.replicated to
             io.pbft.cli,
+            io.pbft.simulator;
+    exports io.pbft.replica.core.state to
             io.pbft.simulator;
     exports io.pbft.replica.frontend to
             io.pbft.etcd,

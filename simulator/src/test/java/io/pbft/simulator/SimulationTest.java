@@ -3,12 +3,7 @@ package io.pbft.simulator;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.fasterxml.jackson.databind.JsonNode;
-import java.io.IOException;
-import java.nio.file.Files;
-import java.nio.file.Path;
 import java.util.List;
-import java.util.regex.Matcher;
-import java.util.regex.Pattern;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
@@ -102,13 +97,9 @@ class SimulationTest {
         assertThat(result.replyCount()).isZero();
     }
 
-    /** Runs the README example in which more than f replicas have twins, which violates safety. */
     @Test
-    void moreThanFTwinsBreakSafetyAsTheReadmeSays() throws IOException {
-        Matcher example = Pattern.compile("(?m)^    ./pbft sim (--seed \\d+ --byzantine 0=twin --byzantine 1=twin) ")
-                .matcher(Files.readString(Path.of("..", "README.md")));
-        assertThat(example.find()).isTrue();
-        SimResult result = run(example.group(1));
+    void moreThanFColludersBreakSafety() {
+        SimResult result = run("--seed 1 --byzantine 0=collude --byzantine 1=collude");
         assertThat(result.tooManyFaulty()).isTrue();
         assertThat(result.verdict()).isEqualTo(SimResult.Verdict.SAFETY);
     }

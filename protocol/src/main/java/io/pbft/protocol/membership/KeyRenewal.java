@@ -63,6 +63,11 @@ public final class KeyRenewal {
                 .withCharter(current.charter());
     }
 
+    /** Returns the tolerance for a renewal's time. It exceeds the one clock skew by which a primary can shift the agreed time. */
+    public static long slackMillis(ProtocolParameters parameters) {
+        return 2L * parameters.clockSkewMillis();
+    }
+
     /** Returns the time of the agent's last renewal according to {@code plan}, or 0 if the plan has no such agent. */
     public static long renewedMillis(Plan plan, Agent agent) {
         return plan.recovery().agent(agent.replica()).map(Agent::renewedMillis).orElse(0L);

@@ -30,7 +30,7 @@ public final class EventChain {
     /** The encoded size of a link without its events. */
     public static final int LINK_HEADER_BYTES = 2 * Long.BYTES + Integer.BYTES;
 
-    private static final int EVENT_OVERHEAD_BYTES = 4 * Integer.BYTES;
+    public static final int EVENT_OVERHEAD_BYTES = 4 * Integer.BYTES;
 
     private final boolean recordsEvents;
     private final List<ChainMark> marks = new ArrayList<>();

@@ -64,7 +64,7 @@ final class AccessCheck {
     /** The registry after each sequence number at which it changes. */
     private final TreeMap<Long, TreeMap<Integer, Registration>> registryBySeq = new TreeMap<>();
 
-    private long configNumber = 1;
+    private long configNumber = GenesisRegistry.FIRST_CONFIGURATION_NUMBER;
 
     /** The last executed sequence number, and whether its administrative replies have been processed. */
     private long lastSeq;

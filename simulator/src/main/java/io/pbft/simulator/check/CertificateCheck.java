@@ -2,6 +2,7 @@ package io.pbft.simulator.check;
 
 import io.pbft.crypto.Digest;
 import io.pbft.crypto.PublicKey;
+import io.pbft.protocol.Era;
 import io.pbft.protocol.Statement;
 import io.pbft.protocol.message.Batch;
 import io.pbft.protocol.message.CheckpointCertificate;
@@ -331,15 +332,17 @@ final class CertificateCheck {
         }
     }
 
-    /** ceil((n + f + 1) / 2) with f = floor((n - 1) / 3). */
     private int quorumSize() {
-        int replicas = members.size();
+        return quorumSize(members.size());
+    }
+
+    /** Returns ceil((n + f + 1) / 2) as in the paper. Calling the product's formula would hide an error in it. */
+    static int quorumSize(int replicas) {
         return (replicas + (replicas - 1) / 3 + 2) / 2;
     }
 
-    /** The lower 40 bits of a view are its number in its era. */
     private int primary(long view) {
-        return members.get((int) (view % (1L << 40) % members.size()));
+        return members.get((int) (Era.within(view) % members.size()));
     }
 
     private void require(boolean holds, Supplier<String> otherwise) {

@@ -34,7 +34,7 @@ public final class ClientHistory {
 
         long returnedAt = HistoryEntry.NEVER;
         Optional<KeyModel.Response> response = Optional.empty();
-        /** The last executed sequence number when the reply arrived. The operation cannot be later than this. */
+        /** The last executed sequence number when the reply arrived, if known. The operation cannot be later. */
         long lastExecutedAtReturn;
         /** The sequence number in the reply, or 0 if the operation was not ordered. */
         long seq;
@@ -56,8 +56,15 @@ public final class ClientHistory {
     private final TreeMap<Long, Invocation> invocations = new TreeMap<>();
     private long highestReplySeq;
 
-    ClientHistory(ViolationCollector findings) {
+    /** Whether a true result may reach a client before any correct replica has executed the operation. */
+    private final boolean clientsMayBeAhead;
+
+    /** The ordered replies that the agreed log has neither confirmed nor refuted yet. */
+    private final List<Invocation> unconfirmed = new ArrayList<>();
+
+    ClientHistory(ViolationCollector findings, boolean clientsMayBeAhead) {
         this.findings = findings;
+        this.clientsMayBeAhead = clientsMayBeAhead;
     }
 
     /**
@@ -87,9 +94,48 @@ public final class ClientHistory {
         }
         record.returnedAt = now;
         record.response = Optional.of(reply);
-        record.lastExecutedAtReturn = lastExecuted;
+        record.lastExecutedAtReturn = clientsMayBeAhead ? Long.MAX_VALUE : lastExecuted;
         record.seq = seq;
         highestReplySeq = Math.max(highestReplySeq, seq);
+        if (seq > 0) {
+            unconfirmed.add(record);
+        }
+    }
+
+    /** Compares the sequence numbers in replies with the agreed log, as far as the log decides them. */
+    void checkPositions(OrderCheck order) {
+        unconfirmed.removeIf(record -> {
+            long place = order.seqOf(record.client, record.call.encode()).orElse(0L);
+            if (place == 0 && clientsMayBeAhead && record.seq > order.lastExecutedSeq()) {
+                return false;
+            }
+            if (place != record.seq) {
+                findings.report(
+                        Check.DURABILITY,
+                        "client " + record.client + " accepted a reply for `" + record.call + "` at sequence number "
+                                + record.seq + ", but "
+                                + (place == 0
+                                        ? "no correct replica executed it there"
+                                        : "correct replicas executed it at " + place));
+            }
+            return true;
+        });
+    }
+
+    /** Returns whether a client has accepted a reply for a sequence number that no correct replica has reached. */
+    public boolean hasUnconfirmedReplies() {
+        return !unconfirmed.isEmpty();
+    }
+
+    /** Returns whether a fast read may reflect a batch that is not in the agreed log yet. */
+    private boolean mayBeAheadOfLog(Invocation read, Map<Long, Long> places, long lastSeq) {
+        return clientsMayBeAhead
+                && (read.minSeq > lastSeq
+                        || invocations.values().stream()
+                                .anyMatch(write -> !write.call.isRead()
+                                        && write.call.key().equals(read.call.key())
+                                        && write.invokedAt <= read.returnedAt
+                                        && !places.containsKey(write.call.number())));
     }
 
     /** Searches for a linearization of each key's operations. Returns whether every search finished. */
@@ -125,7 +171,7 @@ public final class ClientHistory {
             }
         }
         for (Invocation record : invocations.values()) {
-            if (record.response.isPresent() && record.isFastRead()) {
+            if (record.response.isPresent() && record.isFastRead() && !mayBeAheadOfLog(record, places, agreed.size())) {
                 checkFastRead(record, versions.getOrDefault(record.call.key(), List.of()));
             }
         }
@@ -134,7 +180,7 @@ public final class ClientHistory {
 
     private void checkOrderedReplies(Map<Long, Long> places, Map<Long, KeyModel.Response> replies) {
         for (Invocation record : invocations.values()) {
-            if (record.response.isEmpty() || record.isFastRead()) {
+            if (record.response.isEmpty() || record.isFastRead() || unconfirmed.contains(record)) {
                 continue;
             }
             Long place = places.get(record.call.number());
@@ -172,6 +218,7 @@ public final class ClientHistory {
         // Report the causes before the symptoms that clients saw.
         specification.findings().forEach(finding -> findings.report(Check.REPLAY, finding));
         checkOrderedReplies(places, replies);
+        reads.removeIf(read -> mayBeAheadOfLog(read, places, agreed.size()));
         for (Invocation read : reads) {
             findings.report(
                     Check.REPLAY,

@@ -170,7 +170,7 @@ final class EraBoundaryCheck {
                         .filter(member -> hasMemberWithSameKey(era.members, member))
                         .count();
         require(
-                staying >= quorumSize(plan.replicas().size()),
+                staying >= CertificateCheck.quorumSize(plan.replicas().size()),
                 () -> "of " + plan.replicas().size() + " members of era " + plan.era() + " only " + staying + " stay");
         long boundary = seq + era.parameters.window();
         while (!era.isCheckpoint(boundary)) {
@@ -225,7 +225,7 @@ final class EraBoundaryCheck {
                 voters.add(claimed.replica());
             }
         }
-        int needed = quorumSize(config.era().members().ids().size());
+        int needed = CertificateCheck.quorumSize(config.era().members().ids().size());
         require(
                 voters.size() >= needed,
                 () -> "replica " + replica + " leaves era " + number + " with " + voters + " alone");
@@ -320,11 +320,6 @@ final class EraBoundaryCheck {
                     states.values().stream().allMatch(checkpoint.state()::equals),
                     () -> "correct replicas sign different states at the boundary " + boundary + ": " + states);
         }
-    }
-
-    /** ceil((n + f + 1) / 2) with f = floor((n - 1) / 3). */
-    private static int quorumSize(int replicas) {
-        return (replicas + (replicas - 1) / 3 + 2) / 2;
     }
 
     private void require(boolean holds, Supplier<String> otherwise) {

@@ -3,16 +3,12 @@ package io.pbft.simulator.check;
 import io.pbft.protocol.message.Batch;
 import io.pbft.replica.core.Effect;
 import io.pbft.replica.core.Promise;
+import io.pbft.replica.core.state.RequestQueue;
 import java.util.Map;
 import java.util.TreeMap;
 
 /** Checks that no client crowds other clients out of a correct primary's proposals. Stateless. */
 final class FairnessCheck {
-    /**
-     * The maximum number of requests from one client in a shared batch. A correct client has at most half as many in
-     * flight.
-     */
-    static final int REQUESTS_PER_CLIENT_MAX = 8;
 
     private final ViolationCollector findings;
 
@@ -31,11 +27,12 @@ final class FairnessCheck {
         Map<Integer, Integer> requests = new TreeMap<>();
         batch.requests().forEach(request -> requests.merge(request.statement().client(), 1, Integer::sum));
         requests.forEach((client, count) -> {
-            if (count > REQUESTS_PER_CLIENT_MAX && requests.size() > 1) {
+            if (count > RequestQueue.CLIENT_IN_FLIGHT_MAX && requests.size() > 1) {
                 findings.report(
                         Check.MEMORY,
                         "replica " + replica + " proposes " + count + " requests of client " + client
-                                + " beside those of others; at most " + REQUESTS_PER_CLIENT_MAX + " are its turn");
+                                + " beside those of others; at most " + RequestQueue.CLIENT_IN_FLIGHT_MAX
+                                + " are its turn");
             }
         });
     }

@@ -6,6 +6,7 @@ import io.pbft.protocol.message.Status;
 import io.pbft.replica.core.Config;
 import io.pbft.replica.core.CoreEvent;
 import io.pbft.replica.core.Effect;
+import io.pbft.replica.core.monitor.PreferredPrimary;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.HashSet;
@@ -65,8 +66,8 @@ final class HandoverCheck {
         earlier.removeIf(handover -> handover.era() != config.era().number());
         if (!earlier.isEmpty()) {
             long waited = micros - earlier.get(earlier.size() - 1).micros();
-            long holdDown =
-                    (1_000L * config.parameters().viewChangeTimeoutMaxMillis()) << Math.min(earlier.size() - 1, 6);
+            long holdDown = (1_000L * config.parameters().viewChangeTimeoutMaxMillis())
+                    << Math.min(earlier.size() - 1, PreferredPrimary.DOUBLINGS_MAX);
             // The replica's clock may run fast.
             if (waited < holdDown * 3 / 4) {
                 findings.report(

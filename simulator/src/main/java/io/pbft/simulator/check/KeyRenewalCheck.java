@@ -1,6 +1,7 @@
 package io.pbft.simulator.check;
 
 import io.pbft.crypto.PublicKey;
+import io.pbft.protocol.membership.KeyRenewal;
 import io.pbft.protocol.membership.Plan;
 import io.pbft.protocol.membership.RecoveryPolicy;
 import java.util.ArrayList;
@@ -9,7 +10,7 @@ import java.util.Optional;
 import java.util.Set;
 
 /**
- * Checks the plans that replicas accept from recovery agents (rule: recovery keys). It shares no logic with the replica.
+ * Checks the plans that replicas accept from recovery agents (rule: recovery keys). It shares only limits with the replica.
  * Stateless.
  */
 final class KeyRenewalCheck {
@@ -38,11 +39,11 @@ final class KeyRenewalCheck {
         if (plan.replicas().stream().anyMatch(member -> member.id() == replica && used.contains(member.publicKey()))) {
             return Optional.of("reuses a key");
         }
-        long earliest = was.renewedMillis() + 500L * before.recovery().periodSeconds();
+        long earliest = before.recovery().nextRenewalMillis(was);
         if (timeMillis < earliest || is.renewedMillis() < earliest) {
             return Optional.of("comes less than half a period after the previous one");
         }
-        return is.renewedMillis() > timeMillis + 2L * before.parameters().clockSkewMillis()
+        return is.renewedMillis() > timeMillis + KeyRenewal.slackMillis(before.parameters())
                 ? Optional.of("names a time in the future")
                 : Optional.empty();
     }

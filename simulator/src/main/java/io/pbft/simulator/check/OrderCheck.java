@@ -20,10 +20,17 @@ import java.util.function.IntPredicate;
  * correct replica to execute a sequence number defines the expected batch for its peers. Not thread-safe.
  */
 public final class OrderCheck {
+    private record Execution(int replica, Effect.Execute batch) {}
+
     private final ViolationCollector findings;
     private final IntPredicate isCorrectClient;
     private final List<Effect.Execute> agreedLog = new ArrayList<>();
-    private final List<Integer> firstExecutorBySeq = new ArrayList<>();
+
+    /** The first execution of each sequence number, including those after a gap. Used only for lookups. */
+    private final Map<Long, Execution> firstExecutions = new HashMap<>();
+
+    /** The checkpoints that a correct replica may reach although none has executed them. */
+    private final Set<Long> skippedToSeqs = new HashSet<>();
 
     /** Used only for lookups, so the iteration order cannot affect a run. */
     private final Map<Long, Long> seqByOperation = new HashMap<>();
@@ -42,12 +49,22 @@ public final class OrderCheck {
         issuedOperations.add(operationHash(client, operation));
     }
 
+    void allowGapUpTo(long seq) {
+        skippedToSeqs.add(seq);
+    }
+
     /** Checks a batch that a correct replica executes. */
     public void onExecuted(int replica, Effect.Execute batch) {
-        if (batch.seq() <= agreedLog.size()) {
-            checkSameBatch(replica, batch, agreedLog.get((int) batch.seq() - 1));
-        } else if (batch.seq() == agreedLog.size() + 1) {
-            appendToAgreedLog(replica, batch);
+        long seq = batch.seq();
+        Execution first = firstExecutions.get(seq);
+        if (first != null) {
+            checkSameBatch(first, replica, batch);
+        } else if (seq == 1 || firstExecutions.containsKey(seq - 1) || skippedToSeqs.contains(seq - 1)) {
+            firstExecutions.put(seq, new Execution(replica, batch));
+            Execution next;
+            while ((next = firstExecutions.get(agreedLog.size() + 1L)) != null) {
+                appendToAgreedLog(next.replica, next.batch);
+            }
         } else {
             findings.report(
                     Check.AGREEMENT,
@@ -56,12 +73,12 @@ public final class OrderCheck {
         }
     }
 
-    private void checkSameBatch(int replica, Effect.Execute batch, Effect.Execute expected) {
-        if (!batch.equals(expected)) {
+    private void checkSameBatch(Execution first, int replica, Effect.Execute batch) {
+        if (!batch.equals(first.batch)) {
             findings.report(
                     Check.AGREEMENT,
-                    "at " + batch.seq() + " replica " + firstExecutorBySeq.get((int) batch.seq() - 1) + " executed "
-                            + describe(expected) + ", replica " + replica + " executes " + describe(batch));
+                    "at " + batch.seq() + " replica " + first.replica + " executed " + describe(first.batch)
+                            + ", replica " + replica + " executes " + describe(batch));
         }
     }
 
@@ -72,7 +89,6 @@ public final class OrderCheck {
                     Check.VALIDITY, "replica " + replica + " executes " + batch.seq() + " at a time that went back");
         }
         agreedLog.add(batch);
-        firstExecutorBySeq.add(replica);
         List<Effect.OperationCall> calls = batch.calls();
         operationCount += calls.size();
         for (int i = 0; i < calls.size(); i++) {
@@ -102,7 +118,7 @@ public final class OrderCheck {
         return Optional.ofNullable(seqByOperation.get(operationHash(client, operation)));
     }
 
-    /** Returns the last sequence number that any correct replica executed. */
+    /** Returns the last sequence number up to which correct replicas executed every batch. */
     public long lastExecutedSeq() {
         return agreedLog.size();
     }

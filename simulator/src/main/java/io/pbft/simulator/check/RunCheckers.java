@@ -25,6 +25,8 @@ import io.pbft.replica.core.CoreEvent;
 import io.pbft.replica.core.Effect;
 import io.pbft.replica.core.Input;
 import io.pbft.replica.core.ReplicaReport;
+import io.pbft.replica.core.replicated.ClientTable;
+import io.pbft.replica.core.state.RequestQueue;
 import io.pbft.simulator.NodeFault;
 import io.pbft.simulator.SimOptions;
 import io.pbft.simulator.model.ModelCheck;
@@ -50,7 +52,7 @@ public final class RunCheckers implements RunObserver {
     /** The number of journal entries allowed per log slot and retained view. */
     private static final int JOURNAL_ENTRIES_PER_SLOT = 5;
 
-    private static final int JOURNALED_VIEWS_MAX = 64;
+    private static final int JOURNALED_VIEWS_MIN = 64;
 
     private final World world;
     private final SimOptions options;
@@ -93,11 +95,8 @@ public final class RunCheckers implements RunObserver {
     private final boolean faultFree;
     private final ProtocolParameters maxParameters;
 
-    /**
-     * Whether a client may legitimately receive a result that no always-correct replica has executed. This is possible
-     * if a lost disk raises the number of faulty replicas above f during the run.
-     */
-    private final boolean logMayBeIncomplete;
+    /** If so, f + 1 matching replies or CHECKPOINTs may be true although no correct replica has executed that far. */
+    private final boolean moreThanFFaulty;
 
     /** For each replica, the checkpoint that it has reached but not yet taken, or 0 for none. */
     private final long[] dueCheckpointSeqs;
@@ -154,12 +153,13 @@ public final class RunCheckers implements RunObserver {
                 world.eras()::isSigned,
                 world::hitProbe);
         this.probes = new CoverageProbes(world::hitProbe);
-        this.history = new ClientHistory(findings);
-        this.logMayBeIncomplete = options.faultyReplicas().size()
-                        > options.quorum().faulty()
+        this.moreThanFFaulty =
+                options.faultyReplicas().size() > options.quorum().faulty();
+        this.history = new ClientHistory(findings, moreThanFFaulty || trustsFaultyReplica(options));
+        boolean logMayBeIncomplete = moreThanFFaulty
                 && options.faults().stream().anyMatch(fault -> fault.kind().losesJournal());
         this.subscriptionCheck =
-                new SubscriptionCheck(findings, options.parameters().eventBytesMax(), logMayBeIncomplete);
+                new SubscriptionCheck(findings, options.parameters().eventBytesMax(), moreThanFFaulty);
         this.dueCheckpointSeqs = new long[options.replicas() + options.spareReplicaCount()];
         this.ledgerCheck = options.parameters().hasLedger() && !logMayBeIncomplete
                 ? Optional.of(new LedgerCheck(
@@ -170,6 +170,12 @@ public final class RunCheckers implements RunObserver {
                 : Optional.empty();
         this.maxParameters = options.maxParameters();
         this.faultFree = isFaultFree(options);
+    }
+
+    private static boolean trustsFaultyReplica(SimOptions options) {
+        return options.faults().stream()
+                .anyMatch(fault -> fault.kind() == NodeFault.Kind.TRUST_REPLICA
+                        && options.faultyReplicas().contains(fault.targetId()));
     }
 
     /**
@@ -184,7 +190,8 @@ public final class RunCheckers implements RunObserver {
                 && net.reorderRate() == 0
                 && net.partitions().isEmpty()
                 && net.linkCuts().isEmpty()
-                && 8 * net.latencyMaxMicros() < 1_000L * options.parameters().requestTimeoutMillis();
+                && 8 * (net.latencyMaxMicros() + options.disk().latencyMaxMicros())
+                        < 1_000L * options.parameters().requestTimeoutMillis();
         boolean calmClocks = options.clocks().driftPpm() < 10_000
                 && options.clocks().skewMillis().values().stream()
                         .allMatch(skew -> Math.abs(skew) < options.parameters().clockSkewMillis() / 4);
@@ -284,9 +291,7 @@ public final class RunCheckers implements RunObserver {
             specification.get().describeIfAllFailed().ifPresent(reason -> findings.report(Check.SUCCESS, reason));
         } else {
             linearizabilityDecided = history.checkLinearizable();
-            if (!logMayBeIncomplete) {
-                history.checkByReplay(orderCheck.agreedLog());
-            }
+            history.checkByReplay(orderCheck.agreedLog());
             logReplayCheck.replayAndCompare(orderCheck.agreedLog(), checkpointCheck, boundaryCheck::isCheckpoint);
         }
         for (ReplicaNode replica : replicas) {
@@ -324,6 +329,8 @@ public final class RunCheckers implements RunObserver {
     @Override
     public void onStarted(int replica) {
         handoverCheck.onStarted(replica);
+        subscriptionCheck.onCapacity(
+                replicas.apply(replica).config().parameters().eventBytesMax());
         durableStateCheck.onStarted(
                 replica, hasEraChanges ? replicas.apply(replica).config().era().number() : 0);
     }
@@ -339,9 +346,9 @@ public final class RunCheckers implements RunObserver {
             fastReadCheck.onExecutedByMember(batch.seq());
         }
         orderCheck.onExecuted(replica, batch);
+        history.checkPositions(orderCheck);
         runningBatches.put(replica, batch);
-        long ahead =
-                batch.timeMillis() - latestClockMillis() - options.parameters().clockSkewMillis();
+        long ahead = batch.timeMillis() - latestClockMillis() - maxParameters.clockSkewMillis();
         if (ahead > 0) {
             findings.report(
                     Check.VALIDITY,
@@ -409,7 +416,7 @@ public final class RunCheckers implements RunObserver {
             logReplayCheck.onSnapshot(snapshot);
             dueCheckpointSeqs[replica] = 0;
         } else if (effect instanceof Effect.InstallState install) {
-            retentionCheck.onStateTransfer(replica, install.checkpoint().seq());
+            onStateTransfer(replica, install.checkpoint().seq());
             dueCheckpointSeqs[replica] = 0;
         } else if (effect instanceof Effect.Execute batch) {
             if (dueCheckpointSeqs[replica] != 0 && batch.seq() == dueCheckpointSeqs[replica] + 1) {
@@ -423,6 +430,15 @@ public final class RunCheckers implements RunObserver {
                 dueCheckpointSeqs[replica] = batch.seq();
                 probes.onCheckpoint(batch);
             }
+        }
+    }
+
+    private void onStateTransfer(int replica, long seq) {
+        retentionCheck.onStateTransfer(replica, seq);
+        if (moreThanFFaulty && seq > orderCheck.lastExecutedSeq()) {
+            // Only faulty replicas executed the skipped batches, and these checks need every batch.
+            orderCheck.allowGapUpTo(seq);
+            findings.markUndecidable(Check.ACCESS, Check.BORDERS, Check.FOLLOWERS, Check.LEDGER);
         }
     }
 
@@ -548,13 +564,13 @@ public final class RunCheckers implements RunObserver {
         trackView(report);
         durableStateCheck.onReport(replica, report);
         int window = maxParameters.window();
-        if (report.logSlots() > 2 * window) {
+        if (report.logSlots() > window) {
             findings.report(
                     Check.MEMORY,
                     "replica " + replica + " holds " + report.logSlots() + " slots, its window has " + window);
         }
         int clientsMax = options.clientsMax() + options.administratorCount();
-        int queueMax = clientsMax * maxParameters.sessionWindow() * maxParameters.sessionsPerClient();
+        int queueMax = clientsMax * RequestQueue.CLIENT_REQUESTS_MAX;
         if (report.queuedRequests() > queueMax) {
             findings.report(
                     Check.MEMORY,
@@ -566,13 +582,14 @@ public final class RunCheckers implements RunObserver {
                     "replica " + replica + " keeps " + report.resultBytes() + " bytes of results for clients, at most "
                             + maxParameters.resultBytesMax() + " are allowed");
         }
-        int repliesMax = clientsMax * (2 * maxParameters.sessionWindow() + Limits.BATCH_OPERATIONS_MAX);
+        int repliesMax = clientsMax
+                * (ClientTable.CACHED_WINDOWS_MAX * maxParameters.sessionWindow() + Limits.BATCH_OPERATIONS_MAX);
         if (report.cachedReplies() > repliesMax) {
             findings.report(
                     Check.MEMORY,
                     "replica " + replica + " keeps " + report.cachedReplies() + " answers of " + repliesMax);
         }
-        if (journalEntries > JOURNAL_ENTRIES_PER_SLOT * JOURNALED_VIEWS_MAX * window) {
+        if (journalEntries > JOURNAL_ENTRIES_PER_SLOT * Math.max(JOURNALED_VIEWS_MIN, highestView + 1) * window) {
             findings.report(Check.MEMORY, "replica " + replica + " has " + journalEntries + " entries in its journal");
         }
     }
@@ -616,7 +633,7 @@ public final class RunCheckers implements RunObserver {
 
     @Override
     public void onFastReadCompleted(int client, long callNumber, long nonce, Bytes result, long exactSeq) {
-        if (options.faultyReplicas().size() <= options.quorum().faulty()) {
+        if (!moreThanFFaulty) {
             fastReadCheck.onCompleted(client, callNumber, nonce, Digest.of(result));
             if (exactSeq >= 0) {
                 fastReadCheck.onExactSeqReturned(client, callNumber, nonce, Digest.of(result), exactSeq);
@@ -635,15 +652,7 @@ public final class RunCheckers implements RunObserver {
             world.hitProbe(CoverageProbes.QUOTA_EXCEEDED);
         }
         history.onReturned(call.number(), response, world.now(), seq, orderCheck.lastExecutedSeq());
-        if (seq > 0) {
-            long place = orderCheck.seqOf(client, call.encode()).orElse(0L);
-            if (place != seq && (place != 0 || !logMayBeIncomplete)) {
-                findings.report(
-                        Check.DURABILITY,
-                        "client " + client + " was told that " + call + " stands at " + seq
-                                + ", correct replicas have it" + (place == 0 ? " nowhere" : " at " + place));
-            }
-        }
+        history.checkPositions(orderCheck);
     }
 
     @Override

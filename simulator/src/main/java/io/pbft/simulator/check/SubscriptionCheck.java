@@ -6,6 +6,7 @@ import io.pbft.protocol.Outcome;
 import io.pbft.protocol.Place;
 import io.pbft.protocol.proof.EventChain;
 import io.pbft.replica.core.Input;
+import io.pbft.replica.core.replicated.EventLog;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.TreeMap;
@@ -27,6 +28,7 @@ public final class SubscriptionCheck {
     private long executedSeq;
 
     private long emittedBytes;
+    private int smallestCapacity;
 
     /** Whether clients may legitimately receive events that no correct replica has executed yet. */
     private final boolean clientsMayBeAhead;
@@ -36,14 +38,16 @@ public final class SubscriptionCheck {
 
     private record DeferredCheck(long seq, Runnable check) {}
 
-    /**
-     * @param clientsMayBeAhead whether more than f replicas count as faulty, one of them only because it lost its disk. In that
-     *     case f + 1 matching responses may all come from faulty replicas and still be true.
-     */
     SubscriptionCheck(ViolationCollector findings, int eventBytesMax, boolean clientsMayBeAhead) {
         this.findings = findings;
+        this.smallestCapacity = eventBytesMax;
         this.eventBytesMax = eventBytesMax;
         this.clientsMayBeAhead = clientsMayBeAhead;
+    }
+
+    /** Records the size of the event log with which a correct replica started, since operators can reduce it. */
+    void onCapacity(int bytes) {
+        smallestCapacity = Math.min(smallestCapacity, bytes);
     }
 
     /** Records the events of a batch that a correct replica executed. */
@@ -63,7 +67,8 @@ public final class SubscriptionCheck {
                 Place place = new Place(batch.seq(), index++);
                 emittedEvents.put(place, new Event(place, event.key(), event.body()));
                 emittedBytes += EventChain.LINK_HEADER_BYTES
-                        + 512
+                        + EventLog.BLOCK_OVERHEAD_BYTES
+                        + EventChain.EVENT_OVERHEAD_BYTES
                         + event.key().size()
                         + event.body().size();
             }
@@ -137,7 +142,7 @@ public final class SubscriptionCheck {
 
     /** Checks a report that the requested events were evicted from the event log. */
     public void onEvicted(int client, Place after) {
-        if (emittedBytes <= eventBytesMax) {
+        if (emittedBytes <= smallestCapacity) {
             report(client, after, "is told that events are gone, and there never were too many");
         }
     }

@@ -2,8 +2,10 @@ package io.pbft.simulator.check;
 
 import java.util.ArrayList;
 import java.util.EnumMap;
+import java.util.EnumSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.function.Consumer;
 import java.util.function.LongSupplier;
 
@@ -19,6 +21,7 @@ public final class ViolationCollector {
     private final Consumer<Violation> listener;
     private final List<Violation> violations = new ArrayList<>();
     private final Map<Check, Integer> counts = new EnumMap<>(Check.class);
+    private final Set<Check> undecidable = EnumSet.noneOf(Check.class);
 
     ViolationCollector(LongSupplier clock) {
         this(clock, violation -> {});
@@ -30,8 +33,13 @@ public final class ViolationCollector {
         this.listener = listener;
     }
 
+    /** Ignores further reports of checks that have missed a part of the run. */
+    void markUndecidable(Check... checks) {
+        undecidable.addAll(List.of(checks));
+    }
+
     public void report(Check check, String text) {
-        if (counts.merge(check, 1, Integer::sum) <= VIOLATIONS_PER_CHECK_MAX) {
+        if (!undecidable.contains(check) && counts.merge(check, 1, Integer::sum) <= VIOLATIONS_PER_CHECK_MAX) {
             Violation violation = new Violation(check, clock.getAsLong(), text);
             violations.add(violation);
             listener.accept(violation);

@@ -38,7 +38,7 @@ class CheckersTest {
     private final ViolationCollector findings = new ViolationCollector(() -> now);
     private final OrderCheck order = new OrderCheck(findings, client -> client < 2);
     private final CheckpointCheck checkpoints = new CheckpointCheck(findings);
-    private final ClientHistory history = new ClientHistory(findings);
+    private final ClientHistory history = new ClientHistory(findings, false);
     private final List<String> named = new ArrayList<>();
     private boolean durable = true;
     private final PromiseCheck promises = new PromiseCheck(findings, (replica, kind, seq, view) -> durable);

@@ -7,6 +7,7 @@ import io.pbft.crypto.Signature;
 import io.pbft.protocol.message.Batch;
 import io.pbft.protocol.message.Signed;
 import io.pbft.protocol.message.client.Request;
+import io.pbft.replica.core.state.RequestQueue;
 import java.util.ArrayList;
 import java.util.List;
 import org.junit.jupiter.api.Test;
@@ -32,14 +33,14 @@ class FairnessCheckTest {
 
     @Test
     void singleClientMayFillABatch() {
-        add(1, 100 * FairnessCheck.REQUESTS_PER_CLIENT_MAX);
+        add(1, 100 * RequestQueue.CLIENT_IN_FLIGHT_MAX);
         assertThat(isFair()).isTrue();
     }
 
     @Test
     void sharedBatchLimitsRequestsPerClient() {
-        add(1, FairnessCheck.REQUESTS_PER_CLIENT_MAX);
-        add(2, FairnessCheck.REQUESTS_PER_CLIENT_MAX);
+        add(1, RequestQueue.CLIENT_IN_FLIGHT_MAX);
+        add(2, RequestQueue.CLIENT_IN_FLIGHT_MAX);
         assertThat(isFair()).isTrue();
         add(2, 1);
         assertThat(isFair()).isFalse();

@@ -11,6 +11,7 @@ import io.pbft.replica.StateMachine;
 import io.pbft.replica.core.Effect;
 import io.pbft.replica.core.ReplicaReport;
 import io.pbft.replica.core.ResultBudget;
+import io.pbft.replica.core.state.RequestQueue;
 import io.pbft.simulator.SimOptions;
 import io.pbft.simulator.SimResult;
 import io.pbft.simulator.Simulation;
@@ -19,6 +20,7 @@ import io.pbft.simulator.node.World;
 import io.pbft.simulator.workload.Application;
 import io.pbft.simulator.workload.BuiltInApplication;
 import io.pbft.simulator.workload.Call;
+import io.pbft.simulator.workload.KeyModel;
 import io.pbft.simulator.workload.Specification;
 import io.pbft.simulator.workload.WorkloadMachine;
 import io.pbft.simulator.world.KeyedRandom;
@@ -27,6 +29,8 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.function.UnaryOperator;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 
 /** Verifies that the checks of a complete run detect injected violations and accept correct behaviour. */
 class RunChecksTest {
@@ -68,16 +72,16 @@ class RunChecksTest {
     @Test
     void memoryFindsALogBeyondItsWindow() {
         RunCheckers checks = checks("--seed 1");
-        checks.onStatusReport(1, report(0, 2 * SimOptions.DEFAULT_PARAMETERS.window(), 0), 0);
+        checks.onStatusReport(1, report(0, SimOptions.DEFAULT_PARAMETERS.window(), 0), 0);
         assertThat(checks.findings().isEmpty()).isTrue();
-        checks.onStatusReport(1, report(0, 2 * SimOptions.DEFAULT_PARAMETERS.window() + 1, 0), 0);
+        checks.onStatusReport(1, report(0, SimOptions.DEFAULT_PARAMETERS.window() + 1, 0), 0);
         found(checks, Check.MEMORY);
     }
 
     @Test
     void memoryFindsAQueueThatIsTooLong() {
         RunCheckers checks = checks("--seed 1 --clients 1");
-        int max = SimOptions.DEFAULT_PARAMETERS.sessionWindow() * SimOptions.DEFAULT_PARAMETERS.sessionsPerClient();
+        int max = RequestQueue.CLIENT_REQUESTS_MAX;
         checks.onStatusReport(1, report(0, 0, max), 0);
         assertThat(checks.findings().isEmpty()).isTrue();
         checks.onStatusReport(1, report(0, 0, max + 1), 0);
@@ -127,6 +131,47 @@ class RunChecksTest {
         checks.onEffect(3, new Effect.Execute(interval, 1, Digest.ZERO, List.of(), ResultBudget.UNBOUNDED));
         checks.onEffect(3, new Effect.Execute(interval + 1, 1, Digest.ZERO, List.of(), ResultBudget.UNBOUNDED));
         found(checks, Check.CHECKPOINTS);
+    }
+
+    @ParameterizedTest
+    @CsvSource({"2, -,", "1, -, DURABILITY", "3, -, DURABILITY", "2, forged, REPLAY"})
+    void earlyReplyIsCheckedWhenACorrectReplicaExecutes(long executedAt, String result, Check expected) {
+        RunCheckers checks = checks("--seed 1 --byzantine 0=twin --byzantine 1=twin");
+        Call put = new Call(0, "put", "k", "v", "");
+        checks.onCallInvoked(0, true, put, put.encode(), false);
+        checks.onCallReturned(0, put, new KeyModel.Response(false, result), 2);
+        assertThat(checks.findings().violations()).isEmpty();
+        assertThat(checks.history().hasUnconfirmedReplies()).isTrue();
+        for (long seq = 1; seq <= 2; seq++) {
+            List<Effect.OperationCall> calls =
+                    seq == executedAt ? List.of(new Effect.OperationCall(0, put.encode())) : List.of();
+            checks.onExecuted(2, new Effect.Execute(seq, 1, Digest.ZERO, calls, ResultBudget.UNBOUNDED));
+        }
+        checks.runFinalChecks(List.of(), 0);
+        assertThat(
+                        expected == null
+                                ? checks.findings().isEmpty()
+                                : checks.findings().count(expected) > 0)
+                .as("%s", checks.findings().violations())
+                .isTrue();
+    }
+
+    @Test
+    void earlyReplyIsAViolationWithAtMostFFaults() {
+        RunCheckers checks = checks("--seed 1 --byzantine 0=twin");
+        Call put = new Call(0, "put", "k", "v", "");
+        checks.onCallInvoked(0, true, put, put.encode(), false);
+        checks.onCallReturned(0, put, new KeyModel.Response(false, "-"), 2);
+        found(checks, Check.DURABILITY);
+    }
+
+    @Test
+    void validityAllowsAClockSkewThatWasRaised() {
+        RunCheckers checks = checks("--seed 1 --administrators 1 --change-parameters 20=clockSkewMillis=9000");
+        checks.onExecuted(
+                1,
+                new Effect.Execute(1, World.START_WALL_MILLIS + 9_000, Digest.ZERO, List.of(), ResultBudget.UNBOUNDED));
+        assertThat(checks.findings().violations()).isEmpty();
     }
 
     @Test

@@ -18,10 +18,10 @@ import org.junit.jupiter.api.Test;
 
 class HtmlReportTest {
     /** Two of four replicas are Byzantine, and this seed violates safety. */
-    static final String UNSAFE = "--seed 21 --byzantine 0=twin --byzantine 1=twin";
+    static final String UNSAFE = "--seed 1 --byzantine 0=collude@100..900 --byzantine 1=collude";
 
     /** Violates safety too, with fewer messages. */
-    static final String UNSAFE_SHORTER = UNSAFE + " --ops 12";
+    static final String UNSAFE_SHORTER = UNSAFE + " --clients 1";
 
     static SimResult run(String line) {
         return Simulation.run(SimOptions.parse(List.of(line.split(" "))), true);

@@ -14,7 +14,7 @@ import java.util.Arrays;
  */
 public final class PreferredPrimary {
     /** How often the hold-down doubles. It starts at the maximum view-change timeout. */
-    private static final int DOUBLINGS_MAX = 6;
+    public static final int DOUBLINGS_MAX = 6;
 
     /** The number of status intervals after which a silent peer is no longer ready. */
     private static final int EXPIRY_STATUS_INTERVALS = 3;

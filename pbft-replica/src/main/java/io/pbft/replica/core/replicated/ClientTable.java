@@ -56,6 +56,9 @@ public final class ClientTable {
     /** The number of random low bits in an epoch. The remaining bits are a timestamp in milliseconds. */
     public static final int EPOCH_RANDOM_BITS = 20;
 
+    /** A client's other sessions are evicted if its cached replies would exceed this many session windows. */
+    public static final int CACHED_WINDOWS_MAX = 2;
+
     /** A client opens a new session after it has had no outstanding request for this long. */
     static final long SESSION_IDLE_MILLIS = 1_000;
 
@@ -396,7 +399,7 @@ public final class ClientTable {
     /** Evicts other sessions of the same client to make room for this request's replies. */
     private void evictForRequest(Request request, ClientSessions sessions, long timeMillis) {
         Session ownSession = sessions.find(request.epoch());
-        int repliesMax = 2 * executionParameters.sessionWindow();
+        int repliesMax = CACHED_WINDOWS_MAX * executionParameters.sessionWindow();
         boolean more = true;
         while (more && sessions.replyCount + request.operations().size() > repliesMax) {
             more = evictOneSession(request.client(), sessions, session -> session != ownSession);

@@ -36,7 +36,7 @@ public final class EventLog {
     private static final int PART_BYTES_MAX = 240 << 10;
 
     /** The approximate overhead of a block in the state and in memory. */
-    static final int BLOCK_OVERHEAD_BYTES = 256;
+    public static final int BLOCK_OVERHEAD_BYTES = 256;
 
     /** The value of {@link #lastEvictedSeq} if events are disabled and the state contains no log entries. */
     private static final long DISABLED_SEQ = -1;

@@ -231,8 +231,7 @@ public final class ReconfigurationState {
             return AdminResult.Verdict.NOT_APPROVED;
         }
         long renewedMillis = KeyRenewal.renewedMillis(plan, agent);
-        // A faulty primary can shift the agreed time by one clock skew, which must not be enough to block a renewal.
-        long slackMillis = 2L * config.parameters().clockSkewMillis();
+        long slackMillis = KeyRenewal.slackMillis(config.parameters());
         if (timeMillis > plan.validUntilMillis() + slackMillis || renewedMillis > timeMillis + slackMillis) {
             return AdminResult.Verdict.TOO_LATE;
         }

@@ -35,7 +35,7 @@ public final class RequestQueue {
      * costs the same signatures regardless of its size, so a correct client keeps fewer in flight and batches
      * its operations.
      */
-    static final int CLIENT_IN_FLIGHT_MAX = 8;
+    public static final int CLIENT_IN_FLIGHT_MAX = 8;
 
     /**
      * A client counts as active for this many ticks after its last request, because it is likely to send another soon.
