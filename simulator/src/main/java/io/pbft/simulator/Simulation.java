@@ -270,41 +270,41 @@ public final class Simulation {
 
     private String describeUnfinished(long deadline) {
         StringBuilder text = new StringBuilder("at " + deadline / 1_000 + " ms, "
-                + timeoutFactor * livenessBoundMicros(options) / 1_000 + " ms after the last fault:");
+                + timeoutFactor * livenessBoundMicros(options) / 1_000 + " ms after the last fault, work remains:");
         for (ClientNode client : clients) {
             if (mustMakeProgress(client) && !client.isDone()) {
                 text.append(" client ")
                         .append(client.index())
                         .append(" waits for ")
                         .append(client.inFlightCount());
-                text.append(client.inFlightCount() == 1 ? " answer" : " answers");
-                text.append(client.wasServedAfterFaults() ? ";" : ", and had none since the last fault;");
+                text.append(client.inFlightCount() == 1 ? " reply" : " replies");
+                text.append(client.wasServedAfterFaults() ? ";" : ", and received none since the last fault;");
             }
             if (mustMakeProgress(client) && !hasAllEvents(client)) {
-                text.append(" client ").append(client.index()).append(" was not told of all events;");
+                text.append(" client ").append(client.index()).append(" has not received all events;");
             }
         }
         administrators
                 .filter(node -> !node.isDone())
                 .ifPresent(node -> text.append(" the administrators have ")
                         .append(node.pendingTaskCount())
-                        .append(" things left to do;"));
+                        .append(" unfinished tasks;"));
         for (ReplicaNode replica : replicas) {
             text.append(' ').append(replica.name()).append(replica.isCorrect() ? "" : " (faulty)");
             Optional<ReplicaReport> report = replica.report();
             if (report.isEmpty()) {
-                text.append(" down;");
+                text.append(" is down;");
             } else {
                 ReplicaReport r = report.get();
-                text.append(" view ").append(Era.text(r.view())).append(' ').append(r.status());
-                text.append(" executed ")
+                text.append(" is in view " + Era.text(r.view()) + " (" + r.status() + ")");
+                text.append(", executed ")
                         .append(r.lastExecuted())
-                        .append('/')
+                        .append(" of ")
                         .append(checks.orderCheck().lastExecutedSeq());
-                text.append(" stable ").append(r.stableCheckpoint());
+                text.append(" batches, stable checkpoint ").append(r.stableCheckpoint());
                 replica.ledger()
                         .status()
-                        .ifPresent(ledger -> text.append(" lacks ").append(ledger.describeGaps()));
+                        .ifPresent(ledger -> text.append(", ledger gaps: ").append(ledger.describeGaps()));
                 text.append(';');
             }
         }

@@ -134,8 +134,9 @@ final class AccessCheck {
             require(
                     client.filter(item -> item.rights().equals(query.permissions()))
                             .isPresent(),
-                    () -> "replica " + replica + " lets client " + query.client() + " read after " + query.seq()
-                            + " with " + query.permissions() + ", and it is " + client);
+                    () -> "replica " + replica + " served a read of client " + query.client() + " at sequence number "
+                            + query.seq() + ", but the client "
+                            + (client.isEmpty() ? "is unknown or revoked" : "has different permissions"));
         }
     }
 
@@ -151,8 +152,8 @@ final class AccessCheck {
                 charter.organizations().stream().map(Organization::name).toList(), owners);
         require(
                 actual.equals(expected),
-                () -> "replica " + replica + " gives the service " + actual + " after " + seq + ", and the order gives "
-                        + expected);
+                () -> "replica " + replica + " passed " + actual + " to the service after sequence number " + seq
+                        + ", but the log defines " + expected);
     }
 
     private void onExecuted(int replica, Effect.Execute execute) {
@@ -174,15 +175,14 @@ final class AccessCheck {
                     client.filter(item -> item.rights().equals(call.permissions())
                                     && isSignedWithKey(lastSeq, batch, call, item.key()))
                             .isPresent(),
-                    () -> "replica " + replica + " executes at " + execute.seq() + " for client " + call.client()
-                            + " with " + call.permissions() + ": "
-                            + call.operation().toUtf8()
-                            + ", which is not signed with the key of " + client);
+                    () -> "replica " + replica + " executed `" + ViolationText.of(call.operation())
+                            + "` at sequence number " + execute.seq() + ", but client " + call.client() + " "
+                            + (client.isEmpty() ? "is unknown or revoked" : "has a different key or permissions"));
             if (call.client() >= Administrators.FIRST_ID) {
                 require(
                         isApprovedForApplication(AdminOperation.decode(call.operation()), execute.timeMillis()),
-                        () -> "replica " + replica + " gives the application at " + execute.seq()
-                                + " what too few administrators have signed in time: " + call);
+                        () -> "replica " + replica + " executed an administrative change at sequence number "
+                                + execute.seq() + " that has expired or has too few valid approvals");
             }
         }
     }
@@ -268,10 +268,9 @@ final class AccessCheck {
             require(
                     allowed == (changeResult.verdict() == AdminResult.Verdict.DONE)
                             && changeResult.number() == configNumber,
-                    () -> "replica " + replica + " answers " + changeResult + " at " + lastSeq + " to " + make
-                            + ", which is "
-                            + (allowed ? "" : "not ") + "allowed, and the configuration has the number "
-                            + configNumber);
+                    () -> "replica " + replica + " replied " + describe(changeResult)
+                            + " to a registration change at sequence number " + lastSeq + ", but the change is "
+                            + (allowed ? "valid" : "invalid") + " and the configuration number is " + configNumber);
         } else if (operation instanceof AdminOperation.SubmitProposal submit
                 && result instanceof AdminResult.ChangeResult changeResult
                 && changeResult.verdict() == AdminResult.Verdict.DONE) {
@@ -296,9 +295,9 @@ final class AccessCheck {
                     && boundaryCheck.onLearnerReady(lastSeq, LearnerIds.replicaId(response.client()));
             require(
                     isToJoin == (changeResult.verdict() == AdminResult.Verdict.DONE),
-                    () -> "replica " + replica + " answers " + changeResult + " at " + lastSeq + " to client "
-                            + response.client() + ", which is " + (isToJoin ? "" : "not ")
-                            + "to join and says that it has the state");
+                    () -> "replica " + replica + " replied " + changeResult.verdict() + " at sequence number " + lastSeq
+                            + " to the readiness report of client " + response.client() + ", which is "
+                            + (isToJoin ? "" : "not ") + "a learner");
         } else if (operation instanceof AdminOperation.ListRegistrations listRequest
                 && result instanceof AdminResult.RegistrationPage page) {
             List<Registration> expected = new ArrayList<>(
@@ -309,8 +308,8 @@ final class AccessCheck {
                             && page.registrations().equals(expected.subList(0, listedCount))
                             && page.hasMore() == (listedCount < expected.size())
                             && (listedCount > 0 || expected.isEmpty()),
-                    () -> "replica " + replica + " says at " + lastSeq + " that these are registered: " + page
-                            + "; the order gives number " + configNumber + " and " + registryAfter(lastSeq));
+                    () -> "replica " + replica + " listed registrations at sequence number " + lastSeq
+                            + " that differ from configuration " + configNumber + " in the log");
         }
     }
 
@@ -324,7 +323,8 @@ final class AccessCheck {
         if (changeResult.verdict() == AdminResult.Verdict.DONE) {
             before.flatMap(plan -> KeyRenewalCheck.findViolation(plan, approved, owner, response.timeMillis(), used))
                     .ifPresent(problem -> findings.report(
-                            Check.ACCESS, "the renewal of replica " + owner + " at " + lastSeq + " " + problem));
+                            Check.ACCESS,
+                            "the key renewal of replica " + owner + " at sequence number " + lastSeq + " " + problem));
         }
         return before.isPresent();
     }
@@ -338,15 +338,18 @@ final class AccessCheck {
         if (changeResult.verdict() == AdminResult.Verdict.DONE) {
             require(
                     isAuthorized && approved.isSigned(clusterId, scheme),
-                    () -> "replica " + replica + " takes at " + lastSeq + " what too few have signed: " + approved);
+                    () -> "replica " + replica + " accepted the reconfiguration for era "
+                            + approved.plan().era() + " at sequence number " + lastSeq
+                            + " with too few valid approvals");
             configNumber++;
             approved.plan().replicas().forEach(item -> replicaKeys.add(item.publicKey()));
             accepted.accept(lastSeq, approved);
         }
         require(
                 changeResult.number() == configNumber,
-                () -> "replica " + replica + " answers " + changeResult + " at " + lastSeq
-                        + " to a plan, and the configuration" + " has the number " + configNumber);
+                () -> "replica " + replica + " replied " + describe(changeResult)
+                        + " to a reconfiguration at sequence number " + lastSeq + ", but the configuration number is "
+                        + configNumber);
     }
 
     /** Before activation, administrators can only request the activation, and it happens only once. */
@@ -360,8 +363,8 @@ final class AccessCheck {
                 : new AdminResult.ChangeResult(AdminResult.Verdict.NOT_POSSIBLE, configNumber);
         require(
                 result.equals(expected),
-                () -> "replica " + replica + " answers " + result + " at " + lastSeq + " to " + operation
-                        + ", expected " + expected);
+                () -> "replica " + replica + " replied " + describe(result) + " instead of " + describe(expected)
+                        + " at sequence number " + lastSeq + ", during the activation of administrators");
     }
 
     private boolean hasEnoughApprovals(List<Change.Approval> approvals) {
@@ -434,7 +437,14 @@ final class AccessCheck {
                         .forEach(agent -> expected.put(RecoveryAgentIds.clientId(agent.replica()), agent.key())));
         require(
                 keys.equals(expected),
-                () -> "replica " + replica + " serves " + keys + " after " + seq + ", and the order gives " + expected);
+                () -> "replica " + replica + " accepts the client keys " + keys + " after sequence number " + seq
+                        + ", but the log defines " + expected);
+    }
+
+    private static String describe(AdminResult result) {
+        return result instanceof AdminResult.ChangeResult change
+                ? change.verdict() + " with number " + change.number()
+                : result.toString();
     }
 
     private void require(boolean holds, Supplier<String> otherwise) {

@@ -105,7 +105,7 @@ final class CertificateCheck {
 
     /** Checks a message that a correct replica sends. */
     void onSent(int replica, Message message) {
-        violationContext = () -> "replica " + replica + " sends a " + message.type();
+        violationContext = () -> "replica " + replica + " sent a " + ViolationText.of(message.type());
         if (message instanceof Decision decision) {
             checkCommitted(decision.certificate());
             checkBatch(decision.certificate().digest(), decision.batch());
@@ -119,17 +119,16 @@ final class CertificateCheck {
     /** Checks the certificates in an effect of a correct replica, such as the proof that it journals with a vote. */
     public void onEffect(int replica, Effect effect) {
         if (effect instanceof Effect.JournalAndSend journalAndSend) {
-            violationContext = () -> "replica " + replica + " writes down a "
-                    + journalAndSend.promise().getClass().getSimpleName();
+            violationContext = () -> "replica " + replica + " journaled a message";
             checkPromise(journalAndSend.promise());
         } else if (effect instanceof Effect.PersistStableProof keep) {
-            violationContext = () -> "replica " + replica + " moves its window";
+            violationContext = () -> "replica " + replica + " advanced its log window";
             checkStable(keep.stable());
         } else if (effect instanceof Effect.TruncateJournal truncate) {
-            violationContext = () -> "replica " + replica + " forgets what is behind its stable checkpoint";
+            violationContext = () -> "replica " + replica + " truncated its journal";
             checkStable(truncate.stable());
         } else if (effect instanceof Effect.InstallState install) {
-            violationContext = () -> "replica " + replica + " fetches a state";
+            violationContext = () -> "replica " + replica + " started a state transfer";
             checkTransferTarget(install.checkpoint());
         }
     }
@@ -139,13 +138,15 @@ final class CertificateCheck {
             checkProposal(p.proposal());
             require(
                     p.prepare().view() == p.proposal().prePrepare().statement().view(),
-                    () -> "agrees in view " + p.prepare().view() + " to "
-                            + p.proposal().prePrepare().statement());
+                    () -> "its PREPARE in view " + Era.text(p.prepare().view()) + " is for "
+                            + ViolationText.of(p.proposal().prePrepare().statement()));
         } else if (promise instanceof Promise.SendPrePrepare p) {
             int checks = p.batch().requests().stream()
                     .mapToInt(request -> ApprovalVerifier.countChecks(request.statement()))
                     .sum();
-            require(checks <= ApprovalVerifier.CHECKS_MAX, () -> "a batch with " + checks + " approvals and keys");
+            require(
+                    checks <= ApprovalVerifier.CHECKS_MAX,
+                    () -> "the batch has too many approvals and keys (" + checks + ")");
         } else if (promise instanceof Promise.SendCommit p) {
             checkPrepared(p.certificate());
         } else if (promise instanceof Promise.SendViewChange p) {
@@ -160,13 +161,17 @@ final class CertificateCheck {
 
     private void checkProposal(Proposal proposal) {
         PrePrepare header = proposal.prePrepare().statement();
-        require(header.replica() == primary(header.view()), () -> "not by the primary of its view: " + header);
+        require(
+                header.replica() == primary(header.view()),
+                () -> ViolationText.of(header) + " is not from the primary");
         checkSignature(proposal.prePrepare());
         checkBatch(header.digest(), proposal.batch());
     }
 
     private void checkBatch(Digest digest, Batch batch) {
-        require(batch.digest().equals(digest), () -> "a batch with the digest " + batch.digest() + " for " + digest);
+        require(
+                batch.digest().equals(digest),
+                () -> "the batch has digest " + batch.digest() + " instead of " + digest);
         if (batch.keys().isEmpty()) {
             batch.requests().forEach(this::checkSignature);
         } else if (checkedCertificates.add(batch)) {
@@ -175,7 +180,8 @@ final class CertificateCheck {
                 PublicKey key = batch.keys().get(i);
                 require(
                         isSignedBy.test(key, request),
-                        () -> "not signed with the key " + key + " beside it: " + request.statement());
+                        () -> ViolationText.of(request.statement())
+                                + " is not signed with the key that the batch lists for it");
             }
         }
     }
@@ -186,17 +192,23 @@ final class CertificateCheck {
         }
         PrePrepare header = certificate.prePrepare().statement();
         int primary = primary(header.view());
-        require(header.replica() == primary, () -> "prepared, though not proposed by the primary: " + header);
+        require(
+                header.replica() == primary,
+                () -> ViolationText.of(header) + " in the prepared certificate is not from the primary");
         checkSignature(certificate.prePrepare());
         Set<Integer> backups = checkVotes(certificate.prepares(), header.view(), header.seq(), header.digest());
         backups.remove(primary);
-        require(backups.size() + 1 >= quorumSize(), () -> "prepared by the backups " + backups + " alone: " + header);
+        require(
+                backups.size() + 1 >= quorumSize(),
+                () -> ViolationText.of(header) + " has PREPAREs from only backups " + backups);
     }
 
     private void checkCommitted(CommitCertificate certificate) {
         Set<Integer> voters =
                 checkVotes(certificate.commits(), certificate.view(), certificate.seq(), certificate.digest());
-        require(voters.size() >= quorumSize(), () -> "committed by " + voters + " alone at " + certificate.seq());
+        require(
+                voters.size() >= quorumSize(),
+                () -> "sequence number " + certificate.seq() + " has COMMITs from only replicas " + voters);
     }
 
     private Set<Integer> checkVotes(List<? extends Signed<? extends Vote>> votes, long view, long seq, Digest digest) {
@@ -211,26 +223,29 @@ final class CertificateCheck {
             } else {
                 require(
                         false,
-                        () -> "a certificate for " + digest + " at " + seq + " in view " + view + " with " + statement);
+                        () -> "the certificate for batch " + digest + " at sequence number " + seq + " in view "
+                                + Era.text(view) + " contains " + ViolationText.of(statement));
             }
         }
         return voters;
     }
 
     private void checkStable(CheckpointCertificate certificate) {
-        checkCheckpoint(certificate, quorumSize(), "stable");
+        checkCheckpoint(certificate, quorumSize(), "the stable checkpoint");
     }
 
     /**
      * f + 1 CHECKPOINTs include a correct replica's. That suffices only for fetching the state (TOCS'02, section 6.2.2).
      */
     private void checkTransferTarget(CheckpointCertificate certificate) {
-        checkCheckpoint(certificate, (members.size() - 1) / 3 + 1, "a state to fetch");
+        checkCheckpoint(certificate, (members.size() - 1) / 3 + 1, "the target checkpoint");
     }
 
     private void checkCheckpoint(CheckpointCertificate certificate, int needed, String description) {
         if (certificate.seq() == baseSeq) {
-            require(certificate.state().equals(baseState), () -> "a beginning with the state " + certificate.state());
+            require(
+                    certificate.state().equals(baseState),
+                    () -> "the initial checkpoint has the incorrect state " + certificate.state());
             return;
         }
         if (certificate.proof().size() >= quorumSize() && !checkedCertificates.add(certificate)) {
@@ -238,16 +253,21 @@ final class CertificateCheck {
         }
         require(
                 (certificate.seq() - baseSeq) % checkpointInterval == 0 || isNullRequest.test(certificate.seq()),
-                () -> description + " at " + certificate.seq());
+                () -> description + " " + certificate.seq() + " is not at a checkpoint interval");
         Set<Integer> voters = new TreeSet<>();
         certificate.proof().forEach(vote -> {
             checkSignature(vote);
             boolean equal = vote.statement().seq() == certificate.seq()
                     && vote.statement().state().equals(certificate.state());
-            require(equal, () -> "the stable checkpoint " + certificate.seq() + " with " + vote.statement());
+            require(
+                    equal,
+                    () -> "the proof of checkpoint " + certificate.seq() + " contains "
+                            + ViolationText.of(vote.statement()));
             voters.add(vote.statement().replica());
         });
-        require(voters.size() >= needed, () -> description + " at " + certificate.seq() + " by " + voters + " alone");
+        require(
+                voters.size() >= needed,
+                () -> description + " " + certificate.seq() + " has CHECKPOINTs from only replicas " + voters);
     }
 
     private void checkViewChange(ViewChange change) {
@@ -259,8 +279,9 @@ final class CertificateCheck {
                     && numbers.add(certificate.seq());
             require(
                     fits,
-                    () -> "a VIEW-CHANGE for " + change.view() + " with "
-                            + certificate.prePrepare().statement());
+                    () -> "the VIEW-CHANGE for view " + Era.text(change.view())
+                            + " has a duplicate or out-of-range certificate for "
+                            + ViolationText.of(certificate.prePrepare().statement()));
             checkPrepared(certificate);
         }
     }
@@ -271,7 +292,7 @@ final class CertificateCheck {
         }
         require(
                 newView.replica() == primary(newView.view()),
-                () -> "a NEW-VIEW for " + newView.view() + " by " + newView.replica());
+                () -> "the NEW-VIEW for view " + Era.text(newView.view()) + " is from backup " + newView.replica());
         checkViewChanges(newView.view(), newView.viewChanges());
         List<PrePrepare> proposals = new ArrayList<>();
         for (Signed<PrePrepare> proposal : newView.proposals()) {
@@ -287,13 +308,14 @@ final class CertificateCheck {
             checkSignature(change);
             require(
                     change.statement().view() == view,
-                    () -> "a VIEW-CHANGE for " + change.statement().view() + " in V of " + view);
+                    () -> "the NEW-VIEW for view " + Era.text(view) + " contains a VIEW-CHANGE for view "
+                            + Era.text(change.statement().view()));
             checkViewChange(change.statement());
             senders.add(change.statement().replica());
         }
         require(
                 senders.size() >= quorumSize(),
-                () -> "view " + view + " begins with VIEW-CHANGEs of " + senders + " alone");
+                () -> "the NEW-VIEW for view " + Era.text(view) + " has VIEW-CHANGEs from only replicas " + senders);
     }
 
     /**
@@ -322,12 +344,16 @@ final class CertificateCheck {
         }
         require(
                 expected.equals(proposals),
-                () -> "view " + view + " begins with " + proposals + " instead of " + expected);
+                () -> "the NEW-VIEW for view " + Era.text(view) + " contains "
+                        + proposals.stream().map(ViolationText::of).toList() + " instead of "
+                        + expected.stream().map(ViolationText::of).toList());
     }
 
     private void checkSignature(Signed<? extends Statement> statement) {
         if (!verifiedStatements.contains(statement)) {
-            require(isSigned.test(statement), () -> "without its signer's signature: " + statement.statement());
+            require(
+                    isSigned.test(statement),
+                    () -> ViolationText.of(statement.statement()) + " has an invalid signature");
             verifiedStatements.add(statement);
         }
     }
@@ -347,7 +373,7 @@ final class CertificateCheck {
 
     private void require(boolean holds, Supplier<String> otherwise) {
         if (!holds) {
-            findings.report(Check.CERTIFICATES, violationContext.get() + ": " + otherwise.get());
+            findings.report(Check.CERTIFICATES, violationContext.get() + ", but " + otherwise.get());
         }
     }
 }

@@ -39,7 +39,9 @@ final class CheckpointCheck {
     void onDivergenceReported(int replica, long seq, String detail) {
         if (divergedStates.isEmpty()) {
             findings.report(
-                    Check.CHECKPOINTS, "replica " + replica + " finds its state diverged at " + seq + ": " + detail);
+                    Check.CHECKPOINTS,
+                    "replica " + replica + " reported that its state diverged at sequence number " + seq + ": "
+                            + detail);
         }
     }
 
@@ -58,8 +60,9 @@ final class CheckpointCheck {
         if (known == null || !known.state.equals(report.stateRoot())) {
             findings.report(
                     Check.CHECKPOINTS,
-                    "replica " + replica + " says that it has the state, which is " + report.stateRoot() + " at "
-                            + report.lastExecuted() + "; correct replicas have " + known);
+                    "learner " + replica + " reported ready with state " + report.stateRoot() + " at sequence number "
+                            + report.lastExecuted() + ", but correct replicas have "
+                            + (known == null ? "no checkpoint there" : known.state));
         }
     }
 
@@ -69,8 +72,8 @@ final class CheckpointCheck {
         if (before != null && !before.state.equals(state)) {
             findings.report(
                     Check.CHECKPOINTS,
-                    "at " + seq + " replica " + before.replica + " has the state " + before.state + ", replica "
-                            + replica + " has " + state);
+                    "at sequence number " + seq + ", replica " + before.replica + " has state " + before.state
+                            + ", but replica " + replica + " has state " + state);
         }
     }
 }

@@ -14,6 +14,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.TreeMap;
+import java.util.stream.Collectors;
 
 /**
  * Records client operations and their results, and checks linearizability in two ways. A per-key search uses no
@@ -89,7 +90,8 @@ public final class ClientHistory {
     void onReturned(long number, KeyModel.Response reply, long now, long seq, long lastExecuted) {
         Invocation record = invocations.get(number);
         if (record == null || record.returnedAt != HistoryEntry.NEVER) {
-            findings.report(Check.DURABILITY, "an answer to operation " + number + ", which does not wait for one");
+            findings.report(
+                    Check.DURABILITY, "a client accepted a reply for operation " + number + ", which was not pending");
             return;
         }
         record.returnedAt = now;
@@ -153,10 +155,18 @@ public final class ClientHistory {
                 case NOT_LINEARIZABLE ->
                     findings.report(
                             Check.LINEARIZABILITY,
-                            "no order explains what clients were told of " + key.getKey() + ": " + key.getValue());
+                            "no sequential order explains the results for key " + key.getKey() + ": "
+                                    + describe(key.getValue()));
             }
         }
         return decided;
+    }
+
+    private static String describe(List<HistoryEntry<Call, KeyModel.Response>> entries) {
+        return entries.stream()
+                .map(entry -> "`" + entry.input() + "` had "
+                        + entry.output().map(Object::toString).orElse("no reply"))
+                .collect(Collectors.joining(", "));
     }
 
     /** Replays the agreed log on the specification and compares each reply with the replayed result. */
@@ -189,7 +199,8 @@ public final class ClientHistory {
             } else {
                 findings.report(
                         Check.DURABILITY,
-                        "client " + record.client + " was answered, but no correct replica executed " + record.call);
+                        "client " + record.client + " accepted a reply for `" + record.call
+                                + "`, but no correct replica executed it");
             }
         }
     }
@@ -220,12 +231,16 @@ public final class ClientHistory {
         checkOrderedReplies(places, replies);
         reads.removeIf(read -> mayBeAheadOfLog(read, places, agreed.size()));
         for (Invocation read : reads) {
-            findings.report(
-                    Check.REPLAY,
-                    "client " + read.client + " read " + read.response + " with " + read.call
-                            + ", which no state between " + read.minSeq + " and " + read.lastExecutedAtReturn
-                            + " gives");
+            reportRead(read);
         }
+    }
+
+    private void reportRead(Invocation read) {
+        findings.report(
+                Check.REPLAY,
+                "client " + read.client + " accepted " + read.response.orElseThrow() + " for `" + read.call
+                        + "`, which matches no state from sequence number " + read.minSeq
+                        + (clientsMayBeAhead ? " on" : " to " + read.lastExecutedAtReturn));
     }
 
     /** Removes the reads whose result matches the state after {@code seq}. */
@@ -266,14 +281,15 @@ public final class ClientHistory {
         if (!record.response.equals(expected)) {
             findings.report(
                     Check.REPLAY,
-                    "client " + record.client + " was told " + record.response + " of " + record.call
-                            + ", the order gives " + expected);
+                    "client " + record.client + " accepted " + record.response.orElseThrow() + " for `" + record.call
+                            + "`, but replaying the log gives "
+                            + expected.map(Object::toString).orElse("no result"));
         }
         if (place < record.minSeq) {
             findings.report(
                     Check.REPLAY,
-                    record.call + " has its place at " + place + ", before " + record.minSeq
-                            + ", which had been answered when it was asked for");
+                    "`" + record.call + "` was executed at sequence number " + place
+                            + ", but it was submitted after a reply for sequence number " + record.minSeq);
         }
     }
 
@@ -293,11 +309,7 @@ public final class ClientHistory {
                     && isReadResultOf(value, actual);
         }
         if (!possible) {
-            findings.report(
-                    Check.REPLAY,
-                    "client " + record.client + " read " + actual + " with " + record.call
-                            + ", which the key did not hold" + " after " + record.minSeq + " and up to "
-                            + record.lastExecutedAtReturn + ": " + versions);
+            reportRead(record);
         }
     }
 

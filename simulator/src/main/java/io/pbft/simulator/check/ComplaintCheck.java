@@ -55,8 +55,9 @@ final class ComplaintCheck {
         if (content.contains(replica) || content.size() >= members.quorum().quorum()) {
             findings.report(
                     Check.CALM,
-                    "replica " + replica + " leaves view " + view + " for complaints, though " + content
-                            + " have none");
+                    "replica " + replica + " left view " + view
+                            + " because of complaints about the primary, although replicas " + content
+                            + " had not complained");
         }
     }
 }

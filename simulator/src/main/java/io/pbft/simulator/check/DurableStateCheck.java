@@ -121,8 +121,8 @@ final class DurableStateCheck {
                 if (carriedOver != null) {
                     require(
                             decodeStatement(entry, Prepare.class).digest().equals(carriedOver),
-                            () -> "replica " + replica + " agrees to something else at " + entry.seq()
-                                    + " than what view " + entry.view() + " carries over");
+                            () -> "replica " + replica + " signed a PREPARE for sequence number " + entry.seq()
+                                    + " that contradicts the NEW-VIEW of view " + Era.text(entry.view()));
                 }
             }
             case COMMIT -> {
@@ -134,7 +134,9 @@ final class DurableStateCheck {
                 Reservation before = bound.stopping ? bound.reservationAtStart : bound.reservation;
                 require(
                         next.view() > before.view() || next.covers(before.view(), before.upTo()),
-                        () -> "replica " + replica + " has " + next + " after " + before);
+                        () -> "replica " + replica + " reduced its vote reservation from sequence number "
+                                + before.upTo() + " in view " + Era.text(before.view()) + " to " + next.upTo()
+                                + " in view " + Era.text(next.view()));
                 bound.reservation = next;
             }
             case PROPOSAL, CHECKPOINT, STABLE -> {}
@@ -144,8 +146,9 @@ final class DurableStateCheck {
     private void checkVote(int replica, DurableState bound, JournalEntry entry) {
         require(
                 entry.view() != bound.enteredView || entry.seq() > bound.viewStartSeq,
-                () -> "replica " + replica + " signs a " + entry.kind() + " at " + entry.seq() + " in view "
-                        + entry.view() + ", which begins at the checkpoint " + bound.viewStartSeq);
+                () -> "replica " + replica + " signed a " + entry.kind() + " for sequence number " + entry.seq()
+                        + " in view " + Era.text(entry.view()) + ", which starts after checkpoint "
+                        + bound.viewStartSeq);
     }
 
     private static void onNewView(DurableState bound, NewView newView) {
@@ -167,7 +170,8 @@ final class DurableStateCheck {
         long view = stateOf(replica).view;
         require(
                 report.view() >= view,
-                () -> "replica " + replica + " is in view " + report.view() + " after view " + view);
+                () -> "replica " + replica + " returned to view " + Era.text(report.view())
+                        + " after it journaled view " + Era.text(view));
     }
 
     /** Records that a correct replica's core received a read. */
@@ -187,8 +191,8 @@ final class DurableStateCheck {
                     durable == null
                             || durable != certificate.view
                             || !fetch.digests().contains(certificate.digest),
-                    () -> "replica " + replica + " asks for the batch at " + seq + ", which it has prepared in view "
-                            + certificate.view);
+                    () -> "replica " + replica + " had to fetch the batch for sequence number " + seq
+                            + ", although it prepared that batch in view " + Era.text(certificate.view));
         });
     }
 
@@ -198,9 +202,9 @@ final class DurableStateCheck {
             Long committed = stateOf(replica).commitSeqByRead.remove(new ReadId(query.client(), query.nonce()));
             require(
                     committed == null || query.seq() >= committed,
-                    () -> "replica " + replica + " answers a read of client " + query.client()
-                            + " from its state after " + query.seq() + ", though it had promised COMMIT for "
-                            + committed + " when the read came");
+                    () -> "replica " + replica + " served a read of client " + query.client() + " at sequence number "
+                            + query.seq() + ", but had journaled a COMMIT for " + committed
+                            + " before the read arrived");
         } else if (effect instanceof Effect.JournalAndSend journalAndSend) {
             if (journalAndSend.promise() instanceof Promise.SendViewChange leave) {
                 checkViewChange(replica, leave.viewChange());
@@ -220,10 +224,9 @@ final class DurableStateCheck {
             Long best = certifiedViews.get(seq);
             require(
                     best != null && best >= view,
-                    () -> "replica " + replica + " shows "
-                            + (best == null ? "nothing" : "the certificate of view " + best)
-                            + " for " + seq + " in its VIEW-CHANGE to " + change.view()
-                            + ", and has prepared there in view " + view);
+                    () -> "replica " + replica + " prepared sequence number " + seq + " in view " + Era.text(view)
+                            + ", but its VIEW-CHANGE for view " + Era.text(change.view()) + " has "
+                            + (best == null ? "no certificate for it" : "the certificate of view " + Era.text(best)));
         });
     }
 

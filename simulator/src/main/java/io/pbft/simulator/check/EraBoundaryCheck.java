@@ -162,8 +162,8 @@ final class EraBoundaryCheck {
         EraModel era = eras.get(eras.size() - 1);
         require(
                 plan.era() == eras.size() && era.nextPlan.isEmpty(),
-                () -> "a plan for era " + plan.era() + " is adopted at " + seq + " in era " + (eras.size() - 1)
-                        + (era.nextPlan.isPresent() ? ", which has one" : ""));
+                () -> "a reconfiguration for era " + plan.era() + " was adopted at sequence number " + seq + " in era "
+                        + (eras.size() - 1) + (era.nextPlan.isPresent() ? ", which already has one" : ""));
         long staying = era.members.isEmpty()
                 ? Long.MAX_VALUE
                 : plan.replicas().stream()
@@ -171,7 +171,8 @@ final class EraBoundaryCheck {
                         .count();
         require(
                 staying >= CertificateCheck.quorumSize(plan.replicas().size()),
-                () -> "of " + plan.replicas().size() + " members of era " + plan.era() + " only " + staying + " stay");
+                () -> "only " + staying + " of the " + plan.replicas().size() + " members of era " + plan.era()
+                        + " are retained from the previous era, which is less than a quorum");
         long boundary = seq + era.parameters.window();
         while (!era.isCheckpoint(boundary)) {
             boundary++;
@@ -204,12 +205,15 @@ final class EraBoundaryCheck {
                         && era.nextPlan
                                 .map(Plan.Approved::plan)
                                 .equals(Optional.of(proof.plan().plan())),
-                () -> "replica " + replica + " leaves era " + number + " at " + boundary.seq() + " by "
-                        + proof.plan().plan() + ", and the order gives " + era.boundarySeq + " and " + era.nextPlan);
+                () -> "replica " + replica + " left era " + number + " at sequence number " + boundary.seq()
+                        + ", but the log defines "
+                        + (era.nextPlan.isEmpty()
+                                ? "no reconfiguration"
+                                : "a different reconfiguration, ending at " + era.boundarySeq));
         require(
                 state.filter(known -> !known.equals(boundary.state())).isEmpty(),
-                () -> "replica " + replica + " leaves era " + number + " with the state " + boundary.state()
-                        + ", correct replicas have " + state);
+                () -> "replica " + replica + " left era " + number + " with state " + boundary.state()
+                        + ", but correct replicas have " + state.orElseThrow());
         Set<Integer> voters = new TreeSet<>();
         for (Signed<Checkpoint> vote : boundary.proof()) {
             Checkpoint claimed = vote.statement();
@@ -228,7 +232,7 @@ final class EraBoundaryCheck {
         int needed = CertificateCheck.quorumSize(config.era().members().ids().size());
         require(
                 voters.size() >= needed,
-                () -> "replica " + replica + " leaves era " + number + " with " + voters + " alone");
+                () -> "replica " + replica + " left era " + number + " with CHECKPOINTs from only replicas " + voters);
     }
 
     /** Returns whether the approvals in {@code proof} differ from those with which the log adopted its plan. */
@@ -245,9 +249,9 @@ final class EraBoundaryCheck {
         for (Link proof : config.links()) {
             require(
                     executed < proof.border().seq() || !hasAlteredApprovals(proof),
-                    () -> "replica " + config.self() + " has executed up to " + executed + " and stores a proof of era "
-                            + proof.plan().plan().era() + " with altered approvals: "
-                            + proof.plan().approvals());
+                    () -> "replica " + config.self() + " has executed sequence number " + executed
+                            + ", but its transition proof for era "
+                            + proof.plan().plan().era() + " still has altered approvals");
         }
     }
 
@@ -274,8 +278,8 @@ final class EraBoundaryCheck {
                 new ReadId(replica, config.era().number(), query.client(), query.nonce()), false);
         require(
                 !late,
-                () -> "replica " + replica + " answers a read of client " + query.client()
-                        + " that came when it was at the" + " end of era "
+                () -> "replica " + replica + " served a read of client " + query.client()
+                        + " that arrived after the replica reached the end of era "
                         + config.era().number());
     }
 
@@ -304,21 +308,24 @@ final class EraBoundaryCheck {
         long number = config.era().number();
         require(
                 claimed == number,
-                () -> "replica " + replica + " is in era " + number + " and signs " + statement + " of era " + claimed);
+                () -> ViolationText.of(statement) + " belongs to era " + claimed + ", but the replica is in era "
+                        + number);
         require(
                 executed >= config.era().base().seq(),
-                () -> "replica " + replica + " has executed up to " + executed + " and signs " + statement
-                        + " in an era that begins after " + config.era().base().seq());
+                () -> ViolationText.of(statement) + " belongs to an era that starts after sequence number "
+                        + config.era().base().seq() + ", but the replica has executed only up to " + executed);
         long boundary = model(number).boundarySeq;
         require(
                 !(statement instanceof Vote vote) || vote.seq() <= boundary,
-                () -> "replica " + replica + " signs " + statement + ", and era " + number + " ends at " + boundary);
+                () -> ViolationText.of(statement) + " is beyond the end of era " + number + " at sequence number "
+                        + boundary);
         if (statement instanceof Checkpoint checkpoint && checkpoint.seq() == boundary) {
             Map<Integer, Digest> states = model(number).boundaryStates;
             states.put(replica, checkpoint.state());
             require(
                     states.values().stream().allMatch(checkpoint.state()::equals),
-                    () -> "correct replicas sign different states at the boundary " + boundary + ": " + states);
+                    () -> "correct replicas signed different states for the era boundary at sequence number " + boundary
+                            + ": " + states);
         }
     }
 

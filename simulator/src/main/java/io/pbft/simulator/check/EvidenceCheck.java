@@ -45,7 +45,8 @@ final class EvidenceCheck {
     void checkClientAccusation(int replica, int client) {
         if (!isFaultyClient.test(client)) {
             findings.report(
-                    Check.EVIDENCE, "replica " + replica + " hears less of client " + client + ", which is correct");
+                    Check.EVIDENCE,
+                    "replica " + replica + " accused correct client " + client + " of signing conflicting requests");
         } else if (!faultyReplicas.contains(replica)) {
             onProbeHit.accept(CoverageProbes.CLIENT_EQUIVOCATED);
         }
@@ -54,18 +55,19 @@ final class EvidenceCheck {
     void onAccusation(int replica, Signed<?> first, Signed<?> second) {
         Statement a = first.statement();
         Statement b = second.statement();
-        String description = "replica " + replica + " holds " + a + " and " + b;
+        String description = "replica " + replica + " stored " + ViolationText.of(a) + " and " + ViolationText.of(b)
+                + " as evidence";
         if (faultyReplicas.contains(replica) && a.signer().equals(NodeId.replica(replica))) {
             // A twin that outlives a proactive recovery signs with the retired key, and does not verify its own
             // statements.
             return;
         }
         if (!Equivocation.conflicts(a, b)) {
-            findings.report(Check.EVIDENCE, description + ", which do not conflict");
+            findings.report(Check.EVIDENCE, description + ", but they do not conflict");
         } else if (!isSigned.test(first) || !isSigned.test(second)) {
-            findings.report(Check.EVIDENCE, description + ", not signed by " + a.signer());
+            findings.report(Check.EVIDENCE, description + ", but a signature is invalid");
         } else if (!faultyReplicas.contains(a.signer().index())) {
-            findings.report(Check.EVIDENCE, description + " against " + a.signer() + ", which is correct");
+            findings.report(Check.EVIDENCE, description + " against a correct replica");
         } else if (!faultyReplicas.contains(replica)) {
             onProbeHit.accept(CoverageProbes.EVIDENCE_STORED);
         }

@@ -30,9 +30,9 @@ final class FairnessCheck {
             if (count > RequestQueue.CLIENT_IN_FLIGHT_MAX && requests.size() > 1) {
                 findings.report(
                         Check.MEMORY,
-                        "replica " + replica + " proposes " + count + " requests of client " + client
-                                + " beside those of others; at most " + RequestQueue.CLIENT_IN_FLIGHT_MAX
-                                + " are its turn");
+                        "replica " + replica + " proposed " + count + " requests of client " + client
+                                + " in a batch shared with other clients, but the limit is "
+                                + RequestQueue.CLIENT_IN_FLIGHT_MAX);
             }
         });
     }

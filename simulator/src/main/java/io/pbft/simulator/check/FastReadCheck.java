@@ -55,9 +55,11 @@ final class FastReadCheck {
         if (seq == null || seq < required) {
             findings.report(
                     Check.LINEARIZABILITY,
-                    "client " + client + " accepts a result for read " + callNumber + " that "
-                            + (seq == null ? "no correct replica computed" : "was computed at " + seq)
-                            + ", but " + required + " was executed before the read started");
+                    "client " + client + " accepted a result for read " + callNumber + " that "
+                            + (seq == null
+                                    ? "no correct replica computed"
+                                    : "was computed at sequence number " + seq + ", but " + required
+                                            + " was executed before the read started"));
         }
     }
 }

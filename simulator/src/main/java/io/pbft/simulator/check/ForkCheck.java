@@ -112,7 +112,8 @@ public final class ForkCheck {
     }
 
     private void compare(Branch a, Branch b, boolean mustSucceed) {
-        String pair = "the heads at " + a.head().seq() + " and " + b.head().seq();
+        String pair = "the ledger heads at sequence numbers " + a.head().seq() + " and "
+                + b.head().seq();
         String sides = a.hasEntries() ? "two copies" : "head and copy";
         ForkAnalysis analysis;
         try {
@@ -131,13 +132,18 @@ public final class ForkCheck {
         analysis.evidence().forEach(evidence -> named.add(evidence.accused().index()));
         Set<Integer> expected = signersOfTwoStates(a, b);
         if (!mayBeNamed.containsAll(named)) {
-            findings.report(Check.BLAME, pair + " name " + named + ", which includes a correct replica");
+            findings.report(Check.BLAME, pair + " blame replicas " + named + ", including a correct replica");
         } else if (!named.containsAll(expected)) {
-            findings.report(Check.BLAME, pair + " name " + named + ", but the evidence allows " + expected);
+            findings.report(Check.BLAME, pair + " blame replicas " + named + ", but the evidence convicts " + expected);
         }
         boolean isProven = analysis.fork().isPresent();
         if (expected.isEmpty() ? haveForked(a.head(), b.head()).orElse(isProven) != isProven : !isProven) {
-            findings.report(Check.BLAME, pair + (isProven ? " are consistent" : " have forked, but there is no proof"));
+            findings.report(
+                    Check.BLAME,
+                    pair
+                            + (isProven
+                                    ? " are consistent, but a fork was reported"
+                                    : " have forked, but there is no proof"));
         }
         world.hitProbe(
                 "blame: " + sides + (!isProven ? ", no fork" : named.isEmpty() ? ", fork" : ", fork and culprits"));

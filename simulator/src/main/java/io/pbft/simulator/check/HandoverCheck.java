@@ -60,7 +60,9 @@ final class HandoverCheck {
         if (present.size() < members.quorum().quorum()
                 || !present.containsAll(List.of(preferred, members.primary(nextView)))) {
             findings.report(
-                    Check.CALM, "replica " + replica + " hands over although only " + present + " were in its view");
+                    Check.CALM,
+                    "replica " + replica + " resigned as primary, although only replicas " + present
+                            + " were in its view");
         }
         List<Handover> earlier = handovers.computeIfAbsent(replica, id -> new ArrayList<>());
         earlier.removeIf(handover -> handover.era() != config.era().number());
@@ -72,8 +74,8 @@ final class HandoverCheck {
             if (waited < holdDown * 3 / 4) {
                 findings.report(
                         Check.CALM,
-                        "replica " + replica + " hands over again after " + waited + " of " + holdDown
-                                + " microseconds");
+                        "replica " + replica + " resigned as primary again after " + waited / 1_000
+                                + " ms, but must wait " + holdDown / 1_000 + " ms");
             }
         }
         earlier.add(new Handover(config.era().number(), micros));

@@ -65,18 +65,15 @@ final class LedgerCheck {
         } else if (!entry.equals(entries.get(index))) {
             findings.report(
                     Check.LEDGER,
-                    "replica " + replica + " has " + entry + " as entry " + index + ", others have "
-                            + entries.get(index));
+                    "replica " + replica + " computed ledger entry " + index + " for sequence number " + entry.seq()
+                            + " differently from its correct peers");
         }
     }
 
     private void onSigned(Checkpoint vote) {
         Optional<LedgerHead> expected = Optional.ofNullable(headsBySeq.get(nonNullSeqs.floor(vote.seq())));
         if (expected.isEmpty() || !vote.ledger().equals(expected)) {
-            findings.report(
-                    Check.LEDGER,
-                    "replica " + vote.replica() + " signs " + vote.ledger() + " at " + vote.seq()
-                            + ", but the log leads to " + expected);
+            findings.report(Check.LEDGER, "the ledger head in " + ViolationText.of(vote) + " does not match the log");
         } else if (expected.get().size() > signedSize) {
             checkDurable(signedSize, expected.get().size());
             signedSize = expected.get().size();
@@ -93,7 +90,8 @@ final class LedgerCheck {
                 .filter(index -> correctReplicas.get().noneMatch(replica -> hasDurably(replica, index)))
                 .findFirst()
                 .ifPresent(index -> findings.report(
-                        Check.LEDGER, "entry " + index + " is signed for, but durable on no correct replica"));
+                        Check.LEDGER,
+                        "a signed head covers ledger entry " + index + ", but no correct replica has it on disk"));
     }
 
     /**
@@ -125,7 +123,8 @@ final class LedgerCheck {
                     .anyMatch(index -> peers.stream().noneMatch(peer -> hasDurably(peer, index)));
         }
         if (!LongStream.range(0, status.entries()).allMatch(index -> hasDurably(replica, index))) {
-            findings.report(Check.LEDGER, replica.name() + " reports no gap, but lacks an entry");
+            findings.report(
+                    Check.LEDGER, "replica " + replica.index() + " reports a complete ledger, but lacks an entry");
         }
         return true;
     }

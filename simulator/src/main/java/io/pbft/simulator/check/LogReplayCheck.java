@@ -82,8 +82,8 @@ final class LogReplayCheck {
                 .filter(claimed -> !claimed.equals(root))
                 .ifPresent(claimed -> findings.report(
                         Check.CHECKPOINTS,
-                        "at " + seq + " a correct replica has the state " + claimed + ", the log up to there gives "
-                                + root));
+                        "a correct replica has state " + claimed + " at sequence number " + seq
+                                + ", but replaying the log gives " + root));
     }
 
     private static void apply(Effect.OperationCall executed, State state, ResultBudget.Meter meter) {

@@ -48,8 +48,9 @@ final class LostDiskCheck {
         if (stable < before) {
             findings.report(
                     Check.PROMISES,
-                    "replica " + replica + " signs " + vote + " with a window that begins at " + stable
-                            + ", and had voted up to " + before + " when it lost its disk");
+                    ViolationText.of(vote) + " was sent with stable checkpoint " + stable
+                            + ", but the replica had voted up to sequence number " + before
+                            + " before it lost its disk");
         }
         highestVoteSeq.merge(replica, vote.seq(), Math::max);
     }

@@ -40,7 +40,8 @@ final class OmittedRequestCheck {
         if (!faultyReplicas.contains(backup) && !acknowledgements.contains(new Acknowledgement(backup, request))) {
             findings.report(
                     Check.ROBUSTNESS,
-                    "replica " + primary + " leaves out a request that replica " + backup + " never said it holds");
+                    "replica " + primary + " omitted a request from its PRE-PREPARE, but replica " + backup
+                            + " had not acknowledged that request");
         }
     }
 }

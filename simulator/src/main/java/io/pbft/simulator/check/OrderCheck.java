@@ -68,8 +68,8 @@ public final class OrderCheck {
         } else {
             findings.report(
                     Check.AGREEMENT,
-                    "replica " + replica + " executes " + batch.seq() + ", which nobody led up to: " + agreedLog.size()
-                            + " is the last that any correct replica executed");
+                    "replica " + replica + " executed sequence number " + seq + " before any correct replica executed "
+                            + (seq - 1));
         }
     }
 
@@ -77,8 +77,10 @@ public final class OrderCheck {
         if (!batch.equals(first.batch)) {
             findings.report(
                     Check.AGREEMENT,
-                    "at " + batch.seq() + " replica " + first.replica + " executed " + describe(first.batch)
-                            + ", replica " + replica + " executes " + describe(batch));
+                    "at sequence number " + batch.seq() + ", replica " + first.replica + " executed "
+                            + describe(first.batch, batch) + ", but replica " + replica + " executed "
+                            + (batch.orderedDigest().equals(first.batch.orderedDigest()) ? "a different form of " : "")
+                            + describe(batch, first.batch));
         }
     }
 
@@ -86,7 +88,9 @@ public final class OrderCheck {
         if (!agreedLog.isEmpty()
                 && batch.timeMillis() < agreedLog.get(agreedLog.size() - 1).timeMillis()) {
             findings.report(
-                    Check.VALIDITY, "replica " + replica + " executes " + batch.seq() + " at a time that went back");
+                    Check.VALIDITY,
+                    "replica " + replica + " executed sequence number " + batch.seq()
+                            + " with an earlier timestamp than the previous batch");
         }
         agreedLog.add(batch);
         List<Effect.OperationCall> calls = batch.calls();
@@ -100,15 +104,16 @@ public final class OrderCheck {
             if (!issuedOperations.contains(key)) {
                 findings.report(
                         Check.VALIDITY,
-                        "replica " + replica + " executes at " + batch.seq() + " what client " + call.client()
-                                + " never signed: " + call.operation().toUtf8());
+                        "replica " + replica + " executed `" + ViolationText.of(call.operation())
+                                + "` at sequence number " + batch.seq() + ", but client " + call.client()
+                                + " never signed it");
             }
             Long before = seqByOperation.put(key, batch.seq());
             if (before != null) {
                 findings.report(
                         Check.EXACTLY_ONCE,
-                        "an operation of client " + call.client() + " is executed at " + before + " and again at "
-                                + batch.seq() + ": " + call.operation().toUtf8());
+                        "`" + ViolationText.of(call.operation()) + "` of client " + call.client()
+                                + " was executed twice, at sequence numbers " + before + " and " + batch.seq());
             }
         }
     }
@@ -142,14 +147,14 @@ public final class OrderCheck {
         return SplitMix64.mix(client, MessageHash.of(operation));
     }
 
-    private static String describe(Effect.Execute batch) {
-        StringBuilder text = new StringBuilder("[time " + batch.timeMillis() + ", seed " + batch.seed());
-        for (Effect.OperationCall call : batch.calls()) {
-            text.append(", ")
-                    .append(call.client())
-                    .append(": ")
-                    .append(call.operation().toUtf8());
-        }
-        return text.append(']').toString();
+    private static String describe(Effect.Execute batch, Effect.Execute other) {
+        return "batch " + batch.orderedDigest()
+                + (batch.timeMillis() == other.timeMillis() ? "" : " with timestamp " + batch.timeMillis())
+                + (batch.calls().isEmpty()
+                        ? ""
+                        : " "
+                                + batch.calls().stream()
+                                        .map(call -> ViolationText.of(call.operation()))
+                                        .toList());
     }
 }

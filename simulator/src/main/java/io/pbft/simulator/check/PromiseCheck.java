@@ -1,6 +1,7 @@
 package io.pbft.simulator.check;
 
 import io.pbft.checkpoint.journal.JournalEntry;
+import io.pbft.protocol.Era;
 import io.pbft.protocol.MessageType;
 import io.pbft.protocol.Statement;
 import io.pbft.protocol.codec.Codec;
@@ -32,7 +33,14 @@ final class PromiseCheck {
         boolean covers(int replica, JournalEntry.Kind kind, long seq, long view);
     }
 
-    private record VoteKey(int replica, MessageType type, long view, long seq) {}
+    private record VoteKey(int replica, MessageType type, long view, long seq) {
+        @Override
+        public String toString() {
+            return ViolationText.of(type)
+                    + (seq == 0 ? "" : " for sequence number " + seq)
+                    + (type == MessageType.CHECKPOINT ? "" : " in view " + Era.text(view));
+        }
+    }
 
     private final ViolationCollector findings;
     private final JournalLookup journals;
@@ -100,8 +108,9 @@ final class PromiseCheck {
                 if (entry.view() < view) {
                     findings.report(
                             Check.PROMISES,
-                            "replica " + replica + " signs a " + entry.kind() + " in view " + entry.view() + " at "
-                                    + entry.seq() + " after its VIEW-CHANGE to " + view);
+                            "replica " + replica + " signed a " + entry.kind() + " for sequence number " + entry.seq()
+                                    + " in view " + Era.text(entry.view()) + " after its VIEW-CHANGE for view "
+                                    + Era.text(view));
                 }
             }
             case PROPOSAL, PREPARED, CHECKPOINT, STABLE, NEW_VIEW, RESERVED -> {}
@@ -112,7 +121,7 @@ final class PromiseCheck {
         Long before = sentVoteHashes.putIfAbsent(place, content);
         if (before != null) {
             if (before != content) {
-                findings.report(Check.PROMISES, "two different statements of a correct replica at " + place);
+                findings.report(Check.PROMISES, "replica " + place.replica + " signed two versions of its " + place);
             }
             return;
         }
@@ -120,7 +129,8 @@ final class PromiseCheck {
                 || kind == JournalEntry.Kind.PREPARE
                 || kind == JournalEntry.Kind.COMMIT;
         if (!journals.covers(place.replica, kind, place.seq, byView ? place.view : 0)) {
-            findings.report(Check.PERSISTENCE, "not durable at the replica when it left: " + place);
+            findings.report(
+                    Check.PERSISTENCE, "replica " + place.replica + " sent its " + place + " before it was durable");
         }
     }
 }

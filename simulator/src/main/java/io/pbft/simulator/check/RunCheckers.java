@@ -303,7 +303,9 @@ public final class RunCheckers implements RunObserver {
         }
         int preferred = options.parameters().preferredPrimary();
         if (faultFree && !hasEraChanges && highestView > (preferred < options.replicas() ? preferred : 0)) {
-            findings.report(Check.CALM, "view " + highestView + " in a run without faults, quiet from " + quietMicros);
+            findings.report(
+                    Check.CALM,
+                    "the replicas reached view " + highestView + ", although no fault justified a view change");
         }
     }
 
@@ -352,8 +354,8 @@ public final class RunCheckers implements RunObserver {
         if (ahead > 0) {
             findings.report(
                     Check.VALIDITY,
-                    "replica " + replica + " executes " + batch.seq() + " at a time " + ahead
-                            + " ms later than any correct replica could vouch for");
+                    "replica " + replica + " executed sequence number " + batch.seq() + " with a timestamp " + ahead
+                            + " ms later than any correct replica's clock allows");
         }
     }
 
@@ -422,8 +424,8 @@ public final class RunCheckers implements RunObserver {
             if (dueCheckpointSeqs[replica] != 0 && batch.seq() == dueCheckpointSeqs[replica] + 1) {
                 findings.report(
                         Check.CHECKPOINTS,
-                        "replica " + replica + " takes no checkpoint at " + dueCheckpointSeqs[replica]
-                                + " and executes on");
+                        "replica " + replica + " skipped the checkpoint at sequence number "
+                                + dueCheckpointSeqs[replica]);
             }
             dueCheckpointSeqs[replica] = 0;
             if (boundaryCheck.isCheckpoint(batch.seq())) {
@@ -462,8 +464,8 @@ public final class RunCheckers implements RunObserver {
                 && (!hasEraChanges || replicas.apply(replica).hasMember(from.index()))) {
             findings.report(
                     Check.ROBUSTNESS,
-                    "replica " + replica + " refuses a " + message.type() + " of " + from + ", which is correct: "
-                            + reason);
+                    "replica " + replica + " rejected a " + ViolationText.of(message.type()) + " from correct replica "
+                            + from.index() + " as " + reason.reason() + ": " + reason.detail());
         }
     }
 
@@ -530,7 +532,8 @@ public final class RunCheckers implements RunObserver {
         } catch (MalformedMessage e) {
             findings.report(
                     Check.CERTIFICATES,
-                    "replica " + replica + " writes down a " + entry.kind() + " that is no message: " + e.getMessage());
+                    "replica " + replica + " journaled a malformed " + ViolationText.of(entry.kind()) + ": "
+                            + e.getMessage());
         }
     }
 
@@ -567,30 +570,35 @@ public final class RunCheckers implements RunObserver {
         if (report.logSlots() > window) {
             findings.report(
                     Check.MEMORY,
-                    "replica " + replica + " holds " + report.logSlots() + " slots, its window has " + window);
+                    "replica " + replica + " has " + report.logSlots()
+                            + " sequence numbers in its log, but the window is " + window);
         }
         int clientsMax = options.clientsMax() + options.administratorCount();
         int queueMax = clientsMax * RequestQueue.CLIENT_REQUESTS_MAX;
         if (report.queuedRequests() > queueMax) {
             findings.report(
                     Check.MEMORY,
-                    "replica " + replica + " queues " + report.queuedRequests() + " requests of " + queueMax);
+                    "replica " + replica + " has " + report.queuedRequests() + " queued requests, but the limit is "
+                            + queueMax);
         }
         if (report.resultBytes() > maxParameters.resultBytesMax()) {
             findings.report(
                     Check.MEMORY,
-                    "replica " + replica + " keeps " + report.resultBytes() + " bytes of results for clients, at most "
-                            + maxParameters.resultBytesMax() + " are allowed");
+                    "replica " + replica + " caches " + report.resultBytes() + " bytes of results, but the limit is "
+                            + maxParameters.resultBytesMax());
         }
         int repliesMax = clientsMax
                 * (ClientTable.CACHED_WINDOWS_MAX * maxParameters.sessionWindow() + Limits.BATCH_OPERATIONS_MAX);
         if (report.cachedReplies() > repliesMax) {
             findings.report(
                     Check.MEMORY,
-                    "replica " + replica + " keeps " + report.cachedReplies() + " answers of " + repliesMax);
+                    "replica " + replica + " caches " + report.cachedReplies() + " replies, but the limit is "
+                            + repliesMax);
         }
         if (journalEntries > JOURNAL_ENTRIES_PER_SLOT * Math.max(JOURNALED_VIEWS_MIN, highestView + 1) * window) {
-            findings.report(Check.MEMORY, "replica " + replica + " has " + journalEntries + " entries in its journal");
+            findings.report(
+                    Check.MEMORY,
+                    "replica " + replica + " has not truncated its journal of " + journalEntries + " entries");
         }
     }
 
@@ -612,7 +620,7 @@ public final class RunCheckers implements RunObserver {
 
     @Override
     public void onFailure(String node, Throwable cause) {
-        StringBuilder text = new StringBuilder(node + " ended with " + cause);
+        StringBuilder text = new StringBuilder(node + " halted with " + cause);
         StackTraceElement[] stack = cause.getStackTrace();
         for (int i = 0; i < Math.min(6, stack.length); i++) {
             text.append(" at ").append(stack[i]);
@@ -657,6 +665,6 @@ public final class RunCheckers implements RunObserver {
 
     @Override
     public void onBadReceipt(int client, String reason) {
-        findings.report(Check.RECEIPTS, "client " + client + ": " + reason);
+        findings.report(Check.RECEIPTS, "client " + client + " accepted an invalid receipt: " + reason);
     }
 }

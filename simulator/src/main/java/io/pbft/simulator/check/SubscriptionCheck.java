@@ -113,7 +113,11 @@ public final class SubscriptionCheck {
         runOnceExecuted(upTo, () -> {
             List<Event> expected = expectedEvents(prefix, after, upTo);
             if (!found.equals(expected)) {
-                report(client, after, "is told " + positions(found) + ", and the order has " + positions(expected));
+                report(
+                        client,
+                        after,
+                        "received events " + positions(found) + " that differ from the log's events "
+                                + positions(expected));
             }
         });
     }
@@ -129,31 +133,32 @@ public final class SubscriptionCheck {
                 report(
                         client,
                         after,
-                        "is told that nothing happened up to " + upTo + ", and misses " + positions(missed));
+                        "accepted a heartbeat for position " + upTo + ", and so missed events " + positions(missed));
             }
         });
         if (upTo.compareTo(Place.endOf(repliedSeq)) < 0) {
             report(
                     client,
                     after,
-                    "is told that it knows everything, at " + upTo + ", and " + repliedSeq + " was answered");
+                    "accepted position " + upTo + " as current, but clients already had replies for sequence number "
+                            + repliedSeq);
         }
     }
 
     /** Checks a report that the requested events were evicted from the event log. */
     public void onEvicted(int client, Place after) {
         if (emittedBytes <= smallestCapacity) {
-            report(client, after, "is told that events are gone, and there never were too many");
+            report(client, after, "was notified of evicted events, but the event log was never full");
         }
     }
 
     /** Simulated subscribers resume only at positions that the cluster reported, so this is always a violation. */
     public void onPositionAhead(int client, Place after) {
-        report(client, after, "is told that the cluster has not reached this position");
+        report(client, after, "was wrongly notified that the cluster has not reached this position");
     }
 
     private void report(int client, Place after, String problem) {
-        findings.report(Check.FOLLOWERS, "client " + client + ", which stands at " + after + ", " + problem);
+        findings.report(Check.FOLLOWERS, "client " + client + ", subscribed from position " + after + ", " + problem);
     }
 
     private static List<Place> positions(List<Event> eventList) {

@@ -31,7 +31,10 @@ final class TimerCheck {
         if (seq <= timesBySeq.size()) {
             Times before = timesBySeq.get((int) seq - 1);
             if (before.nextTimerMillis() > Math.max(before.agreedMillis(), batch.timeMillis())) {
-                findings.report(Check.CALM, "replica " + primary + " proposes at " + seq + " although no timer is due");
+                findings.report(
+                        Check.CALM,
+                        "replica " + primary + " proposed a timer batch for sequence number " + seq
+                                + ", although no timer was due");
             }
         }
     }
@@ -44,8 +47,8 @@ final class TimerCheck {
         if (isDue == executed.timers().isEmpty()) {
             findings.report(
                     Check.VALIDITY,
-                    executed.timers().size() + " timers fire at " + batch.seq() + " with the time " + batch.timeMillis()
-                            + ", but the earliest deadline is " + nextTimerMillis());
+                    executed.timers().size() + " timers fired at sequence number " + batch.seq() + " with timestamp "
+                            + batch.timeMillis() + ", but the earliest deadline was " + nextTimerMillis());
         }
         timesBySeq.add(new Times(batch.timeMillis(), executed.nextTimerMillis()));
     }

@@ -63,11 +63,11 @@ final class EraModels {
         StartedEra known = laterEras.get(s.era());
         long now = eraByReplica.getOrDefault(s.by(), 0L);
         if (s.era() < now) {
-            return "it has gone on to era " + now;
+            return "it is already in era " + now;
         } else if (known != null && !s.agreesWith(known.transition)) {
-            return "others have begun that era otherwise: " + known.transition;
+            return "its peers started that era with a different configuration or checkpoint";
         } else if (!s.members().contains(s.by())) {
-            return "it is no member of that era";
+            return "it is not a member of that era";
         } else if (known == null) {
             String refused = startEra(s);
             if (refused != null) {
@@ -80,7 +80,7 @@ final class EraModels {
 
     private @Nullable String startEra(ModelStep.EnterEra s) {
         if (s.era() > 1 && !laterEras.containsKey(s.era() - 1)) {
-            return "nobody has been in era " + (s.era() - 1);
+            return "no replica has entered era " + (s.era() - 1);
         }
         String refused = modelOfEra(s.era() - 1).endEraAt(s.base());
         if (refused == null) {

@@ -22,7 +22,7 @@ public final class MergedTraceCheck {
     public record RejectedStep(int index, ModelStep step, String reason) {
         @Override
         public String toString() {
-            return "replica " + step.by() + ", step " + (index + 1) + ": " + step + ": " + reason;
+            return "replica " + step.by() + ", step " + (index + 1) + ": it " + step.describe() + ", but " + reason;
         }
     }
 
@@ -51,7 +51,11 @@ public final class MergedTraceCheck {
                     String broken = model.violatedInvariant(steps.element());
                     taken++;
                     if (broken != null) {
-                        return new Result(taken, List.of(), Optional.of(steps.element() + ": " + broken));
+                        return new Result(
+                                taken,
+                                List.of(),
+                                Optional.of("replica " + steps.element().by() + " "
+                                        + steps.element().describe() + ", but " + broken));
                     }
                     steps.remove();
                     progressed = true;

@@ -44,6 +44,7 @@ public final class ModelCheck {
         String violation = refused == null && checksInvariants ? model.violatedInvariant(step) : refused;
         stopped = violation != null;
         return Optional.ofNullable(violation)
-                .map(reason -> "step " + stepCount + ", replica " + step.by() + ": " + step + ": " + reason);
+                .map(reason ->
+                        "replica " + step.by() + " " + step.describe() + " (step " + stepCount + "), but " + reason);
     }
 }

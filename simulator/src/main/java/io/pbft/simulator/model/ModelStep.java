@@ -28,6 +28,34 @@ public sealed interface ModelStep {
     /** Returns the ID of the acting replica. */
     int by();
 
+    /** Describes the step as the predicate of a sentence about its replica. */
+    default String describe() {
+        if (this instanceof Propose s) {
+            return "sent a PRE-PREPARE for sequence number " + s.seq() + " in view " + s.view();
+        } else if (this instanceof Prepare s) {
+            return "sent a PREPARE for sequence number " + s.seq() + " in view " + s.view();
+        } else if (this instanceof Commit s) {
+            return "sent a COMMIT for sequence number " + s.seq() + " in view " + s.view();
+        } else if (this instanceof Execute s) {
+            return "executed sequence number " + s.seq();
+        } else if (this instanceof SendCheckpoint s) {
+            return "sent a CHECKPOINT for sequence number " + s.seq();
+        } else if (this instanceof Stabilize s) {
+            return "marked checkpoint " + s.seq() + " as stable";
+        } else if (this instanceof Install s) {
+            return "installed checkpoint " + s.seq();
+        } else if (this instanceof LeaveView s) {
+            return "sent a VIEW-CHANGE for view " + s.change().view();
+        } else if (this instanceof SendNewView s) {
+            return "sent a NEW-VIEW for view " + s.view();
+        } else if (this instanceof EnterView s) {
+            return "entered view " + s.view();
+        } else if (this instanceof Restart s) {
+            return "restarted at sequence number " + s.executed() + " with stable checkpoint " + s.stable();
+        }
+        return this instanceof EnterEra s ? "entered era " + s.era() : "lost its disk";
+    }
+
     /** PRE-PREPARE of a new batch by the primary of {@code view}. */
     record Propose(int by, long view, long seq, String batch) implements ModelStep {}
 

@@ -210,15 +210,15 @@ final class ProtocolModel {
         } else if (members.primary(s.view()) != s.by()) {
             return "it is not the primary";
         } else if (r.mayHaveVoted(s.seq())) {
-            return "it may have proposed another batch there before it died";
+            return "it may have proposed a different batch before it crashed";
         } else if (checkInEra(r, s.seq()) != null) {
             return checkInEra(r, s.seq());
         } else if (sentMessages.proposals.containsKey(place)) {
-            return "it has proposed " + sentMessages.proposals.get(place) + " there";
+            return "it has already proposed batch " + sentMessages.proposals.get(place);
         } else if (s.seq() <= r.viewPlan.lastSeq()) {
-            return "its NEW-VIEW has settled that number";
+            return "its NEW-VIEW already covers that sequence number";
         } else if (s.seq() > r.stableSeq + r.window - (s.batch().equals(nullBatchId) ? 0 : r.checkpointInterval)) {
-            return "beyond what all have room for";
+            return "that sequence number is beyond the part of the log window that a primary may use";
         }
         sentMessages.proposals.put(place, s.batch());
         return null;
@@ -227,9 +227,9 @@ final class ProtocolModel {
     /** Returns the reason why the replica may not vote on {@code seq} in this era, or null if it may. */
     private @Nullable String checkInEra(ReplicaState r, long seq) {
         if (r.executedSeq < baseSeq) {
-            return "it lacks the state that the era begins with, at " + baseSeq;
+            return "it lacks the state at sequence number " + baseSeq + ", where the era starts";
         }
-        return seq > boundarySeq ? "the era ends at " + boundarySeq : null;
+        return seq > boundarySeq ? "the era ends at sequence number " + boundarySeq : null;
     }
 
     /** Returns whether {@code seq} is above the view's initial checkpoint and within the log window. */
@@ -246,11 +246,11 @@ final class ProtocolModel {
     String endEraAt(long seq) {
         SlotId beyond = sentMessages.anyVotedSlotAbove(seq);
         if (boundarySeq != Long.MAX_VALUE) {
-            return boundarySeq == seq ? null : "this era ends at " + boundarySeq;
+            return boundarySeq == seq ? null : "the previous era ends at sequence number " + boundarySeq;
         } else if (!sentMessages.isCheckpointCertified(seq, quorum.quorum())) {
-            return "no quorum vouches for the state at " + seq + ", where its era is to end";
+            return "no quorum has sent CHECKPOINTs for the era boundary at sequence number " + seq;
         } else if (beyond != null) {
-            return "somebody has voted for " + beyond.seq() + ", beyond the end of its era";
+            return "a replica has voted for sequence number " + beyond.seq() + ", beyond the end of its era";
         }
         boundarySeq = seq;
         return null;
@@ -263,9 +263,9 @@ final class ProtocolModel {
         } else if (checkInEra(r, place.seq()) != null) {
             return checkInEra(r, place.seq());
         } else if (!inWindow(r, place.seq())) {
-            return "outside of its window";
+            return "that sequence number is outside its log window";
         } else if (carried != null && !carried.equals(batch)) {
-            return "the NEW-VIEW proposes " + carried + " there";
+            return "the NEW-VIEW assigns batch " + carried + " to that sequence number";
         }
         return null;
     }
@@ -282,11 +282,11 @@ final class ProtocolModel {
         } else if (members.primary(s.view()) == s.by()) {
             return "a primary sends no PREPARE";
         } else if (r.mayHaveVoted(s.seq())) {
-            return "it may have voted for another batch there before it died";
+            return "it may have voted for a different batch before it crashed";
         } else if (before != null) {
-            return "it has voted for " + before + " there";
+            return "it has already sent a PREPARE for batch " + before;
         } else if (!sentMessages.isProposed(place, s.batch())) {
-            return "the primary has not proposed that";
+            return "the primary has not sent a PRE-PREPARE for that batch";
         }
         sentMessages.prepares.add(s.by(), place, s.batch());
         return null;
@@ -305,11 +305,11 @@ final class ProtocolModel {
         if (refused != null) {
             return refused;
         } else if (before != null) {
-            return "it has committed to " + before + " there";
+            return "it has already sent a COMMIT for batch " + before;
         } else if (!agreed) {
-            return "it has not sent a PREPARE for that";
+            return "it has not sent a PREPARE for that batch";
         } else if (!sentMessages.prepared(place, s.batch())) {
-            return "that has not prepared";
+            return "the batch is not prepared";
         }
         sentMessages.addCommit(s.by(), place, s.batch());
         recordIfCommitted(new ModelStep.Certificate(s.seq(), s.view(), s.batch()));
@@ -328,11 +328,11 @@ final class ProtocolModel {
     private @Nullable String execute(ModelStep.Execute s) {
         ReplicaState r = replicaStates[s.by()];
         if (s.seq() != r.executedSeq + 1) {
-            return "it has executed up to " + r.executedSeq;
+            return "its last executed sequence number is " + r.executedSeq;
         } else if (s.seq() <= r.stableSeq || s.seq() > r.stableSeq + r.window) {
-            return "outside of its window";
+            return "that sequence number is outside its log window";
         } else if (!isDecided(s.seq(), s.batch())) {
-            return "no quorum has committed to that";
+            return "no quorum has sent COMMITs for that batch";
         }
         replicaStates[s.by()] = r.withExecuted(s.seq());
         return null;
@@ -356,9 +356,9 @@ final class ProtocolModel {
         if (sentMessages.checkpointSenders.getOrDefault(s.seq(), Set.of()).contains(s.by())) {
             return null;
         } else if (!mayHaveCheckpoint(r, s.seq())) {
-            return "no checkpoint stands there";
+            return "no checkpoint is due at that sequence number";
         } else if (s.seq() > r.executedSeq) {
-            return "it has executed up to " + r.executedSeq + " only";
+            return "its last executed sequence number is " + r.executedSeq;
         }
         sentMessages
                 .checkpointSenders
@@ -372,7 +372,7 @@ final class ProtocolModel {
         if (s.seq() <= r.stableSeq) {
             return null;
         } else if (!sentMessages.isCheckpointCertified(s.seq(), quorum.quorum())) {
-            return "no quorum vouches for that checkpoint";
+            return "no quorum has sent CHECKPOINTs for it";
         }
         replicaStates[s.by()] = r.withStable(s.seq());
         return null;
@@ -383,9 +383,9 @@ final class ProtocolModel {
         if (s.seq() == r.executedSeq) {
             return null;
         } else if (s.seq() < r.stableSeq && s.seq() < r.executedSeq) {
-            return "it goes back, and its window begins at " + r.stableSeq;
+            return "that is before its stable checkpoint " + r.stableSeq;
         } else if (!sentMessages.isCheckpointCertified(s.seq(), quorum.weak())) {
-            return "no f + 1 replicas vouch for that state";
+            return "fewer than f + 1 replicas have sent CHECKPOINTs for it";
         }
         if (s.seq() < r.executedSeq) {
             undoneSeqs.merge(s.by(), r.executedSeq, Math::max);
@@ -400,14 +400,17 @@ final class ProtocolModel {
         if (change.equals(before)) {
             return null;
         } else if (before != null) {
-            return "it has sent another VIEW-CHANGE for that view: " + before;
+            return "it has already sent a different VIEW-CHANGE for that view";
         } else if (!mayLeaveForView(change.by(), change.view())) {
-            return "it is in view " + r.view + ", and too few others want that one";
+            return "it is in view " + r.view + ", and too few peers have requested the later view";
         } else if (change.stable() > r.stableSeq || change.stable() < lowestClaimableStableSeq(change.by())) {
-            return "its stable checkpoint is " + r.stableSeq;
+            return "its stable checkpoint is " + r.stableSeq + ", not " + change.stable();
         }
         if (!includesAllPrepared(change, r.stableSeq)) {
-            return "prepared here is " + highestCertificates(change.by(), change.stable());
+            return "the certificates differ from the batches that it prepared at sequence numbers "
+                    + highestCertificates(change.by(), change.stable()).stream()
+                            .map(ModelStep.Certificate::seq)
+                            .toList();
         }
         replicaStates[change.by()] = new ReplicaState(
                 change.view(),
@@ -511,14 +514,16 @@ final class ProtocolModel {
                     ? isProvable(change)
                     : change.equals(sentMessages.viewChange(change.by(), change.view()));
             if (change.view() != view || !whole) {
-                return "its sender has not sent, and cannot have sent, " + change;
+                return "the NEW-VIEW contains a VIEW-CHANGE that replica " + change.by() + " cannot have sent for it";
             }
         }
         if (senders.size() != quorum.quorum()) {
-            return "the VIEW-CHANGEs are of " + senders;
+            return "the VIEW-CHANGEs are from replicas " + senders + ", which is not exactly a quorum";
         }
         ModelStep.ViewPlan plan = computeViewPlan(viewChanges);
-        return plan.equals(begins) ? null : "from its VIEW-CHANGEs follows " + plan;
+        return plan.equals(begins)
+                ? null
+                : "the VIEW-CHANGEs require batches " + plan.batches() + " after checkpoint " + plan.stable();
     }
 
     /** Returns whether every part of a VIEW-CHANGE is provable, as even a Byzantine sender needs it to be. */
@@ -537,9 +542,9 @@ final class ProtocolModel {
         if (s.begins().equals(sentMessages.newViews.get(s.view()))) {
             return null;
         } else if (r.status != Status.CHANGING || r.view != s.view() || members.primary(s.view()) != s.by()) {
-            return "it is not its turn to begin that view";
+            return "it is not a primary that is changing to that view";
         } else if (sentMessages.newViews.containsKey(s.view())) {
-            return "it has begun that view with " + sentMessages.newViews.get(s.view());
+            return "it has already sent a different NEW-VIEW for that view";
         }
         String refused = checkNewView(s.view(), s.viewChanges(), s.begins());
         if (refused != null) {
@@ -562,10 +567,10 @@ final class ProtocolModel {
         } else if (primary == s.by()) {
             return "it is the primary of that view";
         } else if (s.view() < r.view || (s.view() == r.view && r.status == Status.NORMAL)) {
-            return "it has asked for view " + r.view;
+            return "it has already moved to view " + r.view;
         } else if (!sentMessages.byzantineReplicas.contains(primary)
                 && !s.begins().equals(sentMessages.newViews.get(s.view()))) {
-            return "the primary began that view with " + sentMessages.newViews.get(s.view());
+            return "the primary has not sent that NEW-VIEW";
         }
         String refused = checkNewView(s.view(), s.viewChanges(), s.begins());
         if (refused == null) {
@@ -601,7 +606,8 @@ final class ProtocolModel {
                     || (members.primary(r.view) == s.by() && sentMessages.proposals.containsKey(place));
             boolean covered = s.reservedView() == r.view && seq <= s.reservedUpTo();
             if (voted && !covered && !s.kept().contains(seq)) {
-                return "it has forgotten its vote at " + seq + " in view " + r.view + ", and nothing is reserved there";
+                return "it has lost its vote for sequence number " + seq + " in view " + r.view
+                        + ", which no reservation covers";
             }
         }
         replicaStates[s.by()] = new ReplicaState(
@@ -621,16 +627,17 @@ final class ProtocolModel {
     private @Nullable String checkRestart(ModelStep.Restart s, ReplicaState r) {
         TreeMap<Long, ModelStep.Certificate> commits = sentMessages.prepared(s.by());
         if (s.executed() > r.executedSeq || (s.executed() > baseSeq && !mayHaveCheckpoint(r, s.executed()))) {
-            return "its state cannot be there: it had executed up to " + r.executedSeq;
+            return "it cannot have that checkpoint after executing up to sequence number " + r.executedSeq;
         } else if (s.stable() > r.stableSeq || s.stable() < r.viewPlan.stable()) {
-            return "its window began at " + r.stableSeq + ", and its view at " + r.viewPlan.stable();
+            return "its stable checkpoint was " + r.stableSeq + ", and its view started at checkpoint "
+                    + r.viewPlan.stable();
         } else if (!commits.isEmpty() && commits.lastKey() > s.stable() + r.window) {
-            return "it has committed to " + commits.lastKey() + ", beyond the window that it remembers";
+            return "it has sent a COMMIT for sequence number " + commits.lastKey() + ", beyond its restored log window";
         }
         for (Map.Entry<Long, Set<Integer>> attested : sentMessages.checkpointSenders.entrySet()) {
             if (attested.getValue().contains(s.by())
                     && attested.getKey() > Math.max(s.executed(), undoneSeqs.getOrDefault(s.by(), 0L))) {
-                return "it has vouched for the state at " + attested.getKey();
+                return "it has sent a CHECKPOINT for sequence number " + attested.getKey();
             }
         }
         for (ModelStep.ViewChangeSummary change :
@@ -650,7 +657,9 @@ final class ProtocolModel {
     String violatedInvariant(ModelStep last) {
         if (last instanceof ModelStep.Commit s
                 && decidedBatches.getOrDefault(s.seq(), Map.of()).size() > 1) {
-            return "two batches are decided at " + s.seq() + ": " + decidedBatches.get(s.seq());
+            return "the conflicting batches "
+                    + decidedBatches.getOrDefault(s.seq(), Map.of()).keySet() + " are now committed at sequence number "
+                    + s.seq();
         }
         for (int replica : members.ids()) {
             if (sentMessages.byzantineReplicas.contains(replica)
@@ -662,8 +671,8 @@ final class ProtocolModel {
                     decidedBatches.tailMap(r.viewPlan.stable(), false).entrySet()) {
                 for (Map.Entry<String, Long> batch : decidedSlot.getValue().entrySet()) {
                     if (batch.getValue() < r.enteredView && !isProposedAgain(r, decidedSlot.getKey(), batch.getKey())) {
-                        return "view " + r.enteredView + " begins at replica " + replica
-                                + " without what was decided at " + decidedSlot.getKey();
+                        return "replica " + replica + " entered view " + r.enteredView
+                                + " without the batch that was committed at sequence number " + decidedSlot.getKey();
                     }
                 }
             }

@@ -23,10 +23,10 @@ final class ReceiptCheck {
         List<String> faults = new ArrayList<>();
         Digest operation = Digest.of(call.encode());
         if (!reply.leaf().operation().equals(operation)) {
-            faults.add("the leaf is about another operation than " + call);
+            faults.add("it is for a different operation than `" + call + "`");
         }
         if (!reply.leaf().result().equals(Digest.of(reply.result()))) {
-            faults.add("the leaf is about another result than " + reply.result());
+            faults.add("it is for a different result of `" + call + "` than the client received");
         }
         Set<Integer> replicas = new TreeSet<>();
         Digest leaf = MerkleTree.leafHash(Codec.encodeLeaf(reply.leaf()));
@@ -35,12 +35,13 @@ final class ReceiptCheck {
             boolean leads = MerkleTree.verify(
                     root.root(), leaf, attestation.leafIndex(), root.leaves(), attestation.merklePath());
             if (!leads || !verifier.isValidlySigned(attestation.root())) {
-                faults.add("replica " + attestation.replica() + "'s word for " + call + " does not hold");
+                faults.add("replica " + attestation.replica() + "'s signature or Merkle path for `" + call
+                        + "` is invalid");
             }
             replicas.add(attestation.replica());
         }
         if (replicas.size() < quorum.weak()) {
-            faults.add("only " + replicas + " speak for " + call);
+            faults.add("only replicas " + replicas + " signed the result of `" + call + "`");
         }
         return faults;
     }

@@ -36,4 +36,17 @@ public record Call(long number, String verb, String key, String firstArgument, S
     public boolean isRead() {
         return verb.equals("get");
     }
+
+    /** Returns the operation as violations name it, such as {@code put k1=v2}. */
+    @Override
+    public String toString() {
+        if (key.equals("-") && firstArgument.length() % 2 == 0 && firstArgument.matches("[0-9a-f]+")) {
+            // The operation of a user's service is an opaque payload, which may be text.
+            String text = Bytes.fromHex(firstArgument).toUtf8();
+            return text.contains("\uFFFD") || text.chars().anyMatch(Character::isISOControl)
+                    ? "0x" + firstArgument
+                    : text;
+        }
+        return (verb + " " + key + (verb.equals("put") ? "=" : " ") + firstArgument + " " + secondArgument).strip();
+    }
 }

@@ -6,7 +6,12 @@ import java.util.Optional;
 /** The sequential specification of one key. Its state is the key's value. */
 public final class KeyModel implements SequentialModel<Optional<String>, Call, KeyModel.Response> {
     /** The result that a client receives, and whether the operation failed. */
-    public record Response(boolean failed, String text) {}
+    public record Response(boolean failed, String text) {
+        @Override
+        public String toString() {
+            return (failed ? "the error \"" : "the result \"") + text + '"';
+        }
+    }
 
     /** The new value and the result. */
     public record Outcome(Optional<String> value, Response response) {}

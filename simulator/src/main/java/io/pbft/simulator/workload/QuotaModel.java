@@ -133,7 +133,7 @@ final class QuotaModel implements Specification {
             contents = next;
         }
         if (contents.growthUnderQuotas > contents.usage.size() * QuotaApplication.QUOTA_BYTES) {
-            findings.add("at " + batch.seq() + " the growth of " + contents.growthUnderQuotas
+            findings.add("at sequence number " + batch.seq() + ", the growth of " + contents.growthUnderQuotas
                     + " bytes exceeds the sum of the quotas");
         }
         return Optional.of(response);

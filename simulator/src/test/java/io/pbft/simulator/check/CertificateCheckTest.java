@@ -106,19 +106,19 @@ class CertificateCheckTest {
         certificates.onSent(1, new Decision(committed(NULL, 0, 2, 3), Batch.NULL));
         fine();
         certificates.onSent(1, new Decision(committed(NULL, 0, 2), Batch.NULL));
-        found("replica 1 sends a DECISION: committed by [0, 2] alone at 3");
+        found("replica 1 sent a DECISION, but sequence number 3 has COMMITs from only replicas [0, 2]");
     }
 
     @Test
     void detectsDecisionWithWrongBatch() {
         certificates.onSent(1, new Decision(committed(A, 0, 2, 3), Batch.NULL));
-        found("a batch with the digest " + NULL + " for " + A);
+        found("the batch has digest " + NULL + " instead of " + A);
     }
 
     @Test
     void detectsDuplicateVote() {
         certificates.onSent(1, new Decision(committed(NULL, 0, 2, 2), Batch.NULL));
-        found("committed by [0, 2] alone");
+        found("COMMITs from only replicas [0, 2]");
     }
 
     @Test
@@ -137,7 +137,7 @@ class CertificateCheckTest {
                 signed(new Checkpoint(8, STATE, 1)),
                 new Signed<>(new Checkpoint(8, STATE, 2), FORGED));
         certificates.onSent(1, new StableProof(new CheckpointCertificate(8, STATE, proof)));
-        found("without its signer's signature");
+        found("has an invalid signature");
     }
 
     @Test
@@ -146,7 +146,7 @@ class CertificateCheckTest {
         certificates.onEffect(1, new Effect.TruncateJournal(CheckpointCertificate.GENESIS));
         fine();
         certificates.onEffect(1, new Effect.TruncateJournal(stable(8, 0, 1)));
-        found("replica 1 forgets what is behind its stable checkpoint: stable at 8 by [0, 1] alone");
+        found("truncated its journal, but the stable checkpoint 8 has CHECKPOINTs from only replicas [0, 1]");
     }
 
     /** f + 1 CHECKPOINTs include a correct replica's, which is enough to fetch the state. */
@@ -155,7 +155,7 @@ class CertificateCheckTest {
         certificates.onEffect(1, new Effect.InstallState(stable(8, 0, 1)));
         fine();
         certificates.onEffect(1, new Effect.InstallState(stable(8, 0)));
-        found("replica 1 fetches a state: a state to fetch at 8 by [0] alone");
+        found("started a state transfer, but the target checkpoint 8 has CHECKPOINTs from only replicas [0]");
     }
 
     @Test
@@ -169,7 +169,7 @@ class CertificateCheckTest {
         certificates.onEffect(
                 1,
                 new Effect.JournalAndSend(new Promise.SendCommit(commit, prepared(0, 3, A, 0, 2), Optional.empty())));
-        found("prepared by the backups [2] alone");
+        found("PREPAREs from only backups [2]");
     }
 
     @Test
@@ -177,7 +177,7 @@ class CertificateCheckTest {
         Proposal proposal = new Proposal(signed(new PrePrepare(0, 3, NULL, 2)), Batch.NULL);
         certificates.onEffect(
                 1, new Effect.JournalAndSend(new Promise.SendPrepare(new Prepare(0, 3, NULL, 1), proposal)));
-        found("not by the primary of its view");
+        found("is not from the primary");
     }
 
     @Test
@@ -185,7 +185,7 @@ class CertificateCheckTest {
         ViewChange twice = new ViewChange(
                 1, CheckpointCertificate.GENESIS, List.of(prepared(0, 3, A, 1, 2), prepared(0, 3, A, 1, 2)), 1);
         certificates.onEffect(1, new Effect.JournalAndSend(new Promise.SendViewChange(twice)));
-        found("a VIEW-CHANGE for 1 with");
+        found("the VIEW-CHANGE for view 1 has a duplicate or out-of-range certificate");
     }
 
     @Test
@@ -218,7 +218,7 @@ class CertificateCheckTest {
     void detectsNewViewWithOneDistinctSender() {
         Signed<ViewChange> own = viewChange(6, CheckpointCertificate.GENESIS, 2);
         enter(List.of(own, own, own), List.of());
-        found("view 6 begins with VIEW-CHANGEs of [2] alone");
+        found("the NEW-VIEW for view 6 has VIEW-CHANGEs from only replicas [2]");
     }
 
     @Test
@@ -229,6 +229,6 @@ class CertificateCheckTest {
                 viewChange(6, CheckpointCertificate.GENESIS, 2));
         NewView newView = new NewView(6, changes, List.of(), 1);
         certificates.onSent(1, signed(newView));
-        found("a NEW-VIEW for 6 by 1");
+        found("the NEW-VIEW for view 6 is from backup 1");
     }
 }

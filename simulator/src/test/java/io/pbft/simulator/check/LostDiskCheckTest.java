@@ -27,7 +27,8 @@ class LostDiskCheckTest {
         lostDisks.onSent(2, 16, commit(2, 18));
         assertThat(findings.violations()).singleElement().satisfies(violation -> {
             assertThat(violation.check()).isEqualTo(Check.PROMISES);
-            assertThat(violation.text()).contains("begins at 16, and had voted up to 17 when it lost its disk");
+            assertThat(violation.text())
+                    .contains("stable checkpoint 16, but the replica had voted up to sequence number 17");
         });
     }
 

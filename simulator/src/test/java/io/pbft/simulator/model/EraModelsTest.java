@@ -43,7 +43,8 @@ class EraModelsTest {
     @Test
     void newEraRequiresCheckpointQuorum() {
         comeToTheBorder(0, 1);
-        assertThat(eras.apply(cross(0, 4))).contains("no quorum vouches for the state at 4");
+        assertThat(eras.apply(cross(0, 4)))
+                .contains("no quorum has sent CHECKPOINTs for the era boundary at sequence number 4");
     }
 
     @Test
@@ -55,7 +56,7 @@ class EraModelsTest {
         allowed(new ModelStep.Prepare(1, VIEW, 5, "b"));
         assertThat(eras.apply(new ModelStep.Prepare(1, 0, 5, "b"))).contains("not in that view");
         // A lagging replica is still in the old era, which has no sequence numbers left.
-        assertThat(eras.apply(new ModelStep.Prepare(2, 0, 5, "b"))).contains("the era ends at 4");
+        assertThat(eras.apply(new ModelStep.Prepare(2, 0, 5, "b"))).contains("the era ends at sequence number 4");
     }
 
     @Test
@@ -63,7 +64,7 @@ class EraModelsTest {
         comeToTheBorder(0, 1, 2);
         allowed(new ModelStep.Stabilize(0, 4));
         allowed(new ModelStep.Propose(0, 0, 5, "b"));
-        assertThat(eras.apply(cross(1, 4))).contains("has voted for 5");
+        assertThat(eras.apply(cross(1, 4))).contains("has voted for sequence number 5");
     }
 
     @Test
@@ -71,8 +72,8 @@ class EraModelsTest {
         comeToTheBorder(0, 1, 2);
         allowed(cross(0, 4));
         allowed(cross(0, 4));
-        assertThat(eras.apply(cross(1, 8))).contains("others have begun that era otherwise");
-        assertThat(eras.apply(cross(3, 4))).contains("no member");
+        assertThat(eras.apply(cross(1, 8))).contains("its peers started that era with a different");
+        assertThat(eras.apply(cross(3, 4))).contains("not a member");
     }
 
     @Test
@@ -87,7 +88,7 @@ class EraModelsTest {
             }
             allowed(new ModelStep.Execute(1, seq, batch));
         }
-        assertThat(eras.apply(new ModelStep.SendCheckpoint(1, 1))).contains("no checkpoint stands there");
+        assertThat(eras.apply(new ModelStep.SendCheckpoint(1, 1))).contains("no checkpoint is due");
         allowed(new ModelStep.SendCheckpoint(1, 2));
     }
 

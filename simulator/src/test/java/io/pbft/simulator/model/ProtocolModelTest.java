@@ -58,7 +58,7 @@ class ProtocolModelTest {
         }
         assertThat(model.apply(new ModelStep.SendCheckpoint(1, 1))).isNull();
         ModelStep restart = new ModelStep.Restart(1, 0, 0, 0, 8, 1, 8, List.of(1L));
-        assertThat(model.apply(restart)).isEqualTo("it has vouched for the state at 1");
+        assertThat(model.apply(restart)).isEqualTo("it has sent a CHECKPOINT for sequence number 1");
         assertThat(model.apply(new ModelStep.Install(1, 0))).isNull();
         assertThat(model.apply(restart)).isNull();
     }
@@ -82,7 +82,7 @@ class ProtocolModelTest {
         traces.get(3).clear();
         assertThat(MergedTraceCheck.check(eras(), traces).rejected())
                 .extracting(MergedTraceCheck.RejectedStep::reason)
-                .containsExactly("that has not prepared", "that has not prepared");
+                .containsExactly("the batch is not prepared", "the batch is not prepared");
     }
 
     @Test
@@ -90,7 +90,7 @@ class ProtocolModelTest {
         ProtocolModel model = model(0);
         assertThat(model.apply(new ModelStep.Prepare(1, 0, 1, "a"))).isNull();
         assertThat(model.apply(new ModelStep.Restart(1, 0, 0, 0, 0, 4, 8, List.of())))
-                .contains("has forgotten its vote at 1 in view 0, and nothing is reserved");
+                .contains("has lost its vote for sequence number 1 in view 0, which no reservation covers");
         assertThat(model.apply(new ModelStep.Restart(1, 0, 0, 0, 5, 4, 8, List.of())))
                 .isNull();
         assertThat(model.apply(new ModelStep.Prepare(1, 0, 1, "b"))).contains("may have voted");

@@ -58,7 +58,7 @@ class ReceiptCheckTest {
                 .hasSize(1)
                 .first()
                 .asString()
-                .startsWith("only [0] speak");
+                .startsWith("only replicas [0] signed");
     }
 
     @Test
@@ -69,14 +69,14 @@ class ReceiptCheckTest {
                 .hasSize(1)
                 .first()
                 .asString()
-                .startsWith("the leaf is about another result");
+                .startsWith("it is for a different result");
         ReplyLeaf other = leaf(Bytes.utf8("other"), RESULT);
         List<AgreedReply.Attestation> wordsForOther = List.of(word(first, 0, other), word(second, 1, other));
         assertThat(faults(new AgreedReply(other, RESULT, wordsForOther)))
                 .hasSize(1)
                 .first()
                 .asString()
-                .startsWith("the leaf is about another operation");
+                .startsWith("it is for a different operation than `put k=v`");
     }
 
     @Test
@@ -87,6 +87,6 @@ class ReceiptCheckTest {
                 .hasSize(1)
                 .first()
                 .asString()
-                .startsWith("replica 1's word");
+                .startsWith("replica 1's signature");
     }
 }
