@@ -20,7 +20,9 @@ import java.util.function.IntPredicate;
  * correct replica to execute a sequence number defines the expected batch for its peers. Not thread-safe.
  */
 public final class OrderCheck {
-    private record Execution(int replica, Effect.Execute batch) {}
+    record Execution(int replica, Effect.Execute batch) {}
+
+    record Fork(Execution first, Execution second) {}
 
     private final ViolationCollector findings;
     private final IntPredicate isCorrectClient;
@@ -37,6 +39,7 @@ public final class OrderCheck {
 
     private final Set<Long> issuedOperations = new HashSet<>();
     private long operationCount;
+    private Optional<Fork> firstFork = Optional.empty();
 
     /** @param isCorrectClient whether a client is correct; the operations that other clients signed are unknown */
     OrderCheck(ViolationCollector findings, IntPredicate isCorrectClient) {
@@ -75,6 +78,9 @@ public final class OrderCheck {
 
     private void checkSameBatch(Execution first, int replica, Effect.Execute batch) {
         if (!batch.equals(first.batch)) {
+            if (firstFork.isEmpty() && first.replica != replica) {
+                firstFork = Optional.of(new Fork(first, new Execution(replica, batch)));
+            }
             findings.report(
                     Check.AGREEMENT,
                     "at sequence number " + batch.seq() + ", replica " + first.replica + " executed "
@@ -131,6 +137,10 @@ public final class OrderCheck {
     /** Returns whether correct replicas executed a null request at {@code seq}. */
     boolean isNullRequest(long seq) {
         return seq <= agreedLog.size() && agreedLog.get((int) seq - 1).seed().equals(Batch.NULL.digest());
+    }
+
+    Optional<Fork> firstFork() {
+        return firstFork;
     }
 
     /** Returns the number of operations in the log. */

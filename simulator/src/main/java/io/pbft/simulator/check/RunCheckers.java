@@ -58,6 +58,7 @@ public final class RunCheckers implements RunObserver {
     private final SimOptions options;
     private final ViolationCollector findings;
     private final OrderCheck orderCheck;
+    private final ForkTable forkTable = new ForkTable();
     private final PromiseCheck promiseCheck;
     private final DurableStateCheck durableStateCheck;
     private final FastReadCheck fastReadCheck;
@@ -264,6 +265,14 @@ public final class RunCheckers implements RunObserver {
         return history;
     }
 
+    /** Returns a table of the histories of two correct replicas that executed different batches, or else no lines. */
+    public List<String> forkedHistories() {
+        return orderCheck
+                .firstFork()
+                .map(fork -> forkTable.format(fork, orderCheck.agreedLog()))
+                .orElse(List.of());
+    }
+
     /** Returns the highest view that a correct replica reached. */
     public long highestView() {
         return highestView;
@@ -393,6 +402,7 @@ public final class RunCheckers implements RunObserver {
     @Override
     public void onEffect(int replica, Effect effect) {
         certificateCheck(replica).onEffect(replica, effect);
+        forkTable.onEffect(effect);
         accessCheck.onEffect(replica, effect);
         if (hasEraChanges && effect instanceof Effect.RunQuery query) {
             boundaryCheck.checkReadReply(replica, replicas.apply(replica).config(), query);
