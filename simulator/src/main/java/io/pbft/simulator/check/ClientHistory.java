@@ -190,7 +190,9 @@ public final class ClientHistory {
 
     private void checkOrderedReplies(Map<Long, Long> places, Map<Long, KeyModel.Response> replies) {
         for (Invocation record : invocations.values()) {
-            if (record.response.isEmpty() || record.isFastRead() || unconfirmed.contains(record)) {
+            if (record.response.isEmpty()
+                    || record.isFastRead()
+                    || (clientsMayBeAhead && unconfirmed.contains(record))) {
                 continue;
             }
             Long place = places.get(record.call.number());

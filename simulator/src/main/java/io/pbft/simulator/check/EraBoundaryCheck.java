@@ -144,8 +144,7 @@ final class EraBoundaryCheck {
 
     /** Returns the learners as seen by a replica in {@code era} that has executed up to {@code seq}. */
     List<ReplicaInfo> learners(long era, long seq) {
-        Map.Entry<Long, List<ReplicaInfo>> last =
-                eras.get((int) era).learnersBySeq.floorEntry(seq);
+        Map.Entry<Long, List<ReplicaInfo>> last = model(era).learnersBySeq.floorEntry(seq);
         return last == null ? List.of() : last.getValue();
     }
 
@@ -198,7 +197,7 @@ final class EraBoundaryCheck {
     /** Checks a correct replica's transition from the era of {@code config} to the next era. */
     void onEraTransition(int replica, Config config, Link proof, Optional<Digest> state) {
         long number = config.era().number();
-        EraModel era = eras.get((int) number);
+        EraModel era = model(number);
         CheckpointCertificate boundary = proof.border();
         require(
                 boundary.seq() == era.boundarySeq

@@ -171,6 +171,10 @@ public final class RunCheckers implements RunObserver {
                 : Optional.empty();
         this.maxParameters = options.maxParameters();
         this.faultFree = isFaultFree(options);
+        if (options.faultyReplicas().size() >= options.quorum().quorum()) {
+            // These checks learn of administrative changes from the votes of correct replicas.
+            findings.markUndecidable(Check.ACCESS, Check.BORDERS);
+        }
     }
 
     private static boolean trustsFaultyReplica(SimOptions options) {
@@ -194,6 +198,8 @@ public final class RunCheckers implements RunObserver {
                 && 8 * (net.latencyMaxMicros() + options.disk().latencyMaxMicros())
                         < 1_000L * options.parameters().requestTimeoutMillis();
         boolean calmClocks = options.clocks().driftPpm() < 10_000
+                && 4 * options.latencyMaxMicros()
+                        < 1_000L * options.parameters().clockSkewMillis()
                 && options.clocks().skewMillis().values().stream()
                         .allMatch(skew -> Math.abs(skew) < options.parameters().clockSkewMillis() / 4);
         return calmNet
@@ -324,6 +330,7 @@ public final class RunCheckers implements RunObserver {
 
     @Override
     public void onEraTransition(int replica, Config config, Link proof) {
+        onSkipTo(proof.border().seq());
         boundaryCheck.onEraTransition(
                 replica,
                 config,
@@ -428,7 +435,8 @@ public final class RunCheckers implements RunObserver {
             logReplayCheck.onSnapshot(snapshot);
             dueCheckpointSeqs[replica] = 0;
         } else if (effect instanceof Effect.InstallState install) {
-            onStateTransfer(replica, install.checkpoint().seq());
+            retentionCheck.onStateTransfer(replica, install.checkpoint().seq());
+            onSkipTo(install.checkpoint().seq());
             dueCheckpointSeqs[replica] = 0;
         } else if (effect instanceof Effect.Execute batch) {
             if (dueCheckpointSeqs[replica] != 0 && batch.seq() == dueCheckpointSeqs[replica] + 1) {
@@ -438,15 +446,14 @@ public final class RunCheckers implements RunObserver {
                                 + dueCheckpointSeqs[replica]);
             }
             dueCheckpointSeqs[replica] = 0;
-            if (boundaryCheck.isCheckpoint(batch.seq())) {
+            if (boundaryCheck.isCheckpoint(batch.seq()) && (!hasEraChanges || findings.isDecidable(Check.BORDERS))) {
                 dueCheckpointSeqs[replica] = batch.seq();
                 probes.onCheckpoint(batch);
             }
         }
     }
 
-    private void onStateTransfer(int replica, long seq) {
-        retentionCheck.onStateTransfer(replica, seq);
+    private void onSkipTo(long seq) {
         if (moreThanFFaulty && seq > orderCheck.lastExecutedSeq()) {
             // Only faulty replicas executed the skipped batches, and these checks need every batch.
             orderCheck.allowGapUpTo(seq);

@@ -38,8 +38,12 @@ public final class ViolationCollector {
         undecidable.addAll(List.of(checks));
     }
 
+    boolean isDecidable(Check check) {
+        return !undecidable.contains(check);
+    }
+
     public void report(Check check, String text) {
-        if (!undecidable.contains(check) && counts.merge(check, 1, Integer::sum) <= VIOLATIONS_PER_CHECK_MAX) {
+        if (isDecidable(check) && counts.merge(check, 1, Integer::sum) <= VIOLATIONS_PER_CHECK_MAX) {
             Violation violation = new Violation(check, clock.getAsLong(), text);
             violations.add(violation);
             listener.accept(violation);

@@ -98,6 +98,15 @@ class CheckersTest {
     }
 
     @Test
+    void agreementIsCheckedBeyondAnAllowedGap() {
+        order.allowGapUpTo(8);
+        order.onExecuted(2, batch(9, 2));
+        assertThat(findings.isEmpty()).isTrue();
+        order.onExecuted(3, batch(9, 2, put(0, "k", "x")));
+        found(Check.AGREEMENT);
+    }
+
+    @Test
     void agreementFindsAGap() {
         order.onExecuted(0, batch(2, 0));
         found(Check.AGREEMENT);

@@ -16,6 +16,7 @@ import io.pbft.simulator.SimOptions;
 import io.pbft.simulator.SimResult;
 import io.pbft.simulator.Simulation;
 import io.pbft.simulator.Workload;
+import io.pbft.simulator.model.ModelStep;
 import io.pbft.simulator.node.World;
 import io.pbft.simulator.workload.Application;
 import io.pbft.simulator.workload.BuiltInApplication;
@@ -31,9 +32,13 @@ import java.util.function.UnaryOperator;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /** Verifies that the checks of a complete run detect injected violations and accept correct behaviour. */
 class RunChecksTest {
+    private static final String HARMLESS_QUORUM =
+            "--seed 1 --byzantine 0=delay=1 --byzantine 1=delay=1 --byzantine 2=delay=1";
+
     private static SimOptions options(String line) {
         return SimOptions.parse(List.of(line.split(" ")));
     }
@@ -167,11 +172,38 @@ class RunChecksTest {
 
     @Test
     void validityAllowsAClockSkewThatWasRaised() {
-        RunCheckers checks = checks("--seed 1 --administrators 1 --change-parameters 20=clockSkewMillis=9000");
+        RunCheckers checks =
+                checks("--seed 1 --stop 0@10 --stop 1@10 --stop 2@10 --stop 3@10 --configure 20=clockSkewMillis=9000");
         checks.onExecuted(
                 1,
                 new Effect.Execute(1, World.START_WALL_MILLIS + 9_000, Digest.ZERO, List.of(), ResultBudget.UNBOUNDED));
         assertThat(checks.findings().violations()).isEmpty();
+    }
+
+    @ParameterizedTest
+    @ValueSource(
+            strings = {
+                "--seed 21 --byzantine 0=twin --byzantine 1=twin",
+                "--seed 1 --byzantine 0=delay=1 --trust-replica 0@0",
+                "--seed 1 --ops 6 --disk-latency 200..400",
+                "--seed 2 --ops 6 --parameters clockSkewMillis=10 --latency 10..30",
+                HARMLESS_QUORUM + " --parameters ledger=1,eventBytesMax=100000 --crash 3@0 --restart 3@300",
+                HARMLESS_QUORUM + " --administrators 1 --change-parameters 60=window=64 --crash 3@20 --restart 3@900"
+            })
+    void harmlessRunRaisesNoAlarm(String line) {
+        assertThat(Simulation.run(options(line)).violations()).isEmpty();
+    }
+
+    @Test
+    void modelAssumesNoCommitsOfMoreThanFFaultyReplicas() {
+        RunCheckers checks = checks("--seed 1 --byzantine 0=twin --byzantine 1=twin");
+        for (int replica = 2; replica <= 3; replica++) {
+            checks.onModelStep(new ModelStep.Prepare(replica, 0, 1, "batch" + replica));
+            checks.onModelStep(new ModelStep.Commit(replica, 0, 1, "batch" + replica));
+        }
+        assertThat(checks.findings().violations()).isEmpty();
+        checks.onModelStep(new ModelStep.Commit(2, 0, 1, "batch3"));
+        found(checks, Check.MODEL);
     }
 
     @Test
