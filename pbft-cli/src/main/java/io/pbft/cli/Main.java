@@ -1,6 +1,5 @@
 package io.pbft.cli;
 
-import java.util.stream.Stream;
 import io.pbft.cli.support.EnvironmentDefaults;
 import io.pbft.cli.support.Exit;
 import io.pbft.cli.support.Failures;
@@ -13,6 +12,7 @@ import java.io.IOException;
 import java.io.PrintWriter;
 import java.nio.file.Path;
 import java.util.Optional;
+import java.util.stream.Stream;
 import picocli.CommandLine;
 import picocli.CommandLine.ParseResult;
 import picocli.CommandLine.RunLast;
@@ -53,7 +53,10 @@ public final class Main {
 
     public static int run(PrintWriter out, PrintWriter err, String... args) {
         if (args.length > 0 && args[0].equals("help")) {
-            return run(out, err, Stream.concat(Stream.of(args).skip(1), Stream.of("--help")).toArray(String[]::new));
+            return run(
+                    out,
+                    err,
+                    Stream.concat(Stream.of(args).skip(1), Stream.of("--help")).toArray(String[]::new));
         }
         int exit = commandLine(args).setOut(out).setErr(err).execute(RawArguments.escapeDataDashes(args));
         Optional<IOException> failure =

@@ -1,16 +1,16 @@
 package io.pbft.simulator;
 
-import java.util.TreeMap;
-import java.util.Map;
-import io.pbft.simulator.summary.RequestedFault;
 import com.fasterxml.jackson.databind.node.ArrayNode;
 import com.fasterxml.jackson.databind.node.JsonNodeFactory;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.pbft.simulator.check.ViolationCollector;
+import io.pbft.simulator.summary.RequestedFault;
 import java.io.PrintStream;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
+import java.util.Map;
+import java.util.TreeMap;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Function;
 
@@ -82,7 +82,9 @@ public final class Campaign {
             if (!options.useBaseOptionsOnly() && !result.probesNeverHit().isEmpty()) {
                 progressOut.println("never seen: " + String.join("; ", result.probesNeverHit()));
             }
-            requestedFaults.values().stream().filter(fault -> !fault.acted()).forEach(fault -> progressOut.println(fault.describe()));
+            requestedFaults.values().stream()
+                    .filter(fault -> !fault.acted())
+                    .forEach(fault -> progressOut.println(fault.describe()));
             return result;
         }
     }
@@ -148,7 +150,10 @@ public final class Campaign {
         result.count("undecided", found.linearizabilityDecided() ? 0 : 1);
         result.count("stalled", found.runEvents().stalled() && found.verdict() == SimResult.Verdict.OK ? 1 : 0);
         if (options.useBaseOptionsOnly()) {
-            found.runEvents().faults().forEach(fault -> requestedFaults.merge(fault.option(), fault, (old, next) -> old.acted() ? old : next));
+            found.runEvents()
+                    .faults()
+                    .forEach(fault ->
+                            requestedFaults.merge(fault.option(), fault, (old, next) -> old.acted() ? old : next));
         }
         found.probeHits().forEach(result::addProbeHits);
         if (found.verdict() != SimResult.Verdict.OK || !repeats) {

@@ -183,7 +183,10 @@ final class SimOptionsParser {
         List<String> known = new ArrayList<>(optionNames());
         // The command line interface handles these.
         known.addAll(List.of("--service", "--help", "campaign", "attack", "scale"));
-        return new OptionError(word, "is not an option of a simulated run" + Spelling.suggestion(meant, known).orElse(". See pbft sim --help"));
+        return new OptionError(
+                word,
+                "is not an option of a simulated run"
+                        + Spelling.suggestion(meant, known).orElse(". See pbft sim --help"));
     }
 
     private void parseOption(String name, String value) {
@@ -341,7 +344,8 @@ final class SimOptionsParser {
     }
 
     private static <E extends Enum<E>> E enumValue(String name, String value, E[] words) {
-        List<String> known = Arrays.stream(words).map(SimOptionsParser::enumValue).toList();
+        List<String> known =
+                Arrays.stream(words).map(SimOptionsParser::enumValue).toList();
         return words[known.indexOf(Spelling.resolve(name, value, "one of", known))];
     }
 

@@ -1,13 +1,13 @@
 package io.pbft.simulator;
 
-import io.pbft.simulator.summary.RequestedFault;
-import io.pbft.simulator.summary.RunEvents;
 import com.fasterxml.jackson.databind.node.ArrayNode;
 import com.fasterxml.jackson.databind.node.JsonNodeFactory;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.pbft.protocol.MessageType;
 import io.pbft.simulator.check.Check;
 import io.pbft.simulator.check.ViolationCollector;
+import io.pbft.simulator.summary.RequestedFault;
+import io.pbft.simulator.summary.RunEvents;
 import io.pbft.simulator.world.FaultPlan;
 import io.pbft.simulator.world.Traffic;
 import java.util.Collections;

@@ -1,7 +1,5 @@
 package io.pbft.simulator;
 
-import io.pbft.simulator.summary.RequestedFaults;
-import io.pbft.simulator.summary.RunEvents;
 import io.pbft.protocol.Era;
 import io.pbft.protocol.NodeId;
 import io.pbft.protocol.ProtocolParameters;
@@ -18,6 +16,8 @@ import io.pbft.simulator.node.ClientKeyThief;
 import io.pbft.simulator.node.ClientNode;
 import io.pbft.simulator.node.ReplicaNode;
 import io.pbft.simulator.node.World;
+import io.pbft.simulator.summary.RequestedFaults;
+import io.pbft.simulator.summary.RunEvents;
 import io.pbft.simulator.workload.Application;
 import io.pbft.simulator.world.KeyedRandom;
 import io.pbft.simulator.world.RandomDecisionKind;
@@ -368,6 +368,24 @@ public final class Simulation {
         return tasks == 0 ? 0 : (tasks * 8 + begins) * operationMicros + 16 * AdministratorNode.timeoutMicros(options);
     }
 
+    private List<String> describeUnchecked() {
+        if (ForkAttack.find(options).isPresent()) {
+            return List.of("Only the check \"blame\" applies to twins with a period.");
+        }
+        List<String> lines = new ArrayList<>();
+        List<String> skipped = checks.findings().undecidable().stream().map(Check::label).toList();
+        if (!skipped.isEmpty()) {
+            lines.add("These checks do not apply, because faulty replicas could order batches alone: " + String.join(", ", skipped) + ".");
+        }
+        if (checks.history().hasUnconfirmedReplies()) {
+            lines.add("Some accepted replies are unchecked, because no correct replica has executed their batch.");
+        }
+        if (!checks.isLinearizabilityDecided()) {
+            lines.add("The linearizability search was too large to finish.");
+        }
+        return lines;
+    }
+
     private SimResult result(ViolationCollector findings, long wallMillis) {
         SimResult.Verdict verdict = findings.hasSafetyViolation()
                 ? SimResult.Verdict.SAFETY
@@ -390,7 +408,12 @@ public final class Simulation {
                 tooManyFaulty,
                 world.probeHits(),
                 world.faultPlan().fired(),
- new RunEvents(RequestedFaults.of(world), world.reactions().all(), List.of(), stalled, ForkAttack.find(options).isPresent()),
+                new RunEvents(
+                        RequestedFaults.of(world),
+                        world.reactions().all(),
+                        checks.forkedHistories(),
+                        stalled,
+                        describeUnchecked()),
                 world.trace().text());
     }
 }

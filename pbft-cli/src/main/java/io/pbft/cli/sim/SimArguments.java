@@ -1,7 +1,7 @@
 package io.pbft.cli.sim;
 
-import io.pbft.cli.text.ArgumentBytes;
 import io.pbft.cli.support.CliException;
+import io.pbft.cli.text.ArgumentBytes;
 import io.pbft.simulator.OptionError;
 import io.pbft.simulator.world.Topology;
 import java.util.List;

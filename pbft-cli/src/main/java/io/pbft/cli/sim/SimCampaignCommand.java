@@ -63,7 +63,12 @@ final class SimCampaignCommand implements Callable<Integer> {
             Json.print(spec.commandLine().getOut(), findings.addTo(result.toJson()));
         } else {
             long stalled = result.count("stalled");
-            spec.commandLine().getOut().println(result.count("ok") + " of " + result.count("seeds") + " seeds passed" + (stalled == 0 ? "" : ", of which " + stalled + " stalled with more than f faulty replicas"));
+            spec.commandLine()
+                    .getOut()
+                    .println(result.count("ok") + " of " + result.count("seeds") + " seeds passed"
+                            + (stalled == 0
+                                    ? ""
+                                    : ", of which " + stalled + " stalled with more than f faulty replicas"));
             findings.print(spec.commandLine().getOut(), spec.commandLine().getErr());
         }
         return result.allPassed() && findings.passed() ? Exit.OK : Exit.NEGATIVE_RESULT;

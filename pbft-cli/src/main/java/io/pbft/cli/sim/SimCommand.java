@@ -1,6 +1,5 @@
 package io.pbft.cli.sim;
 
-import io.pbft.simulator.summary.RunSummary;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.pbft.cli.support.CliException;
 import io.pbft.cli.support.Exit;
@@ -8,16 +7,15 @@ import io.pbft.cli.support.Json;
 import io.pbft.simulator.Runner;
 import io.pbft.simulator.SimOptions;
 import io.pbft.simulator.SimResult;
-import io.pbft.simulator.check.ViolationCollector;
 import io.pbft.simulator.minimize.MinimizedRun;
 import io.pbft.simulator.minimize.Minimizer;
 import io.pbft.simulator.report.HtmlReport;
+import io.pbft.simulator.summary.RunSummary;
 import java.io.IOException;
 import java.io.PrintWriter;
 import java.nio.file.Files;
 import java.nio.file.InvalidPathException;
 import java.nio.file.Path;
-import java.util.Locale;
 import java.util.Optional;
 import java.util.concurrent.Callable;
 import picocli.CommandLine.Command;

@@ -1,6 +1,5 @@
 package io.pbft.simulator.byzantine;
 
-import io.pbft.simulator.world.FaultCounts;
 import io.pbft.crypto.Bytes;
 import io.pbft.protocol.NodeId;
 import io.pbft.protocol.message.Message;
@@ -12,6 +11,7 @@ import io.pbft.simulator.node.ClientNode;
 import io.pbft.simulator.node.RunObserver;
 import io.pbft.simulator.node.World;
 import io.pbft.simulator.workload.Call;
+import io.pbft.simulator.world.FaultCounts;
 import io.pbft.simulator.world.MessageHash;
 import io.pbft.simulator.world.RandomDecisionKind;
 import io.pbft.simulator.world.SplitMix64;

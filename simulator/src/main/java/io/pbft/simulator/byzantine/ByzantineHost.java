@@ -1,11 +1,11 @@
 package io.pbft.simulator.byzantine;
 
-import io.pbft.simulator.BehaviourSpec;
 import io.pbft.crypto.SignatureScheme;
 import io.pbft.protocol.NodeId;
 import io.pbft.protocol.Sealer;
 import io.pbft.protocol.message.Message;
 import io.pbft.protocol.message.client.Request;
+import io.pbft.simulator.BehaviourSpec;
 import java.util.Optional;
 
 /**

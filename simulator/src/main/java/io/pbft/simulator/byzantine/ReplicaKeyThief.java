@@ -1,6 +1,5 @@
 package io.pbft.simulator.byzantine;
 
-import io.pbft.simulator.NodeFault;
 import io.pbft.crypto.Bytes;
 import io.pbft.protocol.Era;
 import io.pbft.protocol.NodeId;
@@ -11,6 +10,7 @@ import io.pbft.protocol.message.CommitCertificate;
 import io.pbft.protocol.message.Decision;
 import io.pbft.protocol.message.Signed;
 import io.pbft.protocol.message.client.Request;
+import io.pbft.simulator.NodeFault;
 import io.pbft.simulator.node.NodeKey;
 import io.pbft.simulator.node.ReplicaNode;
 import io.pbft.simulator.node.World;

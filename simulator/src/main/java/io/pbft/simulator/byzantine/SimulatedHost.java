@@ -1,15 +1,15 @@
 package io.pbft.simulator.byzantine;
 
-import io.pbft.simulator.world.FaultCounts;
-import io.pbft.simulator.BehaviourSpec;
 import io.pbft.crypto.SignatureScheme;
 import io.pbft.protocol.NodeId;
 import io.pbft.protocol.Sealer;
 import io.pbft.protocol.message.Message;
 import io.pbft.protocol.message.client.Request;
+import io.pbft.simulator.BehaviourSpec;
 import io.pbft.simulator.node.NodeKey;
 import io.pbft.simulator.node.ReplicaNode;
 import io.pbft.simulator.node.World;
+import io.pbft.simulator.world.FaultCounts;
 import io.pbft.simulator.world.MessageHash;
 import io.pbft.simulator.world.RandomDecisionKind;
 import io.pbft.simulator.world.SplitMix64;

@@ -42,6 +42,10 @@ public final class ViolationCollector {
         return !undecidable.contains(check);
     }
 
+    public List<Check> undecidable() {
+        return List.copyOf(undecidable);
+    }
+
     public void report(Check check, String text) {
         if (isDecidable(check) && counts.merge(check, 1, Integer::sum) <= VIOLATIONS_PER_CHECK_MAX) {
             Violation violation = new Violation(check, clock.getAsLong(), text);

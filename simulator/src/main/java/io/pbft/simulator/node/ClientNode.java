@@ -1,6 +1,5 @@
 package io.pbft.simulator.node;
 
-import io.pbft.simulator.NodeFault;
 import io.pbft.client.core.AgreedReply;
 import io.pbft.client.core.CallFailure;
 import io.pbft.client.core.Effect;
@@ -11,6 +10,7 @@ import io.pbft.protocol.NodeId;
 import io.pbft.protocol.Outcome;
 import io.pbft.protocol.Sealer;
 import io.pbft.protocol.message.Message;
+import io.pbft.simulator.NodeFault;
 import io.pbft.simulator.check.CoverageProbes;
 import io.pbft.simulator.workload.Application;
 import io.pbft.simulator.workload.Call;

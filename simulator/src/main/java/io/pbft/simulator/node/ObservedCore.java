@@ -1,7 +1,7 @@
 package io.pbft.simulator.node;
 
-import io.pbft.protocol.NodeId;
 import io.pbft.protocol.Link;
+import io.pbft.protocol.NodeId;
 import io.pbft.protocol.message.BatchFetch;
 import io.pbft.protocol.message.client.ReadRequest;
 import io.pbft.replica.core.Core;
@@ -75,7 +75,8 @@ final class ObservedCore implements WrappedCore {
         if (effect instanceof Effect.Send send && send.message() instanceof BatchFetch fetch) {
             observer.onBatchFetch(replicaId, fetch, core.report().stableCheckpoint());
         } else if (effect instanceof Effect.ReportClientConflict conflict) {
-            world.reactions().add(NodeId.replica(replicaId), "detected conflicting requests of client " + conflict.client(), "");
+            world.reactions()
+                    .add(NodeId.replica(replicaId), "detected conflicting requests of client " + conflict.client(), "");
         } else if (effect instanceof Effect.PublishClientKeys serve) {
             observer.onAcceptedKeys(replicaId, core.report().lastExecuted(), serve.keys());
         } else if (effect instanceof Effect.Execute execute) {

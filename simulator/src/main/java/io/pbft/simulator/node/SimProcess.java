@@ -1,11 +1,11 @@
 package io.pbft.simulator.node;
 
-import io.pbft.protocol.Era;
 import io.pbft.checkpoint.StateView;
 import io.pbft.checkpoint.StorageFailure;
 import io.pbft.checkpoint.store.StateStore;
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.PublicKey;
+import io.pbft.protocol.Era;
 import io.pbft.protocol.Link;
 import io.pbft.protocol.NodeId;
 import io.pbft.protocol.Verifier;

@@ -39,8 +39,7 @@ public final class SimStateDisk {
         SimOptions.Disk latency = world.options().disk();
         long micros = health.writeLatencyMicros(
                 world.keyedRandom(), ~randomKey, writeCount++, latency.latencyMinMicros(), latency.latencyMaxMicros());
-        lastWriteEndMicros =
-                Math.max(lastWriteEndMicros, health.stateWriteStartMicros(world.now()) + micros);
+        lastWriteEndMicros = Math.max(lastWriteEndMicros, health.stateWriteStartMicros(world.now()) + micros);
         world.eventQueue().scheduleAt(lastWriteEndMicros, () -> {
             if (by != openGeneration) {
                 return;

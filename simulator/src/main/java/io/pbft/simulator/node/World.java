@@ -1,7 +1,5 @@
 package io.pbft.simulator.node;
 
-import io.pbft.simulator.world.Reactions;
-import io.pbft.simulator.world.FaultCounts;
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Digest;
 import io.pbft.crypto.Ed25519;
@@ -30,10 +28,12 @@ import io.pbft.simulator.workload.Application;
 import io.pbft.simulator.workload.BuiltInApplication;
 import io.pbft.simulator.workload.QuotaApplication;
 import io.pbft.simulator.world.EventQueue;
+import io.pbft.simulator.world.FaultCounts;
 import io.pbft.simulator.world.FaultPlan;
 import io.pbft.simulator.world.InsecureSignatureScheme;
 import io.pbft.simulator.world.KeyedRandom;
 import io.pbft.simulator.world.RandomDecisionKind;
+import io.pbft.simulator.world.Reactions;
 import io.pbft.simulator.world.SimNetwork;
 import io.pbft.simulator.world.SplitMix64;
 import io.pbft.simulator.world.Trace;
@@ -136,7 +136,10 @@ public final class World {
         this.application = applications.apply(keyedRandom);
         this.trace = new Trace(eventQueue, keepTrace);
         this.faultCounts = new FaultCounts(eventQueue, options.faults());
-        this.reactions = new Reactions(eventQueue, node -> (node.isReplica() ? options.byzantineReplicas() : options.byzantineClients()).containsKey(node.index()));
+        this.reactions = new Reactions(
+                eventQueue,
+                node -> (node.isReplica() ? options.byzantineReplicas() : options.byzantineClients())
+                        .containsKey(node.index()));
         this.network = new SimNetwork(eventQueue, keyedRandom, trace, faultCounts, options);
         this.scheme = options.realCrypto() ? new Ed25519() : new InsecureSignatureScheme();
         this.clientKeys = generateKeys(NodeId.Kind.CLIENT, options.clientsMax());

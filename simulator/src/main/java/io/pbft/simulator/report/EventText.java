@@ -1,9 +1,9 @@
 package io.pbft.simulator.report;
 
-import io.pbft.protocol.message.client.Request;
-import io.pbft.protocol.MessageType;
-import io.pbft.simulator.world.MessageNames;
 import com.fasterxml.jackson.databind.JsonNode;
+import io.pbft.protocol.MessageType;
+import io.pbft.protocol.message.client.Request;
+import io.pbft.simulator.world.MessageNames;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;

@@ -1,15 +1,15 @@
 package io.pbft.simulator.report;
 
-import io.pbft.protocol.message.client.Request;
-import io.pbft.simulator.summary.RunSummary;
 import com.fasterxml.jackson.core.JsonProcessingException;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import com.fasterxml.jackson.databind.node.ArrayNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
+import io.pbft.protocol.message.client.Request;
 import io.pbft.simulator.SimOptions;
 import io.pbft.simulator.SimResult;
 import io.pbft.simulator.check.Check;
 import io.pbft.simulator.check.ViolationCollector;
+import io.pbft.simulator.summary.RunSummary;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.UncheckedIOException;
@@ -69,8 +69,7 @@ public final class HtmlReport {
 
     private static String renderPage(List<RunSection> parts) {
         SimResult originalResult = parts.get(parts.size() - 1).result;
-        String title = "PBFT run, seed " + originalResult.options().seed() + ": "
-                + RunSummary.outcome(originalResult);
+        String title = "PBFT run, seed " + originalResult.options().seed() + ": " + RunSummary.outcome(originalResult);
         StringBuilder page = new StringBuilder(1 << 20);
         for (String line : readResource("page.html").split("(?=\\{\\{)|(?<=\\}\\})")) {
             switch (line) {

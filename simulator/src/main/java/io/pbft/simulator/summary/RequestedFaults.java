@@ -44,7 +44,8 @@ public final class RequestedFaults {
             } else if (FaultExample.of(key).needsPrimary() && !world.reactions().wasPrimary(node.index())) {
                 cause = "replica " + node.index() + " was never the primary";
             } else if (cause.isEmpty() && spec.toMicros() != Long.MAX_VALUE) {
-                cause = "it acts only during its interval, and only " + FaultExample.of(key).condition();
+                cause = "it acts only during its interval, and only "
+                        + FaultExample.of(key).condition();
             }
             add(key, node.index() + "=" + spec, new FaultCounts.NodeBehaviour(node, spec), cause);
         }

@@ -8,11 +8,11 @@ import java.util.List;
  *
  * @param forkedHistories a table of two conflicting histories, or no lines if the correct replicas agree
  * @param stalled whether work was unfinished at the liveness deadline, which is a violation only with at most f faults
- * @param checkedOnlyBlame whether the run tried to fork the ledger, so that no other check applied
+ * @param unchecked sentences that name the parts of the run which the checks could not cover
  */
 public record RunEvents(
         List<RequestedFault> faults,
         List<Reactions.Reaction> reactions,
         List<String> forkedHistories,
         boolean stalled,
-        boolean checkedOnlyBlame) {}
+        List<String> unchecked) {}

@@ -76,8 +76,7 @@ public final class RunSummary {
                 !result.options().byzantineClients().isEmpty(),
                 "The operations of Byzantine clients do not count as answered.",
                 lines);
-        addIf(events.checkedOnlyBlame(), "Only the check \"blame\" applies to twins with a period.", lines);
-        addIf(!result.linearizabilityDecided(), "The linearizability search was too large to finish.", lines);
+        lines.addAll(events.unchecked());
         lines.add(messages(result));
         return lines;
     }
@@ -124,8 +123,10 @@ public final class RunSummary {
     private static String describe(Reaction reaction) {
         List<NodeId> prompt = new ArrayList<>();
         List<NodeId> late = new ArrayList<>();
-        reaction.nodes().forEach((node, micros) -> (micros - reaction.atMicros() > LATE_MICROS ? late : prompt).add(node));
-        return names(prompt) + (late.isEmpty() ? "" : " and later " + names(late)) + " " + reaction.action() + (reaction.reason().isEmpty() ? "" : " (" + reaction.reason() + ")");
+        reaction.nodes()
+                .forEach((node, micros) -> (micros - reaction.atMicros() > LATE_MICROS ? late : prompt).add(node));
+        return names(prompt) + (late.isEmpty() ? "" : " and later " + names(late)) + " " + reaction.action()
+                + (reaction.reason().isEmpty() ? "" : " (" + reaction.reason() + ")");
     }
 
     private static String names(List<NodeId> nodes) {

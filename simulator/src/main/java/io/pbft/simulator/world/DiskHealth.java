@@ -1,7 +1,8 @@
 package io.pbft.simulator.world;
 
-import java.util.function.Consumer;
 import io.pbft.simulator.NodeFault;
+import java.util.function.Consumer;
+
 /**
  * The condition of a replica's disk, which stores both its journal and its state. A failing disk reports an error for
  * every write or fsync that completes during the failure. A slow disk takes 10 to 100 times as long. Not thread-safe.

@@ -1,10 +1,8 @@
 package io.pbft.simulator.world;
 
-import java.util.TreeMap;
-import java.util.SortedMap;
+import io.pbft.protocol.Era;
 import io.pbft.protocol.NodeId;
 import io.pbft.protocol.Rejection;
-import io.pbft.protocol.Era;
 import io.pbft.protocol.message.Signed;
 import io.pbft.replica.core.Effect;
 import java.util.LinkedHashMap;
@@ -12,7 +10,8 @@ import java.util.List;
 import java.util.Locale;
 import java.util.Map;
 import java.util.Set;
-import java.util.SortedSet;
+import java.util.SortedMap;
+import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.function.Predicate;
 
@@ -88,7 +87,8 @@ public final class Reactions {
     private void add(Kind kind, NodeId node, String action, String reason) {
         if (!isByzantine.test(node)) {
             byAction.computeIfAbsent(
-                            node.kind() + action, key -> new Reaction(kind, clock.now(), new TreeMap<>(), action, reason))
+                            node.kind() + action,
+                            key -> new Reaction(kind, clock.now(), new TreeMap<>(), action, reason))
                     .nodes()
                     .putIfAbsent(node, clock.now());
         }

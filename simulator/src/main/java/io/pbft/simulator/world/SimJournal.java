@@ -1,11 +1,11 @@
 package io.pbft.simulator.world;
 
-import io.pbft.simulator.NodeFault;
 import io.pbft.checkpoint.StorageFailure;
 import io.pbft.checkpoint.journal.Journal;
 import io.pbft.checkpoint.journal.JournalEntry;
 import io.pbft.crypto.Bytes;
 import io.pbft.replica.core.Reservation;
+import io.pbft.simulator.NodeFault;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.TreeMap;

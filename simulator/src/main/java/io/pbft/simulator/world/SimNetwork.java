@@ -84,7 +84,8 @@ public final class SimNetwork {
     private long sentCount;
     private @Nullable InFlightMessage lastMessage;
 
-    public SimNetwork(EventQueue events, KeyedRandom keyedRandom, Trace trace, FaultCounts faultCounts, SimOptions options) {
+    public SimNetwork(
+            EventQueue events, KeyedRandom keyedRandom, Trace trace, FaultCounts faultCounts, SimOptions options) {
         this.events = events;
         this.keyedRandom = keyedRandom;
         this.trace = trace;
@@ -157,20 +158,17 @@ public final class SimNetwork {
             return;
         }
         boolean stable = now >= options.gstMicros();
-        if (!stable
-                && drops(message.type(), key, occurrence)) {
+        if (!stable && drops(message.type(), key, occurrence)) {
             trace.recordMessage("drop", fromName, toName, contentKey, id, message);
             return;
         }
         long latency = latencyMicros(from, to, key, occurrence);
-        if (!stable
-                && injects(RandomDecisionKind.TAIL, options.tailLatencyRate(), key, occurrence)) {
+        if (!stable && injects(RandomDecisionKind.TAIL, options.tailLatencyRate(), key, occurrence)) {
             latency *= keyedRandom.randomBetween(RandomDecisionKind.TAIL, key, ~occurrence, 2, TAIL_FACTOR_MAX);
         }
         long arrival = now + extraMicros + latency;
         int link = from * endpoints.size() + to;
-        if (!stable
-                && injects(RandomDecisionKind.REORDER, options.reorderRate(), key, occurrence)) {
+        if (!stable && injects(RandomDecisionKind.REORDER, options.reorderRate(), key, occurrence)) {
             arrival += latency
                     * keyedRandom.randomBetween(RandomDecisionKind.REORDER, key, ~occurrence, 0, REORDER_FACTOR_MAX);
         } else if (extraMicros == 0) {
@@ -178,8 +176,7 @@ public final class SimNetwork {
             lastArrivalByLink[link] = arrival;
         }
         scheduleArrival(from, to, parcel, id, key, occurrence, arrival);
-        if (!stable
-                && injects(RandomDecisionKind.DUPLICATE, options.duplicateRate(), key, occurrence)) {
+        if (!stable && injects(RandomDecisionKind.DUPLICATE, options.duplicateRate(), key, occurrence)) {
             long again = arrival
                     + latency
                             * keyedRandom.randomBetween(
@@ -216,8 +213,12 @@ public final class SimNetwork {
         if (!isCut(from, to, now)) {
             return false;
         }
-        options.partitions().stream().filter(split -> split.separates(from.index(), to.index(), now)).forEach(faultCounts::add);
-        options.linkCuts().stream().filter(cut -> cut.separates(from.index(), to.index(), now)).forEach(faultCounts::add);
+        options.partitions().stream()
+                .filter(split -> split.separates(from.index(), to.index(), now))
+                .forEach(faultCounts::add);
+        options.linkCuts().stream()
+                .filter(cut -> cut.separates(from.index(), to.index(), now))
+                .forEach(faultCounts::add);
         return true;
     }
 

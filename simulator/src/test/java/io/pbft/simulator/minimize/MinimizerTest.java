@@ -115,7 +115,8 @@ class MinimizerTest {
                 r.linearizabilityDecided(),
                 r.tooManyFaulty(),
                 r.probeHits(),
-                r.firedFaults(), r.runEvents(),
+                r.firedFaults(),
+                r.runEvents(),
                 r.trace());
     }
 

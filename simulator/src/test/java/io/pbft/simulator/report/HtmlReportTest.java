@@ -105,7 +105,8 @@ class HtmlReportTest {
                 plain.linearizabilityDecided(),
                 plain.tooManyFaulty(),
                 plain.probeHits(),
-                plain.firedFaults(), plain.runEvents(),
+                plain.firedFaults(),
+                plain.runEvents(),
                 plain.trace() + evil);
         String page = HtmlReport.render(spiked);
         assertThat(page).doesNotContain("<img").contains("&lt;img onerror=x&gt;");

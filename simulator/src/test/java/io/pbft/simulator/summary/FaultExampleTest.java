@@ -23,7 +23,8 @@ class FaultExampleTest {
     static Stream<String> otherFaults() {
         return Stream.of(
                         Stream.of("--drop", "--duplicate", "--reorder", "--tail", "--flip", "--partition", "--cut"),
-                        Stream.of(MessageType.values()).map(type -> "--drop-type " + type.name().toLowerCase(Locale.ROOT)),
+                        Stream.of(MessageType.values())
+                                .map(type -> "--drop-type " + type.name().toLowerCase(Locale.ROOT)),
                         Stream.of(NodeFault.Kind.values()).map(NodeFault.Kind::option))
                 .flatMap(keys -> keys)
                 .filter(key -> !key.equals("--install-jars"));
@@ -36,9 +37,12 @@ class FaultExampleTest {
         String[] words = example.split(" ");
         assertThat(words[0] + " " + words[1].split("=")[1]).isEqualTo(key);
         SimResult result = run(example);
-        assertThat(RunSummary.outcome(result)).as("%s", RunSummary.details(result)).isEqualTo("ok");
+        assertThat(RunSummary.outcome(result))
+                .as("%s", RunSummary.details(result))
+                .isEqualTo("ok");
         assertThat(result.traceHash())
-                .isNotEqualTo(run(example.replace(words[1], words[1].charAt(0) + "=replay@3599s..3600s")).traceHash());
+                .isNotEqualTo(run(example.replace(words[1], words[1].charAt(0) + "=replay@3599s..3600s"))
+                        .traceHash());
         if (words.length > 2) {
             assertThat(run(words[0] + " " + words[1]).violations()).isEmpty();
         }

@@ -1,5 +1,11 @@
 package io.pbft.simulator.summary;
 
+import java.util.regex.Pattern;
+import java.util.regex.Matcher;
+import java.util.ArrayList;
+import java.nio.file.Path;
+import java.nio.file.Files;
+import java.io.IOException;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.pbft.simulator.SimOptions;
@@ -47,7 +53,10 @@ class RunSummaryTest {
                 .containsOnlyOnce("never acted")
                 .contains("never acted, because " + reason, "Try: pbft sim --");
         assertThat(result.toJson().path("verdict").asText()).isEqualTo("ok");
-        assertThat(result.toJson().path("requestedFaults").findValuesAsText("reason")).singleElement().asString().startsWith(reason);
+        assertThat(result.toJson().path("requestedFaults").findValuesAsText("reason"))
+                .singleElement()
+                .asString()
+                .startsWith(reason);
     }
 
     @ParameterizedTest
@@ -64,7 +73,10 @@ class RunSummaryTest {
         SimResult result = Simulation.run(parse("--ops 6 " + options), true);
         assertThat(result.runEvents().faults().get(0).count().actions())
                 .isPositive()
-                .isEqualTo(result.trace().lines().filter(line -> line.contains("\"e\":\"" + event + "\"")).count());
+                .isEqualTo(result.trace()
+                        .lines()
+                        .filter(line -> line.contains("\"e\":\"" + event + "\""))
+                        .count());
     }
 
     @Test
@@ -82,9 +94,16 @@ class RunSummaryTest {
     @Test
     void messagesAreCountedByPhase() {
         SimResult result = Simulation.run(parse("--ops 1 --clients 1"), true);
-        long commits = result.trace().lines().filter(line -> line.matches(".*\"send\".*\"COMMIT\".*")).count();
+        long commits = result.trace()
+                .lines()
+                .filter(line -> line.matches(".*\"send\".*\"COMMIT\".*"))
+                .count();
         // One round orders the client's probe, and one its operation.
-        assertThat(text(result)).contains(" 6 PRE-PREPARE, ", " " + commits + " COMMIT, 8 REPLY", "No correct replica entered a new view");
+        assertThat(text(result))
+                .contains(
+                        " 6 PRE-PREPARE, ",
+                        " " + commits + " COMMIT, 8 REPLY",
+                        "No correct replica entered a new view");
     }
 
     @Test
@@ -94,6 +113,20 @@ class RunSummaryTest {
         assertThat(RunSummary.details(result))
                 .hasSizeLessThan(12)
                 .anyMatch(line -> line.contains("entered view " + result.highestView() + ","));
+    }
+
+    @Test
+    void readmeShowsRealOutputAndARealFork() throws IOException {
+        List<SimResult> results = new ArrayList<>();
+        Matcher example = Pattern.compile("(?m)^    ./pbft sim ([^#\\n]*).*\\n\\n```text\\n([^`]*)\\n```")
+                .matcher(Files.readString(Path.of("..", "README.md")));
+        while (example.find()) {
+            SimResult result = run(example.group(1));
+            assertThat(example.group(2)).isEqualTo(text(result));
+            results.add(result);
+        }
+        assertThat(results).map(RunSummary::outcome).containsExactly("ok", "safety violated");
+        assertThat(results.get(1).runEvents().forkedHistories()).isNotEmpty();
     }
 
     @Test

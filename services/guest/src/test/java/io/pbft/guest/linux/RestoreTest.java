@@ -1,6 +1,5 @@
 package io.pbft.guest.linux;
 
-import org.junit.jupiter.api.Tag;
 import static io.pbft.guest.cpu.assembler.ElfWriter.DATA_ADDRESS;
 import static io.pbft.guest.linux.TestGuests.PORT;
 import static io.pbft.guest.linux.TestProcess.BUFFER;
@@ -18,6 +17,7 @@ import java.util.Arrays;
 import java.util.List;
 import java.util.Random;
 import java.util.stream.IntStream;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** Checks that restoring a guest is invisible, and that no system call makes the kernel throw. */
