@@ -139,13 +139,9 @@ public final class RunCheckers implements RunObserver {
                 Members.initial(options.replicas()), CheckpointCertificate.GENESIS, options.parameters());
         this.boundaryCheck =
                 new EraBoundaryCheck(findings, options.replicas(), options.parameters(), world.eras()::isSigned);
-        this.accessCheck = new AccessCheck(
-                findings,
-                world.genesis(),
-                world.clusterId(),
-                world.scheme(),
-                boundaryCheck,
-                world.options().parameters().window());
+        int window = options.parameters().window();
+        this.accessCheck =
+                new AccessCheck(findings, world.genesis(), world.clusterId(), world.scheme(), boundaryCheck, window);
         this.logReplayCheck = new LogReplayCheck(findings, world.clusterId());
         this.evidenceCheck = new EvidenceCheck(
                 findings,
@@ -154,8 +150,8 @@ public final class RunCheckers implements RunObserver {
                 world.eras()::isSigned,
                 world::hitProbe);
         this.probes = new CoverageProbes(world::hitProbe);
-        this.moreThanFFaulty =
-                options.faultyReplicas().size() > options.quorum().faulty();
+        int faultyCount = options.faultyReplicas().size();
+        this.moreThanFFaulty = faultyCount > options.quorum().faulty();
         this.history = new ClientHistory(findings, moreThanFFaulty || trustsFaultyReplica(options));
         boolean logMayBeIncomplete = moreThanFFaulty
                 && options.faults().stream().anyMatch(fault -> fault.kind().losesJournal());
@@ -171,7 +167,7 @@ public final class RunCheckers implements RunObserver {
                 : Optional.empty();
         this.maxParameters = options.maxParameters();
         this.faultFree = isFaultFree(options);
-        if (options.faultyReplicas().size() >= options.quorum().quorum()) {
+        if (faultyCount >= options.quorum().quorum()) {
             // These checks learn of administrative changes from the votes of correct replicas.
             findings.markUndecidable(Check.ACCESS, Check.BORDERS);
         }
