@@ -1,9 +1,11 @@
 package io.pbft.simulator;
 
+import io.pbft.client.core.ClientCoreConfig;
 import io.pbft.protocol.Era;
 import io.pbft.protocol.NodeId;
 import io.pbft.protocol.ProtocolParameters;
 import io.pbft.protocol.Sealer;
+import io.pbft.protocol.membership.Members;
 import io.pbft.replica.core.ReplicaReport;
 import io.pbft.simulator.byzantine.ByzantineClient;
 import io.pbft.simulator.byzantine.ByzantineReplica;
@@ -250,7 +252,8 @@ public final class Simulation {
                 return false;
             }
         }
-        return replicas.stream().filter(this::mustMakeProgress).allMatch(checks::hasCompleteLedger);
+        return !checks.history().hasUnconfirmedReplies()
+                && replicas.stream().filter(this::mustMakeProgress).allMatch(checks::hasCompleteLedger);
     }
 
     /** Correct clients must receive their replies unless they are revoked. */
@@ -328,7 +331,8 @@ public final class Simulation {
                 + 10 * latency;
         long perOperation = options.thinkTimeMicros() * 2 + 20 * latency + 2_000L * p.tickMillis();
         long operations = (options.operationCount() + options.clients() - 1L) / options.clients() + 1;
-        long clientBackOff = 8_000L * p.requestTimeoutMillis();
+        ClientCoreConfig client = ClientCoreConfig.of(0, Members.initial(options.replicas()), 0, p, 0);
+        long clientBackOff = 2_000L * client.retransmitTicksMax() * p.tickMillis();
         long catchUp = 20L * (1_000L * p.statusIntervalMillis() + 4 * latency);
         // An idle cluster reaches each era boundary with null requests, and the new era then starts like a new
         // cluster.
@@ -373,9 +377,11 @@ public final class Simulation {
             return List.of("Only the check \"blame\" applies to twins with a period.");
         }
         List<String> lines = new ArrayList<>();
-        List<String> skipped = checks.findings().undecidable().stream().map(Check::label).toList();
+        List<String> skipped =
+                checks.findings().undecidable().stream().map(Check::label).toList();
         if (!skipped.isEmpty()) {
-            lines.add("These checks do not apply, because faulty replicas could order batches alone: " + String.join(", ", skipped) + ".");
+            lines.add("These checks do not apply, because faulty replicas could order batches alone: "
+                    + String.join(", ", skipped) + ".");
         }
         if (checks.history().hasUnconfirmedReplies()) {
             lines.add("Some accepted replies are unchecked, because no correct replica has executed their batch.");

@@ -168,8 +168,8 @@ public final class RunCheckers implements RunObserver {
         this.maxParameters = options.maxParameters();
         this.faultFree = isFaultFree(options);
         if (faultyCount >= options.quorum().quorum()) {
-            // These checks learn of administrative changes from the votes of correct replicas.
-            findings.markUndecidable(Check.ACCESS, Check.BORDERS);
+            // These checks learn of decisions from the votes of correct replicas.
+            findings.markUndecidable(Check.ACCESS, Check.BORDERS, Check.MODEL);
         }
     }
 

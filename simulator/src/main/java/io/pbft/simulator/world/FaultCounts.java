@@ -8,7 +8,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.stream.Stream;
 
-/** Counts how often each requested fault affects a message, a write or a process. Counting never changes a run. Not thread-safe. */
+/** Counts how often each requested fault affects a message, a write or a process. Not thread-safe. */
 public final class FaultCounts {
     /** The number of actions of a fault, and the times of the first and the last one. */
     public record Count(long actions, long firstMicros, long lastMicros) {}

@@ -200,7 +200,7 @@ class HtmlReportTest {
                 model.messages().stream().filter(sent -> sent.inCausalPast).toList();
         assertThat(cone).isNotEmpty().hasSizeLessThan(model.messages().size() / 2);
         assertThat(cone).allSatisfy(sent -> assertThat(sent.endEvent).isBetween(sent.sendEvent + 1, anchor));
-        assertThat(HtmlReport.render(result)).contains("Safety is violated", "More than f = 1");
+        assertThat(HtmlReport.render(result)).contains("safety violated", "More than f = 1");
     }
 
     @Test
