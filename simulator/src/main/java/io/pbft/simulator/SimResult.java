@@ -112,6 +112,7 @@ public record SimResult(
         probeHits.forEach(counts::put);
         json.put("faults", firedFaults.size());
         json.put("stalled", runEvents.stalled());
+        runEvents.unchecked().forEach(json.putArray("unchecked")::add);
         ArrayNode requested = json.putArray("requestedFaults");
         for (RequestedFault fault : runEvents.faults()) {
             ObjectNode entry = requested.addObject().put("option", fault.option());

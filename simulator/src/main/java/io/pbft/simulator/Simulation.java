@@ -380,8 +380,8 @@ public final class Simulation {
         List<String> skipped =
                 checks.findings().undecidable().stream().map(Check::label).toList();
         if (!skipped.isEmpty()) {
-            lines.add("These checks do not apply, because faulty replicas could order batches alone: "
-                    + String.join(", ", skipped) + ".");
+            lines.add("These checks cannot cover a run with this many faulty replicas: " + String.join(", ", skipped)
+                    + ".");
         }
         if (checks.history().hasUnconfirmedReplies()) {
             lines.add("Some accepted replies are unchecked, because no correct replica has executed their batch.");

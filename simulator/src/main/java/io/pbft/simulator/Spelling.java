@@ -8,7 +8,7 @@ import java.util.Set;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 
-/** Matches the names on a command line to the names that the simulator knows. */
+/** Matches the names on a command line to the names that the simulator defines. */
 final class Spelling {
     private Spelling() {}
 

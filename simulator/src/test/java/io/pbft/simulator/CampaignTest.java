@@ -30,6 +30,19 @@ class CampaignTest {
     }
 
     @Test
+    void plainCampaignReportsStallsAndFaultsThatNeverActed() throws InterruptedException {
+        ByteArrayOutputStream progress = new ByteArrayOutputStream();
+        String line = "--seeds 1..2 --plain --ops 3 --crash 2@0 --crash 3@0 --byzantine 1=bad-boundary";
+        CampaignResult result = Campaign.run(
+                CampaignOptions.parse(List.of(line.split(" "))),
+                new PrintStream(progress, true, StandardCharsets.UTF_8));
+        assertThat(result.count("stalled")).isEqualTo(2);
+        assertThat(progress.toString(StandardCharsets.UTF_8))
+                .containsOnlyOnce("never acted")
+                .contains("1=bad-boundary never acted");
+    }
+
+    @Test
     void fourReplicasPassAllChecksUnderRandomFaults() throws InterruptedException {
         CampaignResult result = run("--seeds 1.." + 60 * SCALE);
         assertThat(result.count("seeds")).isEqualTo(60 * SCALE);

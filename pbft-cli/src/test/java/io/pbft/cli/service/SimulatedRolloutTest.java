@@ -54,7 +54,9 @@ public class SimulatedRolloutTest {
         CommandRun run = CommandRun.of("sim", "--service", first, "--service", second, "--organizations", "a,b,c,d");
 
         assertThat(run.exit()).as(run.out() + run.err()).isZero();
-        assertThat(run.out()).contains("48 of 48 operations answered", "--activate-version 2@", "--install-jars 3@");
+        assertThat(run.out())
+                .contains("48 of 48 operations answered", "--activate-version 2@", "--install-jars 3@")
+                .doesNotContain("never acted");
         String again = run.out().substring(run.out().indexOf("pbft sim") + 5).strip();
         assertThat(CommandRun.of((Object[]) again.split(" ")).out()).contains(again);
     }

@@ -251,6 +251,6 @@ class WorkLimitsTest {
     void simulatorReportsASampleThatExceedsALimit() {
         CommandRun run = CommandRun.of("sim", "--service", file);
         assertThat(run.exit()).as(run.toString()).isEqualTo(1);
-        assertThat(run.out()).contains("cannot be answered: " + EXCEEDED);
+        assertThat(run.out()).contains("exceeded a limit: " + EXCEEDED);
     }
 }

@@ -167,13 +167,20 @@ public final class RunCheckers implements RunObserver {
                 : Optional.empty();
         this.maxParameters = options.maxParameters();
         this.faultFree = isFaultFree(options);
-        if (faultyCount >= options.quorum().quorum()) {
+        markUndecidableChecks();
+    }
+
+    private void markUndecidableChecks() {
+        if (options.faultyReplicas().size() >= options.quorum().quorum()) {
             // These checks learn of decisions from the votes of correct replicas.
             findings.markUndecidable(Check.ACCESS, Check.BORDERS, Check.MODEL);
         }
+        if (options.parameters().hasLedger() && ledgerCheck.isEmpty()) {
+            findings.markUndecidable(Check.LEDGER);
+        }
     }
 
-    private static boolean trustsFaultyReplica(SimOptions options) {
+    public static boolean trustsFaultyReplica(SimOptions options) {
         return options.faults().stream()
                 .anyMatch(fault -> fault.kind() == NodeFault.Kind.TRUST_REPLICA
                         && options.faultyReplicas().contains(fault.targetId()));

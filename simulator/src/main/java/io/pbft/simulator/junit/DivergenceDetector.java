@@ -32,16 +32,16 @@ final class DivergenceDetector {
     void reportExceededLimit(Operation operation, Outcome outcome) {
         String reason = outcome.failure().orElse("");
         addFinding("the operation " + Outcome.abbreviate(operation.payload()) + " of client " + operation.client()
-                + " cannot be answered: " + reason
-                + (reason.startsWith("a result") ? "; give long answers in parts" : ""));
+                + " exceeded a limit: " + reason
+                + (reason.startsWith("a result") ? ". Return large results in pages" : ""));
     }
 
     /** Reports a read that {@code apply} rejects. Reads reach {@code apply} if replicas return different results. */
     void reportRejectedRead(Operation query, Outcome applied) {
         applied.failure()
-                .ifPresent(reason -> addFinding("the question " + Outcome.abbreviate(query.payload()) + " of client "
-                        + query.client() + " is answered by query, and refused by apply: " + reason
-                        + "; a read without enough equal answers is ordered, and then apply has to answer it"));
+                .ifPresent(reason -> addFinding("the read " + Outcome.abbreviate(query.payload()) + " of client "
+                        + query.client() + " succeeds in query, but apply rejects it: " + reason
+                        + ". A read without enough matching replies is ordered, so apply must accept it too"));
     }
 
     /** A migration threw an exception, so the rest of the run does not test the new version. */

@@ -81,7 +81,7 @@ final class SimProcess {
         this.lostVoteDetector = new LostVoteDetector(host.index(), recovered);
         boolean isMember = config.era().members().has(host.index());
         if (isMember && era.number() > 0) {
-            world.reactions().onViewEntered(NodeId.replica(host.index()), era, era.firstView());
+            world.reactions().onEraStarted(NodeId.replica(host.index()), era);
         }
         Core core = new ObservedCore(
                 isMember ? Replica.withInvariantChecks(config, recovered) : new Learner(config, recovered),

@@ -12,7 +12,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
 
-/** Lists the faults that a finished run requested, and explains those that never acted. */
+/** Lists the faults that a finished run requested, and explains why a fault never acted. */
 public final class RequestedFaults {
     private final World world;
     private final SimOptions options;

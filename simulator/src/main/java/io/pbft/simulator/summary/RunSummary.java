@@ -3,13 +3,17 @@ package io.pbft.simulator.summary;
 import io.pbft.protocol.MessageType;
 import io.pbft.protocol.NodeId;
 import io.pbft.simulator.SimResult;
+import io.pbft.simulator.check.Check;
+import io.pbft.simulator.check.RunCheckers;
 import io.pbft.simulator.world.MessageNames;
 import io.pbft.simulator.world.Reactions.Kind;
 import io.pbft.simulator.world.Reactions.Reaction;
 import java.util.ArrayList;
 import java.util.Comparator;
+import java.util.EnumSet;
 import java.util.List;
 import java.util.Locale;
+import java.util.Set;
 import java.util.stream.Collectors;
 
 /** Summarizes a run in about ten lines, for the terminal and for the HTML report. */
@@ -73,8 +77,20 @@ public final class RunSummary {
                         + " replicas are faulty, so safety and liveness are not guaranteed.",
                 lines);
         addIf(
-                !result.options().byzantineClients().isEmpty(),
-                "The operations of Byzantine clients do not count as answered.",
+                RunCheckers.trustsFaultyReplica(result.options()),
+                "Clients trust a faulty replica, so their results are not guaranteed.",
+                lines);
+        addIf(
+                events.faults().stream()
+                        .anyMatch(fault -> fault.acted() && fault.option().startsWith("--break-in")),
+                "An attacker has stolen keys of a quorum, so safety depends on their replacement.",
+                lines);
+        addIf(
+                result.verdict() == SimResult.Verdict.OK
+                        && !events.stalled()
+                        && result.replyCount() < result.options().operationCount(),
+                "The other operations were rejected, abandoned when their client restarted or the run ended, or sent"
+                        + " by a Byzantine client.",
                 lines);
         lines.addAll(events.unchecked());
         lines.add(messages(result));
@@ -111,7 +127,9 @@ public final class RunSummary {
             String rest = omitted.size() == 1 ? "" : "; see --report for " + (omitted.size() - 1) + " more";
             lines.add(new Line(omitted.get(0).atMicros(), describe(omitted.get(0)) + rest));
         }
-        result.violations()
+        Set<Check> shown = EnumSet.noneOf(Check.class);
+        result.violations().stream()
+                .filter(found -> shown.add(found.check()))
                 .forEach(found -> lines.add(
                         new Line(found.atMicros(), "check \"" + found.check().label() + "\" failed: " + found.text())));
         return lines.stream()

@@ -1,2 +1,2 @@
-/** Describes a finished run for people: which faults acted, how the nodes reacted, and what the checks found. */
+/** Describes a finished run for people: which faults acted, how the nodes reacted, and which checks failed. */
 package io.pbft.simulator.summary;

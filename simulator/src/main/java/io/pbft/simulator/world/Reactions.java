@@ -51,7 +51,8 @@ public final class Reactions {
                     add(replica, "requested view " + Era.text(note.view()), detail.substring(LEFT_VIEW.length()));
                 }
             }
-            case VIEW_ENTERED -> onViewEntered(replica, era, note.view());
+            case VIEW_ENTERED ->
+                onNewPrimary(replica, era.members().primary(note.view()), "entered view " + Era.text(note.view()));
             case PRIMARY_SUSPECTED -> add(replica, "suspected a primary", detail);
             case STATE_SOURCE_BANNED -> add(replica, "rejected a part of a state transfer", detail);
             case STATE_TRANSFER_FINISHED -> add(replica, "completed a state transfer", "");
@@ -61,10 +62,13 @@ public final class Reactions {
         }
     }
 
-    public void onViewEntered(NodeId replica, Era era, long view) {
-        int primary = era.members().primary(view);
+    public void onEraStarted(NodeId replica, Era era) {
+        onNewPrimary(replica, era.members().primary(era.firstView()), "started era " + era.number());
+    }
+
+    private void onNewPrimary(NodeId replica, int primary, String action) {
         primaries.add(primary);
-        add(Kind.NEW_PRIMARY, replica, "entered view " + Era.text(view) + ", whose primary is replica " + primary, "");
+        add(Kind.NEW_PRIMARY, replica, action + ", whose primary is replica " + primary, "");
     }
 
     public void onEvidence(NodeId replica, Signed<?> conflicting) {
@@ -74,7 +78,8 @@ public final class Reactions {
     }
 
     public void onRejected(NodeId receiver, NodeId sender, Rejection reason) {
-        if (reason != Rejection.OTHER_ERA) {
+        // Messages of correct nodes are rejected too, while the nodes learn of a new client or era at different times.
+        if (reason != Rejection.OTHER_ERA && isByzantine.test(sender)) {
             String text = reason.name().toLowerCase(Locale.ROOT).replace('_', ' ');
             add(receiver, "rejected messages from " + name(sender), text);
         }

@@ -210,8 +210,8 @@ class SimulatedClusterTest {
         });
         assertThatThrownBy(() -> talkative.replay("--seed 1 --ops 12"))
                 .isInstanceOf(AssertionError.class)
-                .hasMessageContaining("cannot be answered: a result has at most 262144 bytes")
-                .hasMessageContaining("has 262145; give long answers in parts");
+                .hasMessageContaining("exceeded a limit: a result has at most 262144 bytes")
+                .hasMessageContaining("has 262145. Return large results in pages");
     }
 
     @Test
@@ -228,8 +228,8 @@ class SimulatedClusterTest {
         assertThatThrownBy(() -> divided.check(1, 3))
                 .isInstanceOf(AssertionError.class)
                 .hasMessageStartingWith("seed 1: ")
-                .hasMessageContaining("the question \"\" of client ")
-                .hasMessageContaining("is answered by query, and refused by apply: ask with a query");
+                .hasMessageContaining("the read \"\" of client ")
+                .hasMessageContaining("succeeds in query, but apply rejects it: ask with a query");
     }
 
     @Test

@@ -130,6 +130,27 @@ class RunSummaryTest {
     }
 
     @Test
+    void correctReplicasAreNotBlamed() {
+        SimResult result = run("--organizations a,b,c,d");
+        assertThat(result.probeHits()).containsKey("rejected UNKNOWN_SIGNER");
+        assertThat(result.runEvents().reactions()).isEmpty();
+    }
+
+    @ParameterizedTest
+    @CsvSource({
+        "--byzantine 0=wrong-digest, rejected messages from replica 0 (digest mismatch)",
+        "--rotate-replica 2@100, started era 1",
+        "--rotate-replica 2@100, abandoned when their client restarted",
+        "--byzantine 0=lie-reply --trust-replica 0@0, Clients trust a faulty replica",
+        "--byzantine 0=lie-reply --byzantine 1=lie-reply, check \"linearizability\" failed",
+        "--break-in 1@100 --break-in 2@100 --break-in 3@100, stolen keys of a quorum",
+        "--lose-disk 1@100 --byzantine 2=lie-read --parameters ledger=1, faulty replicas: ledger",
+    })
+    void summaryExplainsTheOutcome(String options, String explanation) {
+        assertThat(text(run(options))).containsOnlyOnce(explanation);
+    }
+
+    @Test
     void stalledRunIsNotCalledOk() {
         SimResult result = run("--ops 3 --byzantine 0=mute --byzantine 1=mute");
         assertThat(text(result)).startsWith("stalled: 0 of 3");
