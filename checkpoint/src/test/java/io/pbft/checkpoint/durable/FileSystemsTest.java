@@ -72,6 +72,7 @@ class FileSystemsTest {
 
     @ParameterizedTest
     @ValueSource(strings = {"ext4", "xfs", "btrfs"})
+    @Tag("long")
     void deletingRecoversFromAFullDisk(String type) throws Exception {
         run(Scenario.DELETE_FROM_FULL_DISK, image(type), "");
     }

@@ -137,6 +137,7 @@ class SmallDiskTest extends FullDiskFixture {
 
     /** Each checkpoint needs most of the reserve, so the previous one must expire as soon as it is obsolete. */
     @Test
+    @Tag("long")
     void largeDeletesSucceedAfterTheStateHasFilledTheDisk() {
         addUntilTheStoreHalts(200);
         restart();

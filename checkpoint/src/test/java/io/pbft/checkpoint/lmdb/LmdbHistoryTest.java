@@ -17,7 +17,7 @@ class LmdbHistoryTest {
 
     @ParameterizedTest
     @ValueSource(ints = {512, 1024, 2048, 4096, 8192, 16_384, 32_768})
-    @Tag("slow")
+    @Tag("long")
     void pageCheckAgreesWithLmdbAfterEachCommit(int pageBytes) throws IOException, LmdbFileCheck.CorruptionException {
         for (int seed = 0; seed < 2; seed++) {
             try (LmdbHistory history = new LmdbHistory(folder.resolve("history-" + seed), seed, pageBytes, 600)) {

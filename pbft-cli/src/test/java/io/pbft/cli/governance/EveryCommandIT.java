@@ -23,7 +23,7 @@ import org.junit.jupiter.api.io.TempDir;
  * Runs the cases of {@code every-command.txt} under a charter, with current files and with only the genesis. To select cases
  * by name, pass a regular expression such as {@code -Dcommands.only='put|ledger.*'}.
  */
-@Tag("slow")
+@Tag("long")
 class EveryCommandIT {
     @TempDir
     private Path temp;

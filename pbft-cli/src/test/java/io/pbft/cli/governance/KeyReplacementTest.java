@@ -148,6 +148,7 @@ class KeyReplacementTest {
     }
 
     @Test
+    @Tag("long")
     void recoveryKeyIsReplacedAlthoughAnotherReplicaHasNoAgent() throws Exception {
         List<String> agents = new ArrayList<>();
         for (int id = 0; id < 4; id++) {

@@ -171,6 +171,7 @@ class SuccessorTest {
     }
 
     @Test
+    @Tag("long")
     void successorChangesItsReplicasAndIsContinuedFromAStoppedReplica() throws Exception {
         layer = Timers::over;
         found();

@@ -29,6 +29,7 @@ class KeyProofSizeTest {
     }
 
     @Test
+    @Tag("long")
     void proofAmongAMillionKeysHasAtMostFiveKilobytes() throws IOException {
         TreeNode root = TreeNode.Leaf.EMPTY;
         TreeMap<Bytes, Optional<Bytes>> changes = new TreeMap<>();

@@ -95,7 +95,7 @@ class ByzantineReplicaIT {
     }
 
     @Test
-    @Tag("slow")
+    @Tag("long")
     void replicaWithFalseResultsIsOutvoted() throws Exception {
         startCluster(2, "lie-reply");
         JsonNode put = json(PbftProcess.run("put", "--dir", dir, "--json", "k", "v"));
@@ -107,7 +107,7 @@ class ByzantineReplicaIT {
     }
 
     @Test
-    @Tag("slow")
+    @Tag("long")
     void equivocatingPrimaryIsReplaced() throws Exception {
         startCluster(0, "equivocate");
         load();

@@ -167,7 +167,7 @@ class ClusterIT {
     }
 
     @Test
-    @Tag("slow")
+    @Tag("long")
     void killedReplicaIsReportedAndRecovers() throws Exception {
         useOwnCluster();
         ok("put", "k", "before");

@@ -49,7 +49,7 @@ class TraceIT {
     }
 
     @Test
-    @Tag("slow")
+    @Tag("long")
     void killedAndReplacedReplicasConformToTheModel() throws Exception {
         dir = temp.resolve("cluster");
         cluster = new ReplicaProcesses(dir, UnaryOperator.identity());
@@ -80,6 +80,6 @@ class TraceIT {
                 StandardOpenOption.APPEND);
         PbftProcess.Result wrong = check(trace(0), trace(1), trace(2), trace(3), trace(4));
         assertThat(wrong.exit()).isEqualTo(Exit.NEGATIVE_RESULT);
-        assertThat(wrong.out()).contains("replica 3, step ").contains("Commit[by=3, view=0, seq=1, batch=00]");
+        assertThat(wrong.out()).contains("replica 3, step ").contains("sent a COMMIT for sequence number 1 in view 0");
     }
 }

@@ -27,7 +27,6 @@ import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Runs the shell blocks of the tutorials with the real jar, and compares the output that the pages show. */
-@Tag("long")
 class TutorialIT {
     private static final Path PAGES = Path.of("..", "docs", "tutorial");
     private static final ObjectMapper JSON = new ObjectMapper();
@@ -87,6 +86,7 @@ class TutorialIT {
 
     @Test
     @Timeout(600)
+    @Tag("long")
     void severalOrganizationsTutorialWorksAsWritten(@TempDir Path temp) throws Exception {
         // The second page continues on the cluster of the first.
         String page = page("several-organizations.md") + page("change-and-audit.md");
@@ -117,6 +117,7 @@ class TutorialIT {
     }
 
     @Test
+    @Tag("long")
     void registryBuildIsReproducible(@TempDir Path temp) throws Exception {
         String build = Path.of("..", "examples", "registry", "build").toRealPath() + " 2 ";
         run(

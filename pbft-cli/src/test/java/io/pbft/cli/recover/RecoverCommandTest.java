@@ -124,6 +124,7 @@ class RecoverCommandTest {
 
     /** Replica 0 dials none of its peers, and they all dial it with keys that it does not know. */
     @Test
+    @Tag("long")
     void replicaCatchesUpAfterAllItsPeersRenewedTheirKeys() throws Exception {
         ClusterDirectory operator = startWithRecovery(6);
         ClusterConfig first = ClusterConfig.read(data(0).resolve("cluster.json"), new Ed25519());

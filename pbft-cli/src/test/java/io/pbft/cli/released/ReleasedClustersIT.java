@@ -40,7 +40,7 @@ import org.junit.jupiter.api.io.TempDir;
  * Restarts the killed clusters that {@link ReleasedLedgerTest} and {@link ReleasedRegistryTest} describe. They keep their ports,
  * which are signed.
  */
-@Tag("slow")
+@Tag("long")
 @Timeout(600)
 class ReleasedClustersIT {
     private static final List<String> FOUNDERS = List.of("acme", "birch", "cedar", "delta");

@@ -71,7 +71,7 @@ class AttackTest {
         assertThat(run(plan, topology, 30).highestView()).isZero();
     }
 
-    @Tag("slow")
+    @Tag("long")
     @ParameterizedTest
     @CsvSource(
             delimiter = ' ',

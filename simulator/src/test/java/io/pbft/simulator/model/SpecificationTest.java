@@ -52,7 +52,7 @@ class SpecificationTest {
 
     /** Equivalent models reach the same number of states, so a missing or extra rule shows up as a different count. */
     @Test
-    @Tag("slow")
+    @Tag("long")
     void theModelInJavaHasTheSameStates() throws IOException, InterruptedException {
         assertSame("graph", new ModelGraph.Scope(0, 2, List.of("a"), 2, 1, 2, 1, 7));
         assertSame("graph-one", new ModelGraph.Scope(0, 1, List.of("a"), 1, 1, 2, 1, 99));

@@ -16,7 +16,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
 /**
- * Checks in every build that the simulator detects a few injected bugs of different kinds, and that all patches still
+ * Checks that the simulator detects a few injected bugs of different kinds, and that all patches still
  * apply. If a patch no longer matches the source, update it in {@code planted-bugs/} and confirm that the bug is still
  * detected (PlantedBugsCampaign with {@code -Dplanted.only=NAME}).
  */
@@ -50,7 +50,7 @@ class PlantedBugsTest {
         "repair-hides-votes, repair",
         "immediate-query-with-quorum, linearizability",
     })
-    @Tag("slow")
+    @Tag("long")
     void bugsOfOtherKindsAreCaught(String name, String check) {
         assertThat(firstViolation(name, 200, check)).startsWith(check);
     }
@@ -66,7 +66,7 @@ class PlantedBugsTest {
         "state-above-window-halts, robustness",
         "overdue-timer-not-monitored, liveness",
     })
-    @Tag("slow")
+    @Tag("long")
     void bugsBetweenFeaturesAreCaught(String name, String check) {
         assertThat(firstViolation(MutatedClassLoader.aimedAt(PlantedBug.named(name), 4), 5_000, check))
                 .startsWith(check);
