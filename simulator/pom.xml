@@ -12,6 +12,7 @@
 
   <properties>
     <module.name>io.pbft.simulator</module.name>
+    <forkCount>2</forkCount>
     <test.jvm.compiler>${test.jvm.optimizing}</test.jvm.compiler>
   </properties>
 

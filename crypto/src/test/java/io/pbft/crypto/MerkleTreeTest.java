@@ -7,6 +7,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 class MerkleTreeTest {
@@ -68,6 +69,7 @@ class MerkleTreeTest {
     }
 
     @Test
+    @Tag("slow")
     void agreesWithTheRecursiveDefinitionForAllSizesUpTo130() {
         for (int size = 1; size <= 130; size++) {
             List<Digest> leaves = leaves(size);
