@@ -44,7 +44,7 @@ import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Backups, receipts, exports and imports of a cluster whose administrator and three replicas have new keys. */
-@Tag("long")
+@Tag("slow")
 @Timeout(PbftProcess.TIMEOUT_SECONDS)
 class ReconfiguredClusterIT {
     private static final List<ReplicaServer> SERVERS = new ArrayList<>();

@@ -47,12 +47,10 @@ import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterEach;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Replicas 0 to 2 run in this process. Replica 3 runs in a separate process, so that it can be killed. */
-@Tag("long")
 class VoterLedgerIT {
     private final List<ReplicaServer> servers = new ArrayList<>();
 

@@ -14,6 +14,7 @@ class FirstTierTest {
         Repository repository = Repository.open();
         List<String> tests = repository.sources().stream()
                 .filter(source -> source.isTest() && !source.text().contains("\n@Tag(\"slow\")"))
+                .filter(source -> !source.text().contains("\n@Tag(\"long\")"))
                 .map(Source::path)
                 .toList();
         Stream<String> patterns = repository
