@@ -29,7 +29,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Reads a ledger that a real cluster enabled late, and that contains the operations of etcd and ZooKeeper. */
-@Tag("long")
+@Tag("slow")
 class FrontEndLedgerIT {
     private static final int EPHEMERAL_SEQUENTIAL = 3;
 
