@@ -16,6 +16,7 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** Changes replicas, their keys and the parameters under continuous load. */
+@Tag("long")
 class MembersIT extends ClusterUnderLoad {
     /** Some replicas enter the new era shortly after the command has returned. */
     private void awaitAllIn(long era) {

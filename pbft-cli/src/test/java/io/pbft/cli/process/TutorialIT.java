@@ -76,6 +76,7 @@ class TutorialIT {
 
     @Test
     @Timeout(600)
+    @Tag("long")
     void firstServiceTutorialWorksAsWritten(@TempDir Path temp) throws Exception {
         String page = page("first-service.md")
                 .replace("./pbft up ", "./pbft up --base-port " + ClusterFixture.reserveFourPorts() + " ")
