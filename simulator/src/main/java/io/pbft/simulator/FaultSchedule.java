@@ -118,7 +118,7 @@ final class FaultSchedule {
         return replicas.get(fault.targetId());
     }
 
-    /** Returns whether the fault has an immediate effect. The other kinds are counted where they take effect. */
+    /** Returns whether the fault has an immediate effect. Disks, clients and other components count later effects. */
     private boolean actsAtStart(NodeFault fault) {
         return switch (fault.kind()) {
             case CRASH, STOP -> targetReplica(fault).isAlive();
