@@ -56,7 +56,11 @@ public enum Feature {
     SETTLED_PROBES(Release.V0_6),
 
     /** The activation of a pinned jar records limits for its work. Only such a jar can use the API of release 0.6.0. */
-    WORK_LIMITS(Release.V0_6);
+    WORK_LIMITS(Release.V0_6),
+    /** The clients and timers of a batch share a budget of work and written bytes. */
+    BATCH_BUDGET(Release.V0_7),
+    /** The activation of a pinned jar records the feature level, which selects the jar's costs, messages and API. */
+    JAR_LEVELS(Release.V0_7);
 
     private final Release release;
     private final String reportedName;
