@@ -13,6 +13,7 @@ import io.pbft.protocol.governance.Ownership;
 import io.pbft.protocol.membership.AdminOperation;
 import io.pbft.protocol.membership.JarChange;
 import io.pbft.protocol.membership.ServiceChange;
+import io.pbft.protocol.service.JarRules;
 import io.pbft.protocol.service.JarVersion;
 import io.pbft.protocol.service.WorkLimits;
 import io.pbft.replica.core.Config;
@@ -139,7 +140,7 @@ public final class ActivationTrial {
 
     /** Returns the limits of the service's active jar. */
     public Optional<WorkLimits> limits(String service) {
-        return Optional.ofNullable(settings.limits().get(service));
+        return Optional.ofNullable(settings.rules().get(service)).map(JarRules::limits);
     }
 
     public Call activate(JarVersion jar, Optional<WorkLimits> limits) {

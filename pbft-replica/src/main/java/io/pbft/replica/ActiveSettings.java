@@ -16,6 +16,7 @@ import io.pbft.protocol.membership.LayerChecks;
 import io.pbft.protocol.membership.QuotaChange;
 import io.pbft.protocol.membership.ServiceChange;
 import io.pbft.protocol.membership.SettingsChange;
+import io.pbft.protocol.service.JarRules;
 import io.pbft.protocol.service.JarVersion;
 import io.pbft.protocol.service.WorkLimits;
 import io.pbft.replica.core.execution.Execution;
@@ -37,7 +38,7 @@ import org.jspecify.annotations.Nullable;
  * <p>The size is tracked only while there is a limit, because tracking costs a lookup for each write. When a limit is
  * first set, each batch measures a bounded part of the existing state. Until that ends, the size is too low.
  *
- * <p>Only {@link #get}, {@link #jars}, {@link #limits}, {@link #featureLevel} and {@link #quotas} are thread-safe.
+ * <p>Only {@link #get}, {@link #jars}, {@link #rules}, {@link #featureLevel} and {@link #quotas} are thread-safe.
  */
 final class ActiveSettings {
     /** The entries and bytes after which one batch stops measuring. They affect the replicated state. */
@@ -74,7 +75,7 @@ final class ActiveSettings {
         StoredSettings initial = StoredSettings.initial(clusterId, genesisJars).withLevelAtLeast(initialLevel);
         if (Feature.WORK_LIMITS.release().generation() <= initialLevel) {
             for (JarVersion jar : genesisJars) {
-                initial = initial.withLimits(jar.service(), WorkLimits.DEFAULT);
+                initial = initial.withRules(jar.service(), JarRules.atLevel(initialLevel, WorkLimits.DEFAULT));
             }
         }
         this.initialSettings = initial;
@@ -129,19 +130,26 @@ final class ActiveSettings {
         storedSettings = storedSettings.withJars(jars);
     }
 
-    /** Returns the work limits of each service that has some. */
-    Map<String, WorkLimits> limits() {
-        return storedSettings.limits();
+    /** Returns the rules of each service whose jar has work limits. */
+    Map<String, JarRules> rules() {
+        return storedSettings.rules();
     }
 
-    void setLimits(String service, WorkLimits limits) {
-        storedSettings = storedSettings.withLimits(service, limits);
+    void setRules(String service, JarRules rules) {
+        storedSettings = storedSettings.withRules(service, rules);
     }
 
-    /** Returns the limits that a change would record now. */
-    Optional<WorkLimits> limitsFor(Action.ChangeJar change) {
+    boolean confirmsOutcomes(String service) {
+        return storedSettings.confirmsOutcomes(service);
+    }
+
+    /** Returns the rules that a change would record now. */
+    Optional<JarRules> rulesFor(Action.ChangeJar change) {
+        if (isActive(Feature.JAR_LEVELS) && change.next().isRetired()) {
+            return Optional.ofNullable(rules().get(change.next().service()));
+        }
         if (isActive(Feature.WORK_LIMITS)) {
-            return change.limits().or(() -> Optional.of(WorkLimits.DEFAULT));
+            return Optional.of(JarRules.atLevel(featureLevel(), change.limits().orElse(WorkLimits.DEFAULT)));
         }
         if (change.limits().isPresent()) {
             // This message becomes a replicated result, so it must not change.

@@ -21,8 +21,8 @@ import io.pbft.protocol.membership.LayerChecks;
 import io.pbft.protocol.membership.ServiceChange;
 import io.pbft.protocol.membership.TimerCancellation;
 import io.pbft.protocol.repair.KeptState;
+import io.pbft.protocol.service.JarRules;
 import io.pbft.protocol.service.JarVersion;
-import io.pbft.protocol.service.WorkLimits;
 import io.pbft.replica.core.Effect;
 import io.pbft.replica.core.Input;
 import io.pbft.replica.core.ResultBudget;
@@ -115,7 +115,7 @@ final class OperationRunner {
     void useActiveJars() {
         if (pinned != null || !settings.jars().isEmpty()) {
             retryWithJar(() -> {
-                requirePinnedServices().use(settings.jars(), settings.limits());
+                requirePinnedServices().use(settings.jars(), settings.rules());
                 requirePinnedServices()
                         .setFeatures(
                                 settings.isActive(Feature.JAR_BUNDLES), settings.isActive(Feature.SUSPENSION_TEXT));
@@ -345,9 +345,9 @@ final class OperationRunner {
         PinnedServices services = requirePinnedServices();
         ServiceCallTracker.ofThisThread().beginMigration(change.next().service());
         return runActivation(client, budgetMeter, events, view -> {
-            Optional<WorkLimits> limits = settings.limitsFor(change);
-            settings.setJars(retryWithJar(() -> services.change(settings.jars(), change, limits, view)));
-            limits.ifPresent(recorded -> settings.setLimits(change.next().service(), recorded));
+            Optional<JarRules> rules = settings.rulesFor(change);
+            settings.setJars(retryWithJar(() -> services.change(settings.jars(), change, rules, view)));
+            rules.ifPresent(recorded -> settings.setRules(change.next().service(), recorded));
             return change.next().version();
         });
     }

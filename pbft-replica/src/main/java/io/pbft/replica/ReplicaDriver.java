@@ -292,7 +292,7 @@ public final class ReplicaDriver {
 
     /** Returns the services with work limits as of the last executed operation. Thread-safe. */
     public Set<String> limitedServices() {
-        return settings.limits().keySet();
+        return settings.rules().keySet();
     }
 
     /** Returns the feature level as of the last executed operation. Thread-safe. */

@@ -21,6 +21,7 @@ import io.pbft.protocol.membership.FeatureLevel;
 import io.pbft.protocol.membership.JarChange;
 import io.pbft.protocol.membership.ServiceChange;
 import io.pbft.protocol.service.Bundle;
+import io.pbft.protocol.service.JarRules;
 import io.pbft.protocol.service.JarVersion;
 import io.pbft.protocol.service.Service;
 import io.pbft.protocol.service.Timer;
@@ -292,26 +293,41 @@ class PinnedServicesTest {
                 change(new Action.ChangeJar(second.version(), first.version().digest()).withLimits(chosen));
         assertThat(run(add(), upgrade).get(1)).contains("need feature level 4");
         run(activateRelease(FeatureLevel.SERVICE, 3, 4));
-        assertThat(settings.limits()).isEmpty();
+        assertThat(settings.rules()).isEmpty();
 
         assertThat(run(upgrade)).containsExactly(DONE);
         List<StateView.Entry> checkpoint = systemEntries();
         settings = new ActiveSettings(store, Digest.ZERO);
         settings.reload(checkpoint);
-        assertThat(settings.limits()).isEqualTo(Map.of("log", chosen));
+        assertThat(settings.rules()).isEqualTo(Map.of("log", JarRules.atLevel(4, chosen)));
 
         PinnedJar third = jar(3, state -> {});
         jars.add(third);
         run(change(third.version(), second.version().digest()));
-        assertThat(settings.limits()).isEqualTo(Map.of("log", WorkLimits.DEFAULT));
+        assertThat(settings.rules()).isEqualTo(Map.of("log", JarRules.atLevel(4, WorkLimits.DEFAULT)));
+    }
+
+    @Test
+    void jarKeepsTheLevelOfItsActivation() {
+        run(activateRelease(FeatureLevel.SERVICE, 3, 4), add(), activateRelease(FeatureLevel.SERVICE, 4, 5));
+        assertThat(settings.rules()).containsEntry("log", new JarRules(WorkLimits.DEFAULT, 4, false));
+
+        Effect.OperationCall retire =
+                change(JarVersion.retired("log", 2), second.version().digest());
+        assertThat(run(change(second.version(), first.version().digest()), retire))
+                .containsOnly(DONE);
+        settings.reload(systemEntries());
+        assertThat(settings.rules()).containsEntry("log", new JarRules(WorkLimits.DEFAULT, 5, true));
+        assertThat(new ActiveSettings(store, Digest.ZERO, List.of(first.version()), 5).confirmsOutcomes("log"))
+                .isTrue();
     }
 
     @Test
     void jarsOfAGenesisHaveLimitsOnlyIfItStartsAtFeatureLevel4() {
         List<JarVersion> genesis = List.of(first.version());
-        assertThat(new ActiveSettings(store, Digest.ZERO, genesis, 3).limits()).isEmpty();
-        assertThat(new ActiveSettings(store, Digest.ZERO, genesis, 4).limits())
-                .isEqualTo(Map.of("log", WorkLimits.DEFAULT));
+        assertThat(new ActiveSettings(store, Digest.ZERO, genesis, 3).rules()).isEmpty();
+        assertThat(new ActiveSettings(store, Digest.ZERO, genesis, 4).rules())
+                .isEqualTo(Map.of("log", JarRules.atLevel(4, WorkLimits.DEFAULT)));
     }
 
     @Test

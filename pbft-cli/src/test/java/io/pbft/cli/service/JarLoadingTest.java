@@ -6,6 +6,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import io.pbft.checkpoint.store.MemoryStateStore;
 import io.pbft.cli.determinism.JarScan;
 import io.pbft.crypto.Bytes;
+import io.pbft.protocol.service.JarRules;
 import io.pbft.protocol.service.Service;
 import io.pbft.protocol.service.WorkLimits;
 import io.pbft.replica.Operation;
@@ -173,7 +174,7 @@ class JarLoadingTest {
         return TestJars.write(Files.createTempFile(temp, "probe", ".jar"), entries);
     }
 
-    private static Services activate(Path file, Map<String, WorkLimits> limits) throws IOException {
+    private static Services activate(Path file, Map<String, JarRules> limits) throws IOException {
         PinnedJar pinned = PinnedJar.read(file);
         Services services =
                 Services.of(new KvStateMachine()).withJars(JarStore.of().add(pinned));
@@ -202,7 +203,7 @@ class JarLoadingTest {
                     (StateMachine) loader.loadClass("app.Main").getConstructor().newInstance();
             assertObservations(Services.of(new KvStateMachine()).with("echo", machine), OBSERVATIONS, 1);
         }
-        assertObservations(activate(jar, Map.of("echo", WorkLimits.DEFAULT)), ALL, 1);
+        assertObservations(activate(jar, Map.of("echo", JarRules.atLevel(4, WorkLimits.DEFAULT))), ALL, 1);
     }
 
     @Test
@@ -213,14 +214,14 @@ class JarLoadingTest {
     @Test
     void versionsNeedTheManifestAttribute() throws IOException {
         Path file = jarWith(Map.of(JarFile.MANIFEST_NAME, "Pbft-Service: echo\nPbft-Service-Version: 1\n"));
-        assertObservations(activate(file, Map.of("echo", WorkLimits.DEFAULT)), ALL.subList(2, 4), 2);
+        assertObservations(activate(file, Map.of("echo", JarRules.atLevel(4, WorkLimits.DEFAULT))), ALL.subList(2, 4), 2);
     }
 
     @Test
     void versionedClassThatJava17CannotLoadFailsOnEveryJdk() throws IOException {
         Path file = jarWith(Map.of("META-INF/versions/17/lib/New.class", emptyClass(Opcodes.V21, "lib/New", "Object")));
 
-        assertThatThrownBy(() -> activate(file, Map.of("echo", WorkLimits.DEFAULT)))
+        assertThatThrownBy(() -> activate(file, Map.of("echo", JarRules.atLevel(4, WorkLimits.DEFAULT))))
                 .hasMessageContaining("needs a newer Java");
         assertObservations(activate(file, Map.of()), ALL, 2);
     }

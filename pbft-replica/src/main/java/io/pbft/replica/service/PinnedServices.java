@@ -6,9 +6,9 @@ import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Digest;
 import io.pbft.protocol.ConfigException;
 import io.pbft.protocol.governance.Action;
+import io.pbft.protocol.service.JarRules;
 import io.pbft.protocol.service.JarVersion;
 import io.pbft.protocol.service.Service;
-import io.pbft.protocol.service.WorkLimits;
 import io.pbft.replica.Operation;
 import io.pbft.replica.StateMachine;
 import io.pbft.replica.VersionedService;
@@ -41,7 +41,7 @@ public final class PinnedServices {
 
     private volatile List<JarVersion> jarsInUse = List.of();
 
-    private Map<String, WorkLimits> limitsInUse = Map.of();
+    private Map<String, JarRules> rulesInUse = Map.of();
 
     private boolean bundlesActive = true;
     private boolean suspensionTextActive;
@@ -91,22 +91,22 @@ public final class PinnedServices {
      */
     @ApiStatus.Internal
     @SuppressWarnings("exports")
-    public void use(List<JarVersion> active, Map<String, WorkLimits> limits) {
-        if (active.equals(jarsInUse) && limits.equals(limitsInUse)) {
+    public void use(List<JarVersion> active, Map<String, JarRules> rules) {
+        if (active.equals(jarsInUse) && rules.equals(rulesInUse)) {
             return;
         }
         Map<Bytes, LoadedService> next = new TreeMap<>();
         for (JarVersion jar : active) {
             Bytes prefix = Service.prefix(jar.service());
             LoadedService known = services.get(prefix);
-            Optional<WorkLimits> own = Optional.ofNullable(limits.get(jar.service()));
+            Optional<JarRules> own = Optional.ofNullable(rules.get(jar.service()));
             boolean isLoaded =
-                    known != null && known.jar().equals(jar) && known.limits().equals(own);
+                    known != null && known.jar().equals(jar) && known.rules().equals(own);
             next.put(prefix, isLoaded ? known : new LoadedService(jar, own, load(jar, own)));
         }
         services = next;
         jarsInUse = active;
-        limitsInUse = limits;
+        rulesInUse = rules;
     }
 
     /** Internal. Sets whether {@link Services} executes the bundles for these jars, and whether errors mention repairs. */
@@ -122,16 +122,16 @@ public final class PinnedServices {
         return bundlesActive && !services.isEmpty();
     }
 
-    private StateMachine load(JarVersion version, Optional<WorkLimits> limits) {
+    private StateMachine load(JarVersion version, Optional<JarRules> rules) {
         if (version.isRetired()) {
             return new RetiredMachine(version.service());
         }
         PinnedJar jar = store.require(version);
         try {
-            ServiceProvider provider = newProvider(jar, limits);
+            ServiceProvider provider = newProvider(jar, rules);
             ClassLoader loader = provider.getClass().getClassLoader();
             StateMachine machine = new JarMachine(JarCode.run(loader, () -> create(version, jar, provider)), loader);
-            return limits.isPresent() ? new LimitedMachine(machine, limits.get()) : machine;
+            return rules.isPresent() ? new LimitedMachine(machine, rules.get().limits()) : machine;
         } catch (RuntimeException e) {
             // The jar has worked at its activation, so the cause may be local and must not become a result.
             throw new ConfigException(
@@ -142,8 +142,8 @@ public final class PinnedServices {
     }
 
     /** A jar from a file sets its own class loader, which does not exist before this call. */
-    private static ServiceProvider newProvider(PinnedJar jar, Optional<WorkLimits> limits) {
-        return JarCode.run(PinnedServices.class.getClassLoader(), () -> jar.newProvider(limits.isPresent()));
+    private static ServiceProvider newProvider(PinnedJar jar, Optional<JarRules> rules) {
+        return JarCode.run(PinnedServices.class.getClassLoader(), () -> jar.newProvider(rules.isPresent()));
     }
 
     private static StateMachine create(JarVersion version, PinnedJar jar, ServiceProvider provider) {
@@ -174,7 +174,7 @@ public final class PinnedServices {
     @ApiStatus.Internal
     @SuppressWarnings("exports")
     public List<JarVersion> change(
-            List<JarVersion> active, Action.ChangeJar change, Optional<WorkLimits> limits, State state) {
+            List<JarVersion> active, Action.ChangeJar change, Optional<JarRules> rules, State state) {
         JarVersion next = change.next();
         State own = ServiceState.ofService(state, Service.prefix(next.service()), false);
         Optional<JarVersion> before = JarVersion.find(active, next.service());
@@ -197,10 +197,10 @@ public final class PinnedServices {
         if (before.isEmpty()) {
             own.delete(VersionedService.ACTIVE_VERSION_KEY);
         }
-        if (jar != null && limits.isPresent()) {
-            WorkMeter.runMigration(limits.get(), () -> migrate(next, jar, limits, previous, MeteredState.of(own)));
+        if (jar != null && rules.isPresent()) {
+            WorkMeter.runMigration(rules.get().limits(), () -> migrate(next, jar, rules, previous, MeteredState.of(own)));
         } else if (jar != null) {
-            migrate(next, jar, limits, previous, own);
+            migrate(next, jar, rules, previous, own);
         }
         return Stream.concat(active.stream().filter(other -> !other.service().equals(next.service())), Stream.of(next))
                 .sorted(Comparator.comparing(JarVersion::service))
@@ -208,16 +208,16 @@ public final class PinnedServices {
     }
 
     private static StateMachine migrate(
-            JarVersion next, PinnedJar jar, Optional<WorkLimits> limits, int previous, State own) {
+            JarVersion next, PinnedJar jar, Optional<JarRules> rules, int previous, State own) {
         // These classes are discarded, so a replica that has restarted since has the same static fields.
-        ServiceProvider provider = newProvider(jar, limits);
+        ServiceProvider provider = newProvider(jar, rules);
         return JarCode.run(provider.getClass().getClassLoader(), () -> {
             StateMachine machine = create(next, jar, provider);
             if (previous > 0) {
                 provider.migrate(own);
             }
-            // Only an activation that replicas of release 0.5.0 cannot execute has limits.
-            if (limits.isPresent()) {
+            // Only an activation that replicas of release 0.5.0 cannot execute has rules.
+            if (rules.isPresent()) {
                 provider.tables().migrate(own);
             }
             return machine;
@@ -232,7 +232,7 @@ public final class PinnedServices {
                 .orElseGet(() -> state.scan(Bytes.EMPTY, Bytes.EMPTY, 1).size());
     }
 
-    private record LoadedService(JarVersion jar, Optional<WorkLimits> limits, StateMachine machine) {}
+    private record LoadedService(JarVersion jar, Optional<JarRules> rules, StateMachine machine) {}
 
     private record JarMachine(StateMachine machine, ClassLoader loader) implements StateMachine {
         @Override

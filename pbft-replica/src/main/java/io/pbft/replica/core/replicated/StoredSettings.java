@@ -9,8 +9,8 @@ import io.pbft.protocol.MalformedMessage;
 import io.pbft.protocol.membership.ClusterIds;
 import io.pbft.protocol.membership.Feature;
 import io.pbft.protocol.membership.FeatureLevel;
+import io.pbft.protocol.service.JarRules;
 import io.pbft.protocol.service.JarVersion;
-import io.pbft.protocol.service.WorkLimits;
 import io.pbft.protocol.wire.WireReader;
 import io.pbft.protocol.wire.WireWriter;
 import java.util.Collections;
@@ -30,7 +30,7 @@ import java.util.TreeMap;
  *     there are any
  * @param featureLevel the cluster's {@link FeatureLevel}, which is encoded only above the base level. Release 0.5.0 skips
  *     unknown entries, but it rejects additional bytes in this entry, so it cannot run or restore such a state
- * @param limits the work limits of each service whose jar was activated with {@link Feature#WORK_LIMITS}
+ * @param rules the rules of each service whose jar was activated with {@link Feature#WORK_LIMITS}
  */
 public record StoredSettings(
         ClusterSettings settings,
@@ -38,12 +38,12 @@ public record StoredSettings(
         boolean layerChecksActivated,
         List<JarVersion> jars,
         int featureLevel,
-        Map<String, WorkLimits> limits) {
+        Map<String, JarRules> rules) {
     public static final Bytes KEY = SystemEntry.SETTINGS.key();
 
     public StoredSettings {
         jars = List.copyOf(jars);
-        limits = Collections.unmodifiableMap(new TreeMap<>(limits));
+        rules = Collections.unmodifiableMap(new TreeMap<>(rules));
     }
 
     /** Returns the settings of a cluster whose state has no such entry. */
@@ -84,7 +84,8 @@ public record StoredSettings(
                     Collections.emptyMap());
             FeatureLevel.requireSupported(stored.featureLevel);
             for (JarVersion jar : in.remaining() > 0 ? stored.jars : List.<JarVersion>of()) {
-                stored = in.bool("hasLimits") ? stored.withLimits(jar.service(), WorkLimits.read(in)) : stored;
+                Optional<JarRules> own = JarRules.read(in);
+                stored = own.isPresent() ? stored.withRules(jar.service(), own.get()) : stored;
             }
             in.requireEnd();
             return stored;
@@ -94,26 +95,32 @@ public record StoredSettings(
     }
 
     public StoredSettings withSettings(ClusterSettings next) {
-        return new StoredSettings(next, nextUnmeasuredKey, layerChecksActivated, jars, featureLevel, limits);
+        return new StoredSettings(next, nextUnmeasuredKey, layerChecksActivated, jars, featureLevel, rules);
     }
 
     public StoredSettings withJars(List<JarVersion> next) {
-        return new StoredSettings(settings, nextUnmeasuredKey, layerChecksActivated, next, featureLevel, limits);
+        return new StoredSettings(settings, nextUnmeasuredKey, layerChecksActivated, next, featureLevel, rules);
     }
 
-    public StoredSettings withLimits(String service, WorkLimits chosen) {
-        Map<String, WorkLimits> next = new TreeMap<>(limits);
+    public StoredSettings withRules(String service, JarRules chosen) {
+        Map<String, JarRules> next = new TreeMap<>(rules);
         next.put(service, chosen);
         return new StoredSettings(settings, nextUnmeasuredKey, layerChecksActivated, jars, featureLevel, next);
     }
 
+    /** Returns whether a quorum confirms the outcomes of a service. A retirement or suspension does not change that. */
+    public boolean confirmsOutcomes(String service) {
+        JarRules own = rules.get(service);
+        return own != null && own.confirmsOutcomes();
+    }
+
     public StoredSettings withLayerChecks() {
-        return new StoredSettings(settings, nextUnmeasuredKey, true, jars, featureLevel, limits);
+        return new StoredSettings(settings, nextUnmeasuredKey, true, jars, featureLevel, rules);
     }
 
     public StoredSettings withLevelAtLeast(int level) {
         return new StoredSettings(
-                settings, nextUnmeasuredKey, layerChecksActivated, jars, Math.max(featureLevel, level), limits);
+                settings, nextUnmeasuredKey, layerChecksActivated, jars, Math.max(featureLevel, level), rules);
     }
 
     /** Returns whether the level differs from that of a state without one. */
@@ -134,7 +141,7 @@ public record StoredSettings(
                 layerChecksActivated,
                 jars,
                 featureLevel,
-                limits);
+                rules);
     }
 
     /** Returns whether the size includes this key. */
@@ -155,10 +162,8 @@ public record StoredSettings(
         if (hasFeatureLevel()) {
             out.u32(featureLevel);
         }
-        for (JarVersion jar : limits.isEmpty() ? List.<JarVersion>of() : jars) {
-            Optional<WorkLimits> own = Optional.ofNullable(limits.get(jar.service()));
-            out.bool(own.isPresent());
-            own.ifPresent(present -> present.put(out));
+        for (JarVersion jar : rules.isEmpty() ? List.<JarVersion>of() : jars) {
+            Optional.ofNullable(rules.get(jar.service())).ifPresentOrElse(own -> own.put(out), () -> out.u8(0));
         }
         return out.toBytes();
     }

@@ -1,0 +1,51 @@
+package io.pbft.protocol.service;
+
+import io.pbft.protocol.membership.Feature;
+import io.pbft.protocol.membership.FeatureLevel;
+import io.pbft.protocol.wire.WireReader;
+import io.pbft.protocol.wire.WireWriter;
+import java.util.Optional;
+import org.jetbrains.annotations.ApiStatus;
+
+/**
+ * Internal. The rules that the activation of a pinned jar records, from feature level 4 on.
+ *
+ * @param level the feature level at the activation. It selects the jar's costs and messages, so that raising the
+ *     cluster's level does not change the results of a jar that is already active
+ * @param confirmsOutcomes whether a quorum must confirm the jar's outcomes before a replica reveals them
+ */
+@ApiStatus.Internal
+@SuppressWarnings("exports")
+public record JarRules(WorkLimits limits, int level, boolean confirmsOutcomes) {
+    /** The level of an activation that recorded only limits. */
+    public static final int FIRST_LEVEL = Feature.WORK_LIMITS.release().generation();
+
+    /** Returns the rules that an activation at this level records by default. */
+    public static JarRules atLevel(int level, WorkLimits limits) {
+        return new JarRules(limits, level, level > FIRST_LEVEL);
+    }
+
+    public boolean has(Feature feature) {
+        return feature.release().generation() <= level;
+    }
+
+    /** Appends the encoding, which at the first level is that of release 0.6.0. A zero byte stands for no rules. */
+    public void put(WireWriter out) {
+        out.u8(has(Feature.JAR_LEVELS) ? 2 : 1);
+        limits.put(out);
+        if (has(Feature.JAR_LEVELS)) {
+            out.u32(level);
+            out.bool(confirmsOutcomes);
+        }
+    }
+
+    public static Optional<JarRules> read(WireReader in) {
+        return switch (in.u8("rules", 2)) {
+            case 0 -> Optional.empty();
+            case 1 -> Optional.of(atLevel(FIRST_LEVEL, WorkLimits.read(in)));
+            default ->
+                Optional.of(
+                        new JarRules(WorkLimits.read(in), in.u32("level", FeatureLevel.NEWEST), in.bool("confirms")));
+        };
+    }
+}
