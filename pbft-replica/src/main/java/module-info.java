@@ -57,6 +57,9 @@ module io.pbft.replica {
             io.pbft.cli,
             io.pbft.simulator,
             io.pbft.testing;
+    exports io.pbft.replica.outcome to
+            io.pbft.cli,
+            io.pbft.simulator;
     exports io.pbft.replica.server.admin to
             io.pbft.benchmarks,
             io.pbft.cli;

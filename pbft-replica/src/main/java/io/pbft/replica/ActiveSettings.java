@@ -1,5 +1,6 @@
 package io.pbft.replica;
 
+import java.util.SortedMap;
 import io.pbft.checkpoint.SizeLimit;
 import io.pbft.checkpoint.StateView;
 import io.pbft.checkpoint.store.StateStore;
@@ -139,8 +140,29 @@ final class ActiveSettings {
         storedSettings = storedSettings.withRules(service, rules);
     }
 
-    boolean confirmsOutcomes(String service) {
-        return storedSettings.confirmsOutcomes(service);
+    /** Returns whether an active jar requires the confirmation of outcomes. */
+    boolean confirmsOutcomes() {
+        return jars().stream().anyMatch(jar -> !jar.isRetired() && storedSettings.confirmsOutcomes(jar.service()));
+    }
+
+    /** Returns every value of this class that the last batch may have changed, as system entries. */
+    SortedMap<Bytes, Optional<Bytes>> outcomeEntries() {
+        SortedMap<Bytes, Optional<Bytes>> entries = withOwnEntries(Map.of());
+        quotas.addOutcome(entries);
+        return entries;
+    }
+
+    /** Reverses {@link #outcomeEntries}. */
+    void applyOutcomeEntries(Map<Bytes, Optional<Bytes>> entries) {
+        entries.forEach((key, value) -> {
+            if (SystemEntry.SETTINGS.matches(key)) {
+                storedSettings = decode(value.orElseThrow());
+            } else if (SystemEntry.NEXT_TIMER.matches(key)) {
+                setNextTimerMillis(value.orElseThrow().getLong(0));
+            } else {
+                quotas.apply(key, value);
+            }
+        });
     }
 
     /** Returns the rules that a change would record now. */
@@ -180,9 +202,14 @@ final class ActiveSettings {
         if (!isStored && jars().isEmpty() && !storedSettings.hasFeatureLevel()) {
             return systemChanges;
         }
-        Map<Bytes, Optional<Bytes>> all = new TreeMap<>(systemChanges);
-        all.put(StoredSettings.KEY, Optional.of(storedSettings.encode()));
+        Map<Bytes, Optional<Bytes>> all = withOwnEntries(systemChanges);
         quotas.drainChanges(all);
+        return all;
+    }
+
+    private SortedMap<Bytes, Optional<Bytes>> withOwnEntries(Map<Bytes, Optional<Bytes>> others) {
+        SortedMap<Bytes, Optional<Bytes>> all = new TreeMap<>(others);
+        all.put(StoredSettings.KEY, Optional.of(storedSettings.encode()));
         nextTimerMillis.ifPresent(
                 millis -> all.put(SystemEntry.NEXT_TIMER.key(), Optional.of(ClientTable.encodeLongs(millis))));
         return all;

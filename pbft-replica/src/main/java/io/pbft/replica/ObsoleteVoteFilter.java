@@ -1,5 +1,6 @@
 package io.pbft.replica;
 
+import io.pbft.protocol.message.OutcomeVote;
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 import io.pbft.crypto.Digest;
 import io.pbft.protocol.Administrators;
@@ -56,6 +57,7 @@ public final class ObsoleteVoteFilter {
 
     private volatile boolean farBehind;
     private volatile long view;
+    private volatile long certifiedOutcomeSeq;
 
     /** The latest batches that this replica has requested from each peer and not received, oldest first. */
     @GuardedBy("this")
@@ -75,6 +77,10 @@ public final class ObsoleteVoteFilter {
     /** Sets whether the replica is so far behind that it will not execute the batches currently being ordered. */
     void setFarBehind(boolean now) {
         farBehind = now;
+    }
+
+    void setCertifiedOutcomeSeq(long seq) {
+        certifiedOutcomeSeq = seq;
     }
 
     void onView(long current) {
@@ -133,6 +139,9 @@ public final class ObsoleteVoteFilter {
         }
         if (message instanceof BatchBody body) {
             return !takeRequest(from, body.batch().digest()) && isExpensive(body.batch());
+        }
+        if (message instanceof Signed<?> any && any.statement() instanceof OutcomeVote outcome) {
+            return farBehind || outcome.seq() <= certifiedOutcomeSeq;
         }
         if (!(message instanceof Signed<?> signed) || !(signed.statement() instanceof Vote vote)) {
             return false;

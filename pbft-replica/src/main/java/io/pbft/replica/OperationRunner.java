@@ -1,5 +1,7 @@
 package io.pbft.replica;
 
+import io.pbft.replica.outcome.BatchOutcome;
+import java.util.Map;
 import io.pbft.checkpoint.SizeLimit;
 import io.pbft.checkpoint.State;
 import io.pbft.checkpoint.StorageFailure;
@@ -75,6 +77,7 @@ final class OperationRunner {
 
     private @Nullable BiConsumer<Integer, List<StateWrite>> onWrites;
 
+    private @Nullable List<BatchOutcome.CallWrites> outcomeWrites;
     private long timeMillis;
     private List<Input.TimerResult> firedTimers = List.of();
 
@@ -155,14 +158,26 @@ final class OperationRunner {
 
     /** Applies the changes of a repair to the state of its base, and stores the result as a checkpoint. */
     void installKeptState(KeptState kept, Consumer<Input.StateInstalled> onDurable) {
-        kept.application()
-                .forEach((key, value) -> value.ifPresentOrElse(
-                        present -> store.state().put(key, present),
-                        () -> store.state().delete(key)));
+        write(store.state(), kept.application());
         store.takeCheckpoint(
                 kept.seq(),
                 kept.system(),
                 root -> onDurable.accept(new Input.StateInstalled(kept.seq(), root, store.systemEntries())));
+    }
+
+    static void write(State state, Map<Bytes, Optional<Bytes>> changes) {
+        changes.forEach((key, value) -> value.ifPresentOrElse(present -> state.put(key, present), () -> state.delete(key)));
+    }
+
+    /** Executes a chained batch, and adds its writes to {@code writes}. */
+    Input.Executed execute(Effect.Execute batch, List<BatchOutcome.CallWrites> writes) {
+        outcomeWrites = writes;
+        position = 0;
+        try {
+            return execute(batch);
+        } finally {
+            outcomeWrites = null;
+        }
     }
 
     /** Fires the due timers of a batch, and runs its operations. */
@@ -171,7 +186,7 @@ final class OperationRunner {
         return new Input.Executed(batch.seq(), results, settings.featureLevel(), firedTimers, nextTimerMillis());
     }
 
-    /** Like {@link #execute}, but returns only the results of the operations. */
+    /** Like {@link #execute(Effect.Execute)}, but returns only the results of the operations. */
     List<Input.Result> run(Effect.Execute batch) {
         ServiceCallTracker tracker = ServiceCallTracker.ofThisThread();
         try {
@@ -259,6 +274,7 @@ final class OperationRunner {
         if (settings.nextTimerMillis().isEmpty() && settings.isActive(Feature.SERVICE_TIMERS)) {
             GrowthMeter meter = settings.newGrowthMeter(SizeLimit.NO_CLIENT, granted);
             OperationView view = new OperationView(store, true, new OperationView.EventBudget(), meter);
+            recordOutcome(view);
             TimerAdministration.activate(view);
             view.end(true);
             if (meter != null) {
@@ -441,7 +457,15 @@ final class OperationRunner {
         if (onWrites != null) {
             view.trackWrites();
         }
+        recordOutcome(view);
         return view;
+    }
+
+    private void recordOutcome(OperationView view) {
+        List<BatchOutcome.CallWrites> calls = outcomeWrites;
+        if (calls != null) {
+            view.reportKeptWrites(writes -> calls.add(new BatchOutcome.CallWrites(position, writes)));
+        }
     }
 
     /** Ends the view. The writes and events of a failed operation are discarded. */

@@ -1,5 +1,7 @@
 package io.pbft.replica;
 
+import java.util.function.Consumer;
+import java.util.SortedMap;
 import io.pbft.checkpoint.SizeLimit;
 import io.pbft.checkpoint.State;
 import io.pbft.checkpoint.store.StateStore;
@@ -34,6 +36,8 @@ public final class OperationView implements State {
     private final EventBudget eventBudget;
     private final @Nullable GrowthMeter growthMeter;
     private @Nullable TreeMap<Bytes, StateWrite> writes;
+    private @Nullable TreeMap<Bytes, Optional<Bytes>> finalValues;
+    private Consumer<SortedMap<Bytes, Optional<Bytes>>> onKept = values -> {};
     private int emittedBytes;
     private @Nullable RuntimeException storeFailure;
     private @Nullable Error storeError;
@@ -121,7 +125,16 @@ public final class OperationView implements State {
         writes = new TreeMap<>();
     }
 
+    /** Reports the final value of each written key, if the operation writes any and is not rolled back. */
+    void reportKeptWrites(Consumer<SortedMap<Bytes, Optional<Bytes>>> listener) {
+        finalValues = new TreeMap<>();
+        onKept = listener;
+    }
+
     private void trackWrite(Bytes key, Optional<Bytes> value) {
+        if (finalValues != null) {
+            finalValues.put(key, value);
+        }
         if (writes != null) {
             StateWrite earlier = writes.get(key);
             writes.put(key, new StateWrite(key, earlier == null ? get(key) : earlier.before(), value));
@@ -179,6 +192,9 @@ public final class OperationView implements State {
             throw storeError;
         }
         if (keep) {
+            if (finalValues != null && !finalValues.isEmpty()) {
+                onKept.accept(finalValues);
+            }
             return;
         }
         eventBudget.remainingBytes += emittedBytes;

@@ -26,6 +26,7 @@ final class QuotaTable {
 
     private final Map<Integer, ClientQuota> quotas = new ConcurrentHashMap<>();
     private final Set<Integer> changedClients = new HashSet<>();
+    private final Set<Integer> changedInOutcome = new HashSet<>();
 
     /** Replaces the table with the contents of a checkpoint. Unrelated entries are skipped. */
     void load(List<StateView.Entry> system) {
@@ -41,13 +42,38 @@ final class QuotaTable {
 
     /** Adds the entries that changed since the last checkpoint to {@code changes}. */
     void drainChanges(Map<Bytes, Optional<Bytes>> changes) {
-        for (int client : changedClients) {
+        addEntries(changedClients, changes);
+        changedClients.clear();
+    }
+
+    void startOutcome() {
+        changedInOutcome.clear();
+    }
+
+    /** Adds the entries that changed since {@link #startOutcome} to {@code changes}. */
+    void addOutcome(Map<Bytes, Optional<Bytes>> changes) {
+        addEntries(changedInOutcome, changes);
+    }
+
+    /** Applies an entry of {@link #addOutcome}. */
+    void apply(Bytes key, Optional<Bytes> value) {
+        int client = SystemEntry.QUOTA.suffix(key).asReadOnlyBuffer().getInt();
+        value.ifPresentOrElse(present -> quotas.put(client, ClientQuota.read(new WireReader(present))), () -> quotas.remove(client));
+        markChanged(client);
+    }
+
+    private void addEntries(Set<Integer> clients, Map<Bytes, Optional<Bytes>> changes) {
+        for (int client : clients) {
             WireWriter key = new WireWriter();
             key.raw(SystemEntry.QUOTA.key());
             key.u32(client);
             changes.put(key.toBytes(), Optional.ofNullable(get(client)).map(QuotaTable::encode));
         }
-        changedClients.clear();
+    }
+
+    private void markChanged(int client) {
+        changedClients.add(client);
+        changedInOutcome.add(client);
     }
 
     private static Bytes encode(ClientQuota quota) {
@@ -71,7 +97,7 @@ final class QuotaTable {
         if (limitBytes > 0) {
             quotas.put(client, new ClientQuota(client, limitBytes, old == null ? 0 : old.usedBytes()));
         }
-        changedClients.add(client);
+        markChanged(client);
     }
 
     /** Adds to the usage of a client that has a quota. Deleting more than it has written earns the client no credit. */
@@ -79,7 +105,7 @@ final class QuotaTable {
         long usedBytes = Math.max(0, quota.usedBytes() + bytes);
         if (usedBytes != quota.usedBytes()) {
             quotas.put(quota.client(), new ClientQuota(quota.client(), quota.limitBytes(), usedBytes));
-            changedClients.add(quota.client());
+            markChanged(quota.client());
         }
     }
 

@@ -158,7 +158,11 @@ public final class ReplayDriver {
         Optional<LedgerEntry> entry = Optional.empty();
         for (Effect effect : effects.drain()) {
             if (effect instanceof Effect.Execute call) {
-                Input.Executed executed = operationRunner.execute(call);
+                BatchRunner.Finished finished = new BatchRunner(operationRunner, store, settings).run(call);
+                finished.outcome().ifPresent(state.outcomes::append);
+                state.outcomes.confirmUpTo(call.seq());
+                state.outcomes.discardUpTo(call.seq());
+                Input.Executed executed = finished.executed();
                 if (tracksDetails) {
                     executed.timers().forEach(this::collectDetails);
                 }

@@ -1,5 +1,7 @@
 package io.pbft.replica;
 
+import io.pbft.protocol.message.OutcomeCertificate;
+import io.pbft.protocol.message.OutcomeRecord;
 import io.pbft.checkpoint.journal.Journal;
 import io.pbft.checkpoint.journal.JournalEntry;
 import io.pbft.checkpoint.store.StateStore;
@@ -113,10 +115,11 @@ public final class ReplicaDriver {
     /** The charge for an unanswered read, which has searched the disk for a jar. */
     private static final int MISSING_JAR_COST_BYTES = 1 << 20;
 
+    private final Config config;
     private final Core core;
     private final Dependencies dependencies;
     private final PromiseSealer promiseSealer;
-    private final ReplySealer replySealer;
+    private final ClientResponder responder;
     private final Sealer learnerSealer;
     private final ActiveSettings settings;
     private final OperationRunner operationRunner;
@@ -140,6 +143,7 @@ public final class ReplicaDriver {
     private final Deque<Effect> pendingEffects = new ArrayDeque<>();
     private final Effects stepEffects = new Effects();
     private boolean drainingQueues;
+    private boolean mayHaveUnsyncedOutcome;
 
     /** Volatile because the reply executor also reads it. */
     private volatile boolean halted;
@@ -168,12 +172,13 @@ public final class ReplicaDriver {
             Dependencies dependencies,
             TransferThrottle throttle,
             long readBytes) {
+        this.config = config;
         this.core = core;
         this.highestCommitSentSeq = core.highestCommitSentSeq();
         this.dependencies = dependencies;
         this.promiseSealer =
                 new PromiseSealer(config.self(), dependencies.sealer().in(config.era()));
-        this.replySealer = new ReplySealer(config.self(), dependencies.sealer());
+        this.responder = new ClientResponder(config.self(), core, dependencies, this::isHalted);
         this.learnerSealer = dependencies.sealer().asLearner();
         this.settings = new ActiveSettings(
                 dependencies.store(),
@@ -265,6 +270,11 @@ public final class ReplicaDriver {
         return highestCommitSentSeq;
     }
 
+    /** See {@link Core#divergentOutcome}. Must be called on the driver's thread. */
+    public Optional<OutcomeRecord> divergentOutcome() {
+        return core.divergentOutcome();
+    }
+
     /** See {@link Core#waiting}. Must be called on the driver's thread, or after that thread has ended. */
     public List<Signed<Request>> pendingRequests() {
         return core.waiting();
@@ -308,6 +318,7 @@ public final class ReplicaDriver {
     private void onStateInstalled(Input.StateInstalled state) {
         SystemEntry.requireKnown(state.systemEntries());
         settings.reload(state.systemEntries());
+        obsoleteVotes.setCertifiedOutcomeSeq(0);
         dependencies.listener().onStateInstalled(state.systemEntries());
         dependencies.listener().onVersionsMayHaveChanged();
         handle(state);
@@ -326,6 +337,7 @@ public final class ReplicaDriver {
             }
             if (!handleStateTransfer(input)) {
                 core.step(input, stepEffects);
+                responder.onStep(input);
                 pendingEffects.addAll(stepEffects.drain());
             }
         }
@@ -379,6 +391,10 @@ public final class ReplicaDriver {
     private void executeEffect(Effect effect) {
         if (effect instanceof Effect.JournalAndSend e) {
             journalPromise(e.promise());
+        } else if (effect instanceof Effect.JournalConfirmation e) {
+            journalConfirmation(e.certificate());
+        } else if (effect instanceof Effect.Send e && e.to().isClient()) {
+            responder.send(executedSeq, e.to(), e.message());
         } else if (effect instanceof Effect.Send e) {
             if (e.message() instanceof BatchFetch fetch) {
                 obsoleteVotes.onBatchesRequested(e.to(), fetch.digests());
@@ -393,7 +409,7 @@ public final class ReplicaDriver {
         } else if (effect instanceof Effect.AppendLedger e) {
             dependencies.ledger().append(e);
         } else if (effect instanceof Effect.SendReplies e) {
-            sendReplies(e);
+            responder.sendReplies(e);
         } else if (effect instanceof Effect.SubmitRequest e) {
             // A learner must not report that it is ready while it could execute nothing.
             operationRunner.useActiveJars();
@@ -441,7 +457,13 @@ public final class ReplicaDriver {
     private void executeBatch(Effect.Execute batch) {
         obsoleteVotes.onExecuted(batch.seq(), batch.orderedDigest());
         dependencies.listener().onStageEntered(batch.seq(), Stage.EXECUTE);
-        Input.Executed executed = operationRunner.execute(batch);
+        BatchRunner.Finished finished = new BatchRunner(operationRunner, dependencies.store(), settings).run(batch);
+        // No other input may see the new state before the core holds its responses.
+        finished.outcome().ifPresent(outcome -> pendingInputs.addFirst(new Input.OutcomeChained(outcome)));
+        if (finished.outcome().isPresent() && batch.knownOutcome().isEmpty()) {
+            dependencies.journal().appendWithoutSync(List.of(PromiseSealer.outcomeEntry(finished.outcome().get())));
+            mayHaveUnsyncedOutcome = true;
+        }
         if (batch.calls().stream().anyMatch(call -> call.client() >= Administrators.FIRST_ID)) {
             dependencies.listener().onVersionsMayHaveChanged();
         }
@@ -449,7 +471,18 @@ public final class ReplicaDriver {
         agreedTimeMillis = batch.timeMillis();
         batch.calls().forEach(call -> readThrottle.markActive(call.client()));
         dependencies.listener().onStageEntered(batch.seq(), Stage.REPLY);
-        handle(executed);
+        if (mayHaveUnsyncedOutcome && (batch.isNull() || config.isCheckpoint(batch.seq()))) {
+            // A checkpoint may follow, and a restarted replica votes for its chain (rule: outcome before vote).
+            mayHaveUnsyncedOutcome = false;
+            dependencies.journal().append(List::of, () -> handle(finished.executed()));
+        } else {
+            handle(finished.executed());
+        }
+    }
+
+    private void journalConfirmation(OutcomeCertificate certificate) {
+        obsoleteVotes.setCertifiedOutcomeSeq(certificate.seq());
+        dependencies.journal().append(() -> List.of(PromiseSealer.confirmationEntry(certificate)), () -> handle(new Input.ConfirmationDurable(certificate)));
     }
 
     private void journalPromise(Promise promise) {
@@ -560,18 +593,6 @@ public final class ReplicaDriver {
         }
     }
 
-    private void sendReplies(Effect.SendReplies effect) {
-        dependencies.replyExecutor().execute(() -> {
-            if (!halted && !effect.replies().isEmpty()) {
-                replySealer.seal(effect, dependencies.outbox()::send);
-                dependencies
-                        .listener()
-                        .onRepliesSent(
-                                effect.replies().get(0).seq(), effect.replies().size());
-            }
-        });
-    }
-
     private void runOrQueueQuery(Effect.RunQuery query) {
         executedSeq = query.seq();
         agreedTimeMillis = query.timeMillis();
@@ -608,9 +629,8 @@ public final class ReplicaDriver {
         }
         Digest digest = Digest.of(result.content());
         Optional<Bytes> content = query.fullResult() ? Optional.of(result.content()) : Optional.empty();
-        dependencies
-                .outbox()
-                .send(
+        responder.send(
+                        query.seq(),
                         NodeId.client(query.client()),
                         new ReadReply(
                                 query.nonce(), query.seq(), query.timeMillis(), result.outcome(), digest, content));

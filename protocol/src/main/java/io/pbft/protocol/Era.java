@@ -1,5 +1,6 @@
 package io.pbft.protocol;
 
+import io.pbft.protocol.message.OutcomeVote;
 import io.pbft.crypto.Digest;
 import io.pbft.protocol.governance.Charter;
 import io.pbft.protocol.membership.Members;
@@ -179,6 +180,8 @@ public record Era(
             return of(vote.view());
         } else if (statement instanceof Checkpoint checkpoint) {
             return checkpoint.era();
+        } else if (statement instanceof OutcomeVote vote) {
+            return vote.era();
         } else if (statement instanceof ViewChange change) {
             return of(change.view());
         } else if (statement instanceof NewView newView) {

@@ -38,7 +38,8 @@ public enum MessageType {
     NOTICE(37),
 
     FOLLOW(40),
-    EVENTS(41);
+    EVENTS(41),
+    OUTCOME(9);
 
     private final byte code;
 

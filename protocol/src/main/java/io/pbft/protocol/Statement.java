@@ -1,5 +1,6 @@
 package io.pbft.protocol;
 
+import io.pbft.protocol.message.OutcomeVote;
 import io.pbft.protocol.message.Checkpoint;
 import io.pbft.protocol.message.NewView;
 import io.pbft.protocol.message.ViewChange;
@@ -13,7 +14,7 @@ import org.jetbrains.annotations.ApiStatus;
  */
 @ApiStatus.Internal
 @SuppressWarnings("exports")
-public sealed interface Statement permits Request, Vote, Checkpoint, ViewChange, NewView, ReplyRoot {
+public sealed interface Statement permits Request, Vote, Checkpoint, OutcomeVote, ViewChange, NewView, ReplyRoot {
     MessageType type();
 
     /** Returns the node whose key verifies the signature. */

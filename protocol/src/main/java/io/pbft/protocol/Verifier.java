@@ -1,5 +1,6 @@
 package io.pbft.protocol;
 
+import io.pbft.protocol.message.OutcomeCertificate;
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Digest;
 import io.pbft.crypto.MerklePathCache;
@@ -263,6 +264,14 @@ public final class Verifier {
         });
     }
 
+    /** Verifies a standalone certificate of outcomes. Returns empty if it is valid. */
+    public Optional<Rejected> verify(OutcomeCertificate certificate) {
+        return catchRejection(() -> {
+            validator.checkOutcomeCertificate(certificate);
+            checkSignatures(certificate.votes());
+        });
+    }
+
     /** Verifies a standalone prepared certificate. Returns empty if it is valid. */
     public Optional<Rejected> verify(PreparedCertificate certificate) {
         return catchRejection(() -> {
@@ -319,7 +328,7 @@ public final class Verifier {
             case REQUEST -> {
                 return checkRequest(from, ((Signed<?>) message).as(Request.class));
             }
-            case PRE_PREPARE, PREPARE, COMMIT, CHECKPOINT, VIEW_CHANGE, NEW_VIEW, REPLY_ROOT -> {
+            case PRE_PREPARE, PREPARE, COMMIT, CHECKPOINT, OUTCOME, VIEW_CHANGE, NEW_VIEW, REPLY_ROOT -> {
                 // Replicas forward each other's statements, so the sender need not be the signer.
                 checkSender(Kind.REPLICA, from, message);
                 Signed<?> signed = (Signed<?>) message;

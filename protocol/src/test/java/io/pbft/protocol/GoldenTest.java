@@ -1,5 +1,6 @@
 package io.pbft.protocol;
 
+import io.pbft.protocol.message.OutcomeVote;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.pbft.crypto.Bytes;
@@ -105,6 +106,7 @@ class GoldenTest {
             case PRE_PREPARE -> signed(new PrePrepare(5, 0x102, digest(0xaa), 1), 1);
             case PREPARE -> signed(new Prepare(5, 0x102, digest(0xaa), 3), 3);
             case COMMIT -> signed(new Commit(5, 0x102, digest(0xaa), 2), 2);
+            case OUTCOME -> signed(new OutcomeVote(1, 256, digest(0xbb), 2), 4);
             case CHECKPOINT -> signed(new Checkpoint(256, digest(0xbb), 0), 4);
             case VIEW_CHANGE -> viewChange();
             case NEW_VIEW ->

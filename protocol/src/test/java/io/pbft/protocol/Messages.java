@@ -1,5 +1,6 @@
 package io.pbft.protocol;
 
+import io.pbft.protocol.message.OutcomeVote;
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Digest;
 import io.pbft.crypto.MerkleTree;
@@ -73,6 +74,7 @@ public final class Messages {
             case PRE_PREPARE -> prePrepare(number(), number());
             case PREPARE -> signed(new Prepare(number(), number(), digest(), replica()));
             case COMMIT -> signed(new Commit(number(), number(), digest(), replica()));
+            case OUTCOME -> signed(new OutcomeVote(number(), number(), digest(), replica()));
             case CHECKPOINT -> signed(checkpoint(number(), digest(), replica()));
             case VIEW_CHANGE -> viewChange(replica());
             case NEW_VIEW -> newView();

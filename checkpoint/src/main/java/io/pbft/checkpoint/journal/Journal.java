@@ -25,13 +25,13 @@ public interface Journal extends AutoCloseable {
     void append(Supplier<List<JournalEntry>> entries, Runnable onDurable);
 
     /**
-     * Appends entries that may be lost in a crash, because a durable reservation already covers them. They trigger no
+     * Appends entries that may be lost in a crash, such as votes that a reservation covers. They trigger no
      * write, and become durable no later than the entries of the next {@link #append}.
      */
     void appendWithoutSync(List<JournalEntry> entries);
 
     /**
-     * Discards the entries that a stable checkpoint supersedes: PROPOSAL, PREPARED, PREPARE and COMMIT entries up to
+     * Discards the entries that a stable checkpoint supersedes: the entries of batches and their outcomes up to
      * {@code seq}, and CHECKPOINT entries below it. The truncation becomes durable with a later append. Losing it in a
      * crash is harmless.
      */

@@ -37,7 +37,11 @@ public record JournalEntry(Kind kind, long seq, long view, Bytes content) {
         /**
          * The bound up to which this replica may have sent votes before they were durable. Only the latest is retained.
          */
-        RESERVED(9);
+        RESERVED(9),
+        /** An outcome that this replica computed. Its {@code view} is part of its digest, so it replaces no other outcome. */
+        OUTCOME(10),
+        /** The certificate with which this replica confirmed its outcomes up to {@code seq}. */
+        CONFIRMED(11);
 
         private final byte code;
 

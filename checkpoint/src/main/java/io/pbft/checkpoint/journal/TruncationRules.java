@@ -13,7 +13,7 @@ final class TruncationRules {
         EnumMap<Kind, Long> limits = new EnumMap<>(Kind.class);
         for (Kind kind : Kind.values()) {
             switch (kind) {
-                case PROPOSAL, PREPARED, PREPARE, COMMIT -> limits.put(kind, seq);
+                case PROPOSAL, PREPARED, PREPARE, COMMIT, OUTCOME, CONFIRMED -> limits.put(kind, seq);
                 case CHECKPOINT -> limits.put(kind, seq - 1);
                 case STABLE, VIEW_CHANGE, NEW_VIEW, RESERVED -> {
                     // Never truncated. The next entry of the same kind replaces the previous one.
@@ -26,7 +26,7 @@ final class TruncationRules {
     /** Returns the lowest sequence number whose truncation deletes {@code entry}, or 0 if it is never truncated. */
     static long supersededAtSeq(JournalEntry entry) {
         return switch (entry.kind()) {
-            case PROPOSAL, PREPARED, PREPARE, COMMIT -> entry.seq();
+            case PROPOSAL, PREPARED, PREPARE, COMMIT, OUTCOME, CONFIRMED -> entry.seq();
             case CHECKPOINT -> entry.seq() + 1;
             case STABLE, VIEW_CHANGE, NEW_VIEW, RESERVED -> 0;
         };

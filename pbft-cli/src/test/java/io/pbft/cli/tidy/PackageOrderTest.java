@@ -20,7 +20,7 @@ class PackageOrderTest {
             "io.pbft.client", "core discovery runtime kv service admin",
             "io.pbft.zookeeper", "tree jute mirror core snapshot",
             "io.pbft.checkpoint", "io journal tree store lmdb nodelog format1 durable",
-            "io.pbft.replica.core", "replicated state execution checkpoint monitor ordering viewchange engine",
+            "io.pbft.replica.core", "replicated state execution checkpoint outcome monitor ordering viewchange engine",
             "io.pbft.replica.server", "config net disk status doctor admin runtime",
             "io.pbft.cli",
                     "text support history probe load service determinism container cluster kv gateway diagnose sim run"

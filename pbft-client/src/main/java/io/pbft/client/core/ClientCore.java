@@ -304,6 +304,7 @@ public final class ClientCore {
                     PREPARE,
                     COMMIT,
                     CHECKPOINT,
+                    OUTCOME,
                     VIEW_CHANGE,
                     NEW_VIEW,
                     REPLY_ROOT,

@@ -1,5 +1,6 @@
 package io.pbft.replica.core;
 
+import io.pbft.protocol.message.OutcomeRecord;
 import io.pbft.protocol.Rights;
 import io.pbft.protocol.governance.Ownership;
 import io.pbft.protocol.message.Signed;
@@ -19,6 +20,16 @@ public interface Core {
     void step(Input input, Effects out);
 
     ReplicaReport report();
+
+    /** Returns the sequence number from which on the driver must not reveal a state to clients yet. */
+    default long firstHeldSeq() {
+        return Long.MAX_VALUE;
+    }
+
+    /** Returns this replica's outcome of the first batch for which no outcome has a quorum, if there is such a batch. */
+    default Optional<OutcomeRecord> divergentOutcome() {
+        return Optional.empty();
+    }
 
     /** Returns an upper bound for the sequence numbers of all COMMITs that this replica has sent, also before a restart. */
     default long highestCommitSentSeq() {

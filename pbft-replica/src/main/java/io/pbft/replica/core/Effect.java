@@ -1,5 +1,7 @@
 package io.pbft.replica.core;
 
+import io.pbft.protocol.message.OutcomeCertificate;
+import io.pbft.protocol.message.OutcomeRecord;
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Digest;
 import io.pbft.crypto.PublicKey;
@@ -50,6 +52,8 @@ public sealed interface Effect {
      *
      * @param revokedClients an immutable set; see {@link io.pbft.replica.Operation#revokedClients}
      * @param orderedDigest the digest of the committed batch. The seed differs from it if the ledger omits a request
+     * @param parentOutcome the digest of the last chained outcome
+     * @param knownOutcome the outcome to apply instead of running the operations, if there is one
      */
     record Execute(
             long seq,
@@ -59,7 +63,9 @@ public sealed interface Effect {
             ResultBudget budget,
             Set<Integer> revokedClients,
             Ownership ownership,
-            Digest orderedDigest)
+            Digest orderedDigest,
+            Digest parentOutcome,
+            Optional<OutcomeRecord> knownOutcome)
             implements Effect {
         public Execute {
             calls = List.copyOf(calls);
@@ -69,11 +75,19 @@ public sealed interface Effect {
             this(seq, timeMillis, seed, calls, budget, Collections.emptySortedSet(), Ownership.NONE, seed);
         }
 
+        /** Creates a batch that follows no chained outcome. */
+        public Execute(long seq, long timeMillis, Digest seed, List<OperationCall> calls, ResultBudget budget, Set<Integer> revokedClients, Ownership ownership, Digest orderedDigest) {
+            this(seq, timeMillis, seed, calls, budget, revokedClients, ownership, orderedDigest, Digest.ZERO, Optional.empty());
+        }
+
         /** Returns whether the batch is executed as a null request, which fires no timers. */
         public boolean isNull() {
             return seed.equals(NewViewPlan.NULL_DIGEST);
         }
     }
+
+    /** Journals a certificate, and responds with {@link Input.ConfirmationDurable}. */
+    record JournalConfirmation(OutcomeCertificate certificate) implements Effect {}
 
     /** An operation to run, with the permissions of its client. */
     record OperationCall(int client, Bytes operation, Rights permissions) {

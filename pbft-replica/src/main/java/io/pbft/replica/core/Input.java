@@ -1,5 +1,7 @@
 package io.pbft.replica.core;
 
+import io.pbft.protocol.message.OutcomeCertificate;
+import io.pbft.protocol.message.OutcomeRecord;
 import io.pbft.checkpoint.StateView;
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Digest;
@@ -103,6 +105,12 @@ public sealed interface Input {
 
     /** An event that an operation emitted with {@link io.pbft.checkpoint.State#emit}. */
     record Event(Bytes key, Bytes body) {}
+
+    /** The executing batch is chained, and has this outcome. The input precedes the batch's {@link Executed}. */
+    record OutcomeChained(OutcomeRecord outcome) implements Input {}
+
+    /** An {@link Effect.JournalConfirmation} completed. */
+    record ConfirmationDurable(OutcomeCertificate certificate) implements Input {}
 
     /** An {@link Effect.TakeSnapshot} completed. The checkpoint is durable locally and has the given root. */
     record SnapshotTaken(long seq, Digest root) implements Input {}

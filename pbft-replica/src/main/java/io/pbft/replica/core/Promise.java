@@ -1,5 +1,6 @@
 package io.pbft.replica.core;
 
+import io.pbft.protocol.message.OutcomeVote;
 import io.pbft.crypto.Digest;
 import io.pbft.protocol.message.Batch;
 import io.pbft.protocol.message.Checkpoint;
@@ -55,6 +56,9 @@ public sealed interface Promise {
 
     /** A CHECKPOINT for a state that is already durable. */
     record SendCheckpoint(Checkpoint checkpoint) implements Promise {}
+
+    /** An OUTCOME. It needs no entry, because it follows its outcome or its accepted repair in the journal. */
+    record SendOutcome(OutcomeVote vote) implements Promise {}
 
     /** A VIEW-CHANGE. The replica never votes in a lower view afterwards. */
     record SendViewChange(ViewChange viewChange) implements Promise {}

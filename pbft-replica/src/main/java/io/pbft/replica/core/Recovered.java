@@ -1,5 +1,6 @@
 package io.pbft.replica.core;
 
+import io.pbft.protocol.repair.OutcomeHistory;
 import io.pbft.checkpoint.StateView;
 import io.pbft.crypto.Digest;
 import io.pbft.protocol.Era;
@@ -37,6 +38,7 @@ import java.util.Optional;
  *     could have voted on before
  * @param holdsStable whether the state at {@link #lastStable} is also available for a rollback
  * @param repair the repair that the replica has accepted, until a checkpoint at or after its end is stable
+ * @param outcomes the outcomes that it computed above the stable checkpoint, and the certificates that confirmed them
  */
 public record Recovered(
         CheckpointCertificate stable,
@@ -53,7 +55,8 @@ public record Recovered(
         List<StateView.Entry> system,
         boolean rejoining,
         boolean holdsStable,
-        Optional<RepairFile> repair) {
+        Optional<RepairFile> repair,
+        OutcomeHistory outcomes) {
     public Recovered {
         proposals = List.copyOf(proposals);
         prepared = List.copyOf(prepared);
@@ -105,7 +108,8 @@ public record Recovered(
                 system,
                 rejoining,
                 false,
-                Optional.empty());
+                Optional.empty(),
+                OutcomeHistory.EMPTY);
     }
 
     /** Adds an accepted repair unless it has ended. A rejoining replica abstains beyond the end of any repair. */
@@ -128,7 +132,8 @@ public record Recovered(
                 system,
                 rejoining,
                 holdsStable,
-                pending ? Optional.of(file) : Optional.empty());
+                pending ? Optional.of(file) : Optional.empty(),
+                outcomes);
     }
 
     /** Returns the contents of an empty disk in a new cluster. */
@@ -148,6 +153,7 @@ public record Recovered(
                 List.of(),
                 false,
                 true,
-                Optional.empty());
+                Optional.empty(),
+                OutcomeHistory.EMPTY);
     }
 }

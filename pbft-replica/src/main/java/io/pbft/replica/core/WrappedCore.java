@@ -1,5 +1,6 @@
 package io.pbft.replica.core;
 
+import io.pbft.protocol.message.OutcomeRecord;
 import io.pbft.protocol.Rights;
 import io.pbft.protocol.governance.Ownership;
 import io.pbft.protocol.message.Signed;
@@ -21,6 +22,16 @@ public interface WrappedCore extends Core {
     @Override
     default List<Signed<Request>> waiting() {
         return delegate().waiting();
+    }
+
+    @Override
+    default long firstHeldSeq() {
+        return delegate().firstHeldSeq();
+    }
+
+    @Override
+    default Optional<OutcomeRecord> divergentOutcome() {
+        return delegate().divergentOutcome();
     }
 
     @Override

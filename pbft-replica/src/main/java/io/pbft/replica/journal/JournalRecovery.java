@@ -1,5 +1,8 @@
 package io.pbft.replica.journal;
 
+import io.pbft.protocol.message.OutcomeCertificate;
+import io.pbft.protocol.repair.OutcomeHistory;
+import io.pbft.protocol.message.OutcomeRecord;
 import io.pbft.checkpoint.StateView;
 import io.pbft.checkpoint.StorageFailure;
 import io.pbft.checkpoint.StorageFailure.Part;
@@ -56,6 +59,8 @@ public final class JournalRecovery {
     private final List<Signed<Commit>> commits = new ArrayList<>();
     private final List<Signed<Checkpoint>> checkpoints = new ArrayList<>();
 
+    private final List<OutcomeRecord> outcomes = new ArrayList<>();
+    private final List<OutcomeCertificate> outcomeCertificates = new ArrayList<>();
     private Reservation reservation = Reservation.NONE;
 
     private JournalRecovery(Config config, Verifier verifier, String journalLocation) {
@@ -101,7 +106,8 @@ public final class JournalRecovery {
                 system,
                 rejoining,
                 store.hasCheckpoint(last.seq()),
-                Optional.empty());
+                Optional.empty(),
+                new OutcomeHistory(recovery.outcomes, recovery.outcomeCertificates));
     }
 
     /**
@@ -126,7 +132,8 @@ public final class JournalRecovery {
                 knownSystemEntries(store),
                 rejoining,
                 store.hasCheckpoint(base.seq()),
-                Optional.empty());
+                Optional.empty(),
+                OutcomeHistory.EMPTY);
     }
 
     private static List<StateView.Entry> knownSystemEntries(StateStore store) {
@@ -142,6 +149,7 @@ public final class JournalRecovery {
         return switch (entry.kind()) {
             case STABLE -> false;
             case VIEW_CHANGE, NEW_VIEW, RESERVED -> true;
+            case OUTCOME, CONFIRMED -> entry.seq() > stableCheckpoint.seq();
             case CHECKPOINT ->
                 entry.seq() >= stableCheckpoint.seq()
                         && entry.seq() > era.base().seq();
@@ -182,6 +190,8 @@ public final class JournalRecovery {
                         requireVerified(entry, found);
                     }
                 }
+                case OUTCOME -> restoreOutcome(entry);
+                case CONFIRMED -> restoreOutcomeCertificate(entry);
                 case PROPOSAL -> restoreProposal(entry);
                 case PREPARED -> restorePrepared(entry);
                 case PREPARE -> {
@@ -221,6 +231,19 @@ public final class JournalRecovery {
         requireSeqAndView(entry, header.seq(), header.view());
         requireVerified(entry, proposal);
         proposals.add(proposal);
+    }
+
+    private void restoreOutcome(JournalEntry entry) {
+        OutcomeRecord outcome = OutcomeRecord.of(entry.content());
+        requireSeqAndView(entry, outcome.seq(), PromiseSealer.outcomeEntry(outcome).view());
+        outcomes.add(outcome);
+    }
+
+    private void restoreOutcomeCertificate(JournalEntry entry) {
+        OutcomeCertificate certificate = Codec.decodeOutcomeCertificate(entry.content());
+        requireSeqAndView(entry, certificate.seq(), 0);
+        requireAccepted(entry, verifier.verify(certificate));
+        outcomeCertificates.add(certificate);
     }
 
     private void restorePrepared(JournalEntry entry) {

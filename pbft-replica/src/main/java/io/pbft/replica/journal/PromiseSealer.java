@@ -1,5 +1,7 @@
 package io.pbft.replica.journal;
 
+import io.pbft.protocol.message.OutcomeCertificate;
+import io.pbft.protocol.message.OutcomeRecord;
 import io.pbft.checkpoint.journal.JournalEntry;
 import io.pbft.checkpoint.journal.JournalEntry.Kind;
 import io.pbft.crypto.Bytes;
@@ -68,6 +70,9 @@ public final class PromiseSealer {
         if (promise instanceof Promise.SendCheckpoint p) {
             return sealStatement(p.checkpoint(), Kind.CHECKPOINT, p.checkpoint().seq(), 0);
         }
+        if (promise instanceof Promise.SendOutcome p) {
+            return new SealedPromise(Optional.of(sealer.seal(p.vote())), List.of());
+        }
         if (promise instanceof Promise.SendViewChange p) {
             return sealStatement(p.viewChange(), Kind.VIEW_CHANGE, 0, 0);
         }
@@ -83,6 +88,15 @@ public final class PromiseSealer {
     /** Returns the journal entry for the certificate of a stable checkpoint. */
     public static JournalEntry stableCheckpointEntry(CheckpointCertificate certificate) {
         return new JournalEntry(Kind.STABLE, 0, 0, Bytes.wrap(Codec.encode(certificate)));
+    }
+
+    /** Returns the journal entry for an outcome. It has no signature, so the digest in its key reveals any corruption. */
+    public static JournalEntry outcomeEntry(OutcomeRecord outcome) {
+        return new JournalEntry(Kind.OUTCOME, outcome.seq(), outcome.digest().prefix() >>> 1, outcome.encoding());
+    }
+
+    public static JournalEntry confirmationEntry(OutcomeCertificate certificate) {
+        return new JournalEntry(Kind.CONFIRMED, certificate.seq(), 0, Bytes.wrap(Codec.encode(certificate)));
     }
 
     private SealedPromise sealStatement(Statement statement, Kind kind, long seq, long view, JournalEntry... evidence) {

@@ -125,18 +125,8 @@ public record LedgerBody(Batch batch, List<ReplyLeaf> leaves, Optional<ApprovedR
                 entry.seq(),
                 entry.timeMillis(),
                 in.digest("operation"),
-                readOutcome(in),
+                Codec.readOutcome(in),
                 in.digest("result"));
-    }
-
-    private static Outcome readOutcome(WireReader in) {
-        byte code = in.rawByte("outcome");
-        for (Outcome outcome : Outcome.values()) {
-            if (outcome.code() == code) {
-                return outcome;
-            }
-        }
-        throw in.malformed(MalformedMessage.Reason.UNKNOWN_CODE, "outcome", "a known code", code);
     }
 
     /**

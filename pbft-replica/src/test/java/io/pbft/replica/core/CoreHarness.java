@@ -1,5 +1,6 @@
 package io.pbft.replica.core;
 
+import io.pbft.protocol.repair.OutcomeHistory;
 import io.pbft.checkpoint.StateView;
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Digest;
@@ -805,7 +806,8 @@ public final class CoreHarness {
                 rejoining,
                 node.snapshots.containsKey(
                         Recovered.lastStable(node.stable, node.newView).seq()),
-                Optional.empty());
+                Optional.empty(),
+                OutcomeHistory.EMPTY);
     }
 
     public long wallMillis() {

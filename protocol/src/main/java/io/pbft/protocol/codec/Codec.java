@@ -1,5 +1,6 @@
 package io.pbft.protocol.codec;
 
+import io.pbft.protocol.message.OutcomeCertificate;
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Digest;
 import io.pbft.protocol.Limits;
@@ -231,6 +232,19 @@ public final class Codec {
         return certificate;
     }
 
+    public static byte[] encode(OutcomeCertificate certificate) {
+        WireWriter out = WireWriter.scratch();
+        StatementCodec.putOutcomeCertificate(out, certificate);
+        return out.toByteArray();
+    }
+
+    public static OutcomeCertificate decodeOutcomeCertificate(Bytes encoding) {
+        WireReader in = new WireReader(encoding);
+        OutcomeCertificate certificate = StatementCodec.readOutcomeCertificate(in);
+        in.requireEnd();
+        return certificate;
+    }
+
     // Digests and sizes
 
     /** Returns the digest by which a PRE-PREPARE names the batch; see {@link Batch#digest}. */
@@ -265,7 +279,7 @@ public final class Codec {
 
     private static void put(WireWriter out, Message message) {
         switch (message.type()) {
-            case REQUEST, PRE_PREPARE, PREPARE, COMMIT, CHECKPOINT, VIEW_CHANGE, NEW_VIEW, REPLY_ROOT ->
+            case REQUEST, PRE_PREPARE, PREPARE, COMMIT, CHECKPOINT, OUTCOME, VIEW_CHANGE, NEW_VIEW, REPLY_ROOT ->
                 StatementCodec.putSigned(out, (Signed<?>) message);
             case PROPOSAL -> {
                 Proposal proposal = (Proposal) message;
@@ -326,6 +340,7 @@ public final class Codec {
             case PRE_PREPARE -> StatementCodec.readSignedPrePrepare(in);
             case PREPARE -> StatementCodec.readSignedPrepare(in);
             case COMMIT -> StatementCodec.readSignedCommit(in);
+            case OUTCOME -> StatementCodec.readSignedOutcomeVote(in);
             case CHECKPOINT -> StatementCodec.readSignedCheckpoint(in);
             case VIEW_CHANGE -> StatementCodec.readSignedViewChange(in);
             case NEW_VIEW -> StatementCodec.readSignedNewView(in);
@@ -340,7 +355,7 @@ public final class Codec {
                         in.signedI64("nonce"),
                         in.i64("seq"),
                         in.i64("timeMillis"),
-                        readEnumCode(in, "outcome", OUTCOME_BY_CODE),
+                        readOutcome(in),
                         in.digest("digest"),
                         readResult(in));
             case STATUS ->
@@ -486,8 +501,12 @@ public final class Codec {
                 in.i64("seq"),
                 in.i64("timeMillis"),
                 in.digest("operation"),
-                readEnumCode(in, "outcome", OUTCOME_BY_CODE),
+                readOutcome(in),
                 in.digest("result"));
+    }
+
+    public static Outcome readOutcome(WireReader in) {
+        return readEnumCode(in, "outcome", OUTCOME_BY_CODE);
     }
 
     static void putResult(WireWriter out, Optional<Bytes> result) {

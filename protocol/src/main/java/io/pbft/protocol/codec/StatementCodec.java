@@ -1,5 +1,7 @@
 package io.pbft.protocol.codec;
 
+import io.pbft.protocol.message.OutcomeCertificate;
+import io.pbft.protocol.message.OutcomeVote;
 import io.pbft.crypto.Digest;
 import io.pbft.protocol.Limits;
 import io.pbft.protocol.MalformedMessage.Reason;
@@ -45,6 +47,7 @@ final class StatementCodec {
             case REQUEST -> ((Request) statement).put(out);
             case PRE_PREPARE, PREPARE, COMMIT -> putVote(out, (Vote) statement);
             case CHECKPOINT -> putCheckpoint(out, (Checkpoint) statement);
+            case OUTCOME -> putOutcomeVote(out, (OutcomeVote) statement);
             case VIEW_CHANGE -> putViewChange(out, (ViewChange) statement);
             case NEW_VIEW -> putNewView(out, (NewView) statement);
             case REPLY_ROOT -> putReplyRoot(out, (ReplyRoot) statement);
@@ -194,7 +197,38 @@ final class StatementCodec {
                         in.i64("view"), in.digest("root"), in.u32("leaves", Limits.REPLY_LEAVES_MAX), readReplica(in)));
     }
 
+    // OUTCOME
+
+    private static void putOutcomeVote(WireWriter out, OutcomeVote vote) {
+        out.i64(vote.era());
+        out.i64(vote.seq());
+        out.digest(vote.digest());
+        out.u8(vote.replica());
+    }
+
+    static Signed<OutcomeVote> readSignedOutcomeVote(WireReader in) {
+        return attachSignature(in, new OutcomeVote(in.i64("era"), in.i64("seq"), in.digest("digest"), readReplica(in)));
+    }
+
     // Certificates
+
+    static void putOutcomeCertificate(WireWriter out, OutcomeCertificate certificate) {
+        out.i64(certificate.seq());
+        out.digest(certificate.digest());
+        putSignedList(out, certificate.votes());
+    }
+
+    static OutcomeCertificate readOutcomeCertificate(WireReader in) {
+        return new OutcomeCertificate(
+                in.i64("seq"),
+                in.digest("digest"),
+                readAscendingList(
+                        in,
+                        "votes",
+                        EncodedSizes.SIGNED_VOTE_BYTES,
+                        StatementCodec::readSignedOutcomeVote,
+                        OutcomeVote::replica));
+    }
 
     static void putPrepared(WireWriter out, PreparedCertificate certificate) {
         putSigned(out, certificate.prePrepare());

@@ -60,7 +60,9 @@ public enum Feature {
     /** The clients and timers of a batch share a budget of work and written bytes. */
     BATCH_BUDGET(Release.V0_7),
     /** The activation of a pinned jar records the feature level, which selects the jar's costs, messages and API. */
-    JAR_LEVELS(Release.V0_7);
+    JAR_LEVELS(Release.V0_7),
+    /** Replicas journal and compare the outcomes of batches before they reveal them, if a pinned jar requires that. */
+    CONFIRMED_OUTCOMES(Release.V0_7);
 
     private final Release release;
     private final String reportedName;

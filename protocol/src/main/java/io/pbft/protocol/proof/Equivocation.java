@@ -53,6 +53,8 @@ public record Equivocation(Signed<?> first, Signed<?> second) {
             case CHECKPOINT -> conflicts((Checkpoint) a, (Checkpoint) b);
             case VIEW_CHANGE -> ((ViewChange) a).view() == ((ViewChange) b).view() && !a.equals(b);
             case NEW_VIEW -> ((NewView) a).view() == ((NewView) b).view() && !a.equals(b);
+            // A correct replica votes for a second chain after it has fetched a state.
+            case OUTCOME -> false;
             case REQUEST,
                     REPLY_ROOT,
                     PROPOSAL,

@@ -1,5 +1,6 @@
 package io.pbft.protocol.repair;
 
+import java.util.SortedMap;
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Digest;
 import io.pbft.protocol.wire.WireReader;
@@ -27,22 +28,25 @@ public record KeptState(
     void put(WireWriter out) {
         out.i64(seq);
         out.digest(root);
-        for (Map<Bytes, Optional<Bytes>> changes : List.of(system, application)) {
-            out.u32(changes.size());
-            changes.forEach((key, value) -> {
-                out.bytes(key);
-                out.bool(value.isPresent());
-                value.ifPresent(out::bytes);
-            });
-        }
+        putChanges(out, system);
+        putChanges(out, application);
+    }
+
+    public static void putChanges(WireWriter out, Map<Bytes, Optional<Bytes>> changes) {
+        out.u32(changes.size());
+        changes.forEach((key, value) -> {
+            out.bytes(key);
+            out.bool(value.isPresent());
+            value.ifPresent(out::bytes);
+        });
     }
 
     static KeptState read(WireReader in) {
         return new KeptState(in.i64("seq"), in.digest("root"), readChanges(in), readChanges(in));
     }
 
-    private static Map<Bytes, Optional<Bytes>> readChanges(WireReader in) {
-        Map<Bytes, Optional<Bytes>> changes = new TreeMap<>();
+    public static SortedMap<Bytes, Optional<Bytes>> readChanges(WireReader in) {
+        SortedMap<Bytes, Optional<Bytes>> changes = new TreeMap<>();
         for (int left = in.elementCount("changes", Integer.MAX_VALUE, 1); left > 0; left--) {
             changes.put(
                     in.bytes("key", Repair.BYTES_MAX),

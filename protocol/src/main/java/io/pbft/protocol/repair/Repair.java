@@ -33,7 +33,17 @@ public record Repair(
         long resumeSeq,
         String service,
         List<Digest> batches,
-        Optional<KeptState> kept) {
+        Optional<KeptState> kept,
+        Loss permittedLoss) {
+    /** The loss that the approvers permit. The ordinal is part of the encoding. */
+    public enum Loss {
+        NONE,
+        /** Results may be lost if only a replica that does not take part in the repair knows that they were acknowledged. */
+        UNKNOWN,
+        /** Results may be lost even if a replica knows that it has replied with them. */
+        KNOWN
+    }
+
 
     /** The size limit of a repair with its approvals, which is one entry of the ledger. */
     public static final int BYTES_MAX = 64 << 20;
@@ -54,6 +64,20 @@ public record Repair(
         if (!service.matches("[a-z0-9-]{0," + SERVICE_BYTES_MAX + "}")) {
             throw new IllegalArgumentException("a service's name has only lower-case letters, digits and hyphens");
         }
+    }
+
+    /** Creates a repair that permits no loss. */
+    public Repair(Digest clusterId, long era, long baseSeq, long firstDroppedSeq, long resumeSeq, String service, List<Digest> batches, Optional<KeptState> kept) {
+        this(clusterId, era, baseSeq, firstDroppedSeq, resumeSeq, service, batches, kept, Loss.NONE);
+    }
+
+    public Repair permitting(Loss loss) {
+        return new Repair(clusterId, era, baseSeq, firstDroppedSeq, resumeSeq, service, batches, kept, loss);
+    }
+
+    /** Returns whether the repair discards a journaled outcome at {@code seq}. A kept state replaces all of them. */
+    public boolean dropsOutcome(long seq) {
+        return seq >= (kept.isPresent() ? baseSeq + 1 : firstDroppedSeq);
     }
 
     /** Returns the sequence number of the state from which batches are executed again. */
@@ -88,21 +112,23 @@ public record Repair(
         out.bytes(Bytes.utf8(service));
         out.u32(batches.size());
         batches.forEach(out::digest);
-        out.bool(kept.isPresent());
+        // Without a permission, this byte is the boolean of release 0.6.0.
+        out.u8(2 * permittedLoss.ordinal() + (kept.isPresent() ? 1 : 0));
         kept.ifPresent(state -> state.put(out));
     }
 
     static Repair read(WireReader in) {
         try {
-            return new Repair(
-                    in.digest("clusterId"),
-                    in.i64("era"),
-                    in.i64("baseSeq"),
-                    in.i64("firstDroppedSeq"),
-                    in.i64("resumeSeq"),
-                    in.bytes("service", SERVICE_BYTES_MAX).toUtf8(),
-                    readList(in, each -> each.digest("batch")),
-                    in.bool("kept") ? Optional.of(KeptState.read(in)) : Optional.empty());
+            Digest clusterId = in.digest("clusterId");
+            long era = in.i64("era");
+            long baseSeq = in.i64("baseSeq");
+            long firstDroppedSeq = in.i64("firstDroppedSeq");
+            long resumeSeq = in.i64("resumeSeq");
+            String service = in.bytes("service", SERVICE_BYTES_MAX).toUtf8();
+            List<Digest> batches = readList(in, each -> each.digest("batch"));
+            int flags = in.u8("flags", 2 * Loss.values().length - 1);
+            Optional<KeptState> kept = flags % 2 == 1 ? Optional.of(KeptState.read(in)) : Optional.empty();
+            return new Repair(clusterId, era, baseSeq, firstDroppedSeq, resumeSeq, service, batches, kept, Loss.values()[flags / 2]);
         } catch (IllegalArgumentException e) {
             throw new MalformedMessage(MalformedMessage.Reason.OUT_OF_RANGE, String.valueOf(e.getMessage()));
         }

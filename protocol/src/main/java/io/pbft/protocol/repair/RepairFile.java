@@ -28,12 +28,14 @@ import java.util.stream.LongStream;
  * @param base the certificate of {@link Repair#baseSeq}
  * @param batches the batches that {@link Repair#batches} lists, by sequence number
  * @param keptEntries the ledger's entries between the base and the kept state, whose frontier commits to them
+ * @param outcomes outcomes of the surviving batches. Their certificates authenticate them, so the approvals need not
  */
 public record RepairFile(
         ApprovedRepair approved,
         CheckpointCertificate base,
         Map<Long, PreparedBatch> batches,
-        List<KeptEntry> keptEntries) {
+        List<KeptEntry> keptEntries,
+        OutcomeHistory outcomes) {
 
     /** The first bytes of the file. */
     public static final Bytes MAGIC = Bytes.utf8("PBFT REPAIR 1\n");
@@ -54,6 +56,10 @@ public record RepairFile(
         keptEntries = List.copyOf(keptEntries);
     }
 
+    public RepairFile(ApprovedRepair approved, CheckpointCertificate base, Map<Long, PreparedBatch> batches, List<KeptEntry> keptEntries) {
+        this(approved, base, batches, keptEntries, OutcomeHistory.EMPTY);
+    }
+
     /** Returns the value of {@link Repair#batches} for these batches, which must all follow {@code baseSeq}. */
     public static List<Digest> digests(long baseSeq, Map<Long, PreparedBatch> batches) {
         long last = batches.keySet().stream().max(Long::compare).orElse(baseSeq);
@@ -69,7 +75,7 @@ public record RepairFile(
     }
 
     public RepairFile withApprovals(List<Approval> approvals) {
-        return new RepairFile(new ApprovedRepair(repair(), approvals), base, batches, keptEntries);
+        return new RepairFile(new ApprovedRepair(repair(), approvals), base, batches, keptEntries, outcomes);
     }
 
     /** Returns the batches, other than null requests, that the repair replaces with null requests. */
@@ -105,6 +111,9 @@ public record RepairFile(
             out.u32(kept.leaves().size());
             kept.leaves().forEach(leaf -> out.raw(Codec.encodeLeaf(leaf)));
         }
+        if (!outcomes.equals(OutcomeHistory.EMPTY)) {
+            outcomes.put(out);
+        }
         out.digest(out.digest());
         return out.toBytes();
     }
@@ -133,6 +142,7 @@ public record RepairFile(
                         each.i64("time"),
                         Batch.read(each),
                         Repair.readList(each, Codec::readLedgerLeaf)));
+        OutcomeHistory outcomes = in.remaining() > 0 ? OutcomeHistory.read(in) : OutcomeHistory.EMPTY;
         in.requireEnd();
         if (base.seq() != approved.repair().baseSeq()
                 || approved.encode().size() > Repair.BYTES_MAX
@@ -144,6 +154,6 @@ public record RepairFile(
                                         .equals(each.batch().digest()))) {
             throw new MalformedMessage(MalformedMessage.Reason.OUT_OF_RANGE, "its data does not match its repair");
         }
-        return new RepairFile(approved, base, batches, entries);
+        return new RepairFile(approved, base, batches, entries, outcomes);
     }
 }

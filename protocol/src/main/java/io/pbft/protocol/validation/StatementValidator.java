@@ -1,5 +1,7 @@
 package io.pbft.protocol.validation;
 
+import io.pbft.protocol.message.OutcomeCertificate;
+import io.pbft.protocol.message.OutcomeVote;
 import io.pbft.crypto.Digest;
 import io.pbft.crypto.PublicKey;
 import io.pbft.protocol.Era;
@@ -94,6 +96,7 @@ public final class StatementValidator {
             case PREPARE -> checkPrepare((Prepare) statement);
             case COMMIT -> checkVote((Vote) statement);
             case CHECKPOINT -> checkCheckpoint((Checkpoint) statement);
+            case OUTCOME -> checkEra(statement, ((OutcomeVote) statement).era());
             case VIEW_CHANGE -> checkViewChange((ViewChange) statement);
             case NEW_VIEW -> checkNewView((NewView) statement);
             case REPLY_ROOT -> checkReplyRoot((ReplyRoot) statement);
@@ -302,6 +305,21 @@ public final class StatementValidator {
         if (vote.view() != view || vote.seq() != seq || !vote.digest().equals(digest)) {
             throw new ValidationFailure(
                     Rejection.VOTE_MISMATCH, "certificate of (" + view + ", " + seq + ", " + digest + ") with " + vote);
+        }
+    }
+
+    public void checkOutcomeCertificate(OutcomeCertificate certificate) {
+        checkCount("OUTCOMEs of a certificate", certificate.votes().size(), quorum.quorum());
+        int previous = -1;
+        for (Signed<OutcomeVote> signed : certificate.votes()) {
+            OutcomeVote vote = signed.statement();
+            checkStatement(vote);
+            previous = checkAscending("OUTCOMEs of a certificate", previous, vote.replica());
+            if (vote.seq() != certificate.seq() || !vote.digest().equals(certificate.digest())) {
+                throw new ValidationFailure(
+                        Rejection.VOTE_MISMATCH,
+                        "certificate of (" + certificate.seq() + ", " + certificate.digest() + ") with " + vote);
+            }
         }
     }
 

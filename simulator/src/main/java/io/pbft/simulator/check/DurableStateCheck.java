@@ -139,7 +139,7 @@ final class DurableStateCheck {
                                 + " in view " + Era.text(next.view()));
                 bound.reservation = next;
             }
-            case PROPOSAL, CHECKPOINT, STABLE -> {}
+            case PROPOSAL, CHECKPOINT, STABLE, OUTCOME, CONFIRMED -> {}
         }
     }
 

@@ -113,7 +113,7 @@ final class PromiseCheck {
                                     + Era.text(view));
                 }
             }
-            case PROPOSAL, PREPARED, CHECKPOINT, STABLE, NEW_VIEW, RESERVED -> {}
+            case PROPOSAL, PREPARED, CHECKPOINT, STABLE, NEW_VIEW, RESERVED, OUTCOME, CONFIRMED -> {}
         }
     }
 

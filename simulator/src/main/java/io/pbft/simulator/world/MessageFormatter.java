@@ -1,5 +1,6 @@
 package io.pbft.simulator.world;
 
+import io.pbft.protocol.message.OutcomeVote;
 import io.pbft.crypto.Digest;
 import io.pbft.protocol.Link;
 import io.pbft.protocol.message.Batch;
@@ -118,6 +119,10 @@ final class MessageFormatter {
         } else if (signed.statement() instanceof Checkpoint s) {
             appendNumber(out, "seq", s.seq());
             appendDigest(out, s.state());
+            appendNumber(out, "by", s.replica());
+        } else if (signed.statement() instanceof OutcomeVote s) {
+            appendNumber(out, "seq", s.seq());
+            appendDigest(out, s.digest());
             appendNumber(out, "by", s.replica());
         } else if (signed.statement() instanceof ViewChange s) {
             appendNumber(out, "view", s.view());

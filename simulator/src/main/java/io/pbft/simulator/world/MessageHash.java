@@ -1,5 +1,6 @@
 package io.pbft.simulator.world;
 
+import io.pbft.protocol.message.OutcomeVote;
 import io.pbft.crypto.Bytes;
 import io.pbft.protocol.Link;
 import io.pbft.protocol.ReplyRoot;
@@ -164,6 +165,8 @@ public final class MessageHash {
         } else if (statement instanceof Checkpoint s) {
             return SplitMix64.mix(
                     SplitMix64.mix(type, s.replica()), s.seq(), s.state().prefix());
+        } else if (statement instanceof OutcomeVote s) {
+            return SplitMix64.mix(SplitMix64.mix(type, s.replica(), s.era()), s.seq(), s.digest().prefix());
         } else if (statement instanceof ViewChange s) {
             long key = SplitMix64.mix(
                     SplitMix64.mix(type, s.replica()),

@@ -109,7 +109,7 @@ public final class SimJournal implements Journal {
 
         private static boolean isSuperseded(EntryKey place, long seq) {
             return switch (place.kind) {
-                case PROPOSAL, PREPARED, PREPARE, COMMIT -> place.seq <= seq;
+                case PROPOSAL, PREPARED, PREPARE, COMMIT, OUTCOME, CONFIRMED -> place.seq <= seq;
                 case CHECKPOINT -> place.seq < seq;
                 case STABLE, VIEW_CHANGE, NEW_VIEW, RESERVED -> false;
             };

@@ -99,7 +99,10 @@ public final class Checkpoints {
      */
     private void signCheckpoint(long seq, Digest root, Effects out) {
         boolean early = seq == state.eraBoundary() && !boundary.maySign(root);
-        if ((!state.isRejoining() || state.isEndOfRepair(seq))
+        // Peers copy a state that f + 1 replicas have signed (rule: confirm before a checkpoint).
+        boolean isConfirmed = seq < state.outcomes.firstUnconfirmedSeq();
+        boolean isRepaired = state.isEndOfRepair(seq) && !transferTrigger.isReplacingState();
+        if (((!state.isRejoining() && isConfirmed) || isRepaired)
                 && !early
                 && DivergenceRecovery.mayHaveCheckpoint(state, seq)
                 && signedRoots.putIfAbsent(seq, root) == null) {
@@ -122,6 +125,18 @@ public final class Checkpoints {
      */
     public void signUnstableCheckpoints(Effects out) {
         state.localCheckpoints.forEachAbove(state.lowWaterMark(), (seq, root) -> signCheckpoint(seq, root, out));
+    }
+
+    /** Records that a quorum shares the chain up to {@code seq}, and signs the checkpoints that were waiting for that. */
+    public void onOutcomesConfirmed(long seq, Effects out) {
+        state.outcomes.confirmUpTo(seq);
+        if (!transferTrigger.isReplacingState()) {
+            signUnstableCheckpoints(out);
+        }
+    }
+
+    public boolean isDivergenceProven() {
+        return divergenceRecovery.isProven();
     }
 
     /** Returns whether the CHECKPOINT of {@code replica} has arrived for a sequence number above the stable one. */
@@ -215,6 +230,9 @@ public final class Checkpoints {
     /** Runs once the state of the last stable checkpoint is durable locally. */
     private void onStableAndDurable(CheckpointCertificate certificate, Effects out) {
         out.add(new Effect.TruncateJournal(certificate));
+        if (certificate.seq() >= state.outcomes.firstUnconfirmedSeq()) {
+            onOutcomesConfirmed(certificate.seq(), out);
+        }
         state.reportEvent(
                 out,
                 CoreEvent.CHECKPOINT_STABLE,
@@ -304,7 +322,11 @@ public final class Checkpoints {
             return;
         }
         state.finishStateTransfer(installed.seq());
+        // The confirmation of the new chain must not release the checkpoints of the old one.
+        state.localCheckpoints.discardFrom(state.outcomes.firstUnconfirmedSeq());
         execution.resetToCheckpoint(installed.seq(), installed.root(), installed.systemEntries());
+        // At least one correct replica has signed this state, so it had confirmed the chain.
+        state.outcomes.confirmUpTo(installed.seq());
         boundary.onStateLoaded(installed.seq(), installed.root());
         divergenceRecovery.onStateLoaded(installed.seq());
         if (state.lowWaterMark() == target.seq() && target.seq() > 0) {
@@ -392,15 +414,7 @@ public final class Checkpoints {
     /** Returns the replicas that signed a different state than this replica, at the first checkpoint without a quorum. */
     public List<Concern> divergenceConcerns() {
         CheckpointVotes.@Nullable Divergence found = divergenceRecovery.divergenceToReport(!state.statesDiffer());
-        if (found == null) {
-            return List.of();
-        }
-        return found.signersByState().values().stream()
-                .filter(same -> !same.contains(state.self))
-                .flatMap(List::stream)
-                .sorted()
-                .map(other -> new Concern(Concern.Kind.STATE_DIFFERS, other, found.seq()))
-                .toList();
+        return found == null ? List.of() : found.concerns(state.self);
     }
 
     /**
@@ -490,7 +504,13 @@ public final class Checkpoints {
                 && recovered.stateSeq() == state.lowWaterMark()
                 && !recovered.stateRoot().equals(state.stableCheckpoint().state());
         boolean precedesRepair = repair != null && recovered.stateSeq() > state.lowWaterMark();
-        if (state.lowWaterMark() > recovered.stateSeq() || rootMismatch || precedesRepair) {
+        boolean wasSigned = repair == null && recovered.stateRoot().equals(signedRoots.get(recovered.stateSeq()));
+        if (wasSigned || (recovered.stateSeq() == state.lowWaterMark() && !rootMismatch)) {
+            state.outcomes.confirmUpTo(recovered.stateSeq());
+        }
+        // The rollback regains the votes and decisions of the unconfirmed batches, which peers may need.
+        boolean isUnconfirmed = !state.outcomes.unconfirmed().isEmpty() && recovered.holdsStable() && !recovered.rejoining();
+        if (state.lowWaterMark() > recovered.stateSeq() || rootMismatch || precedesRepair || isUnconfirmed) {
             transferTrigger.requestTransfer(state.stableCheckpoint());
         }
         boundary.onStateLoaded(recovered.stateSeq(), recovered.stateRoot());

@@ -1,5 +1,8 @@
 package io.pbft.replica.core.engine;
 
+import io.pbft.replica.core.outcome.OutcomeConfirmer;
+import io.pbft.protocol.message.OutcomeRecord;
+import io.pbft.protocol.message.OutcomeVote;
 import io.pbft.protocol.Administrators;
 import io.pbft.protocol.Era;
 import io.pbft.protocol.Link;
@@ -83,6 +86,7 @@ import java.util.Optional;
  *   <li>{@link Execution}: execution of committed batches and the client table
  *   <li>{@link Replies}, {@link ReadHandler}: replies to ordered operations and to unordered reads
  *   <li>{@link Checkpoints}: checkpoints, the window and state transfer
+ *   <li>{@link OutcomeConfirmer}: the comparison of outcomes before clients see them
  *   <li>{@link PrimaryMonitor}: the decision to leave a view
  *   <li>{@link ViewChanger}: VIEW-CHANGE and NEW-VIEW
  *   <li>{@link CatchUp}: STATUS, decisions for lagging replicas and retransmission
@@ -101,6 +105,7 @@ public final class Replica implements Core {
     private final Replies replies;
     private final ReadHandler readHandler;
     private final Checkpoints checkpoints;
+    private final OutcomeConfirmer confirmer;
     private final ViewChanger viewChanger;
     private final CatchUp catchUp;
     private final EventSubscriptions subscriptions;
@@ -124,6 +129,7 @@ public final class Replica implements Core {
         replies = new Replies(state);
         execution = new Execution(state, replies);
         checkpoints = new Checkpoints(state, execution);
+        confirmer = new OutcomeConfirmer(state, checkpoints, recovered);
         SlowPrimaryDetector slowPrimaryDetector = new SlowPrimaryDetector(state, peers, checkpoints);
         complaints = new Complaints(state, peers, slowPrimaryDetector);
         clockEstimator = new ClockEstimator(state);
@@ -193,6 +199,7 @@ public final class Replica implements Core {
     /** Restores the view, the promises and the execution state from the journal and the last checkpoint. */
     private void recover(Recovered recovered) {
         execution.resetToCheckpoint(recovered.stateSeq(), recovered.stateRoot(), recovered.system());
+        execution.repairAnnouncements().recover(recovered);
         viewChanger.recover(recovered, recoveryEffects);
         checkpoints.recover(recovered, recoveryEffects);
         state.log.restore(recovered);
@@ -221,6 +228,10 @@ public final class Replica implements Core {
             inBurst = burst.active();
         } else if (input instanceof Input.Executed executed) {
             execution.onExecuted(executed, out);
+        } else if (input instanceof Input.OutcomeChained chained) {
+            state.outcomes.append(chained.outcome());
+        } else if (input instanceof Input.ConfirmationDurable durable) {
+            confirmer.onConfirmationDurable(durable.certificate(), out);
         } else if (input instanceof Input.SnapshotTaken taken) {
             checkpoints.onSnapshotTaken(taken, out);
         } else if (input instanceof Input.StateInstalled installed) {
@@ -245,6 +256,7 @@ public final class Replica implements Core {
     /** Performs the work that the last input unblocked. */
     private void runUnblockedWork(Effects out) {
         checkpoints.startPendingTransfer(out);
+        confirmer.voteIfDue(out);
         // Answer reads first, so that they see the state after the last executed batch, before the next batch starts.
         readHandler.serveReadyReads(out);
         subscriptions.sendResponses(out);
@@ -253,7 +265,8 @@ public final class Replica implements Core {
         finishRejoinIfReady(out);
         proposer.markAssignedUpTo(Math.max(state.lowWaterMark(), state.lastExecuted()));
         deferredProposals.releaseReady(proposal -> agreement.onPrePrepare(proposal, out));
-        if (!inBurst) {
+        // No further batch could be confirmed, and a repair must list each one. Execution continues for the sake of peers.
+        if (!inBurst && confirmer.divergence().isEmpty()) {
             proposer.propose(out);
         }
     }
@@ -264,6 +277,11 @@ public final class Replica implements Core {
         viewChanger.tick(out);
         checkpoints.tick(out);
         catchUp.tick(out);
+        confirmer.tick(out);
+        if (state.currentTick() % state.toTicks(state.parameters.statusIntervalMillis()) == 0) {
+            confirmer.onStatusInterval(out);
+            execution.repairAnnouncements().onStatusInterval(out);
+        }
         subscriptions.tick();
         broadcastWaiter.tick(out);
         outlineAssembler.tick(out);
@@ -306,6 +324,10 @@ public final class Replica implements Core {
             case PREPARE -> agreement.onPrepare(message.signed(Prepare.class), out);
             case COMMIT -> agreement.onCommit(message.signed(Commit.class), out);
             case CHECKPOINT -> checkpoints.onCheckpoint(message.signed(Checkpoint.class), out);
+            case OUTCOME -> {
+                execution.repairAnnouncements().onVote(message.signed(OutcomeVote.class).statement());
+                confirmer.onVote(from, message.signed(OutcomeVote.class), out);
+            }
             case VIEW_CHANGE -> viewChanger.onViewChange(message.signed(ViewChange.class), out);
             case NEW_VIEW -> viewChanger.onNewView(message.signed(NewView.class), out);
             case STATUS -> catchUp.onStatus(from, message.message(Status.class), out);
@@ -425,6 +447,16 @@ public final class Replica implements Core {
     }
 
     @Override
+    public long firstHeldSeq() {
+        return checkpoints.isDivergenceProven() ? 0 : state.outcomes.firstUnconfirmedSeq();
+    }
+
+    @Override
+    public Optional<OutcomeRecord> divergentOutcome() {
+        return confirmer.divergence().flatMap(found -> state.outcomes.unconfirmedAt(found.seq()));
+    }
+
+    @Override
     public Ownership ownership() {
         return state.registry.ownership();
     }
@@ -440,6 +472,7 @@ public final class Replica implements Core {
         concerns.addAll(clockEstimator.clockSkewConcerns());
         concerns.addAll(complaints.slowPrimaryConcerns());
         concerns.addAll(checkpoints.divergenceConcerns());
+        confirmer.divergence().ifPresent(found -> concerns.addAll(found.concerns(state.self)));
         concerns.addAll(state.registry.reconfiguration().unreadyLearnerConcerns());
         return new ReplicaReport(
                 state.self,

@@ -99,6 +99,10 @@ public final class Execution {
         return ledger;
     }
 
+    public RepairAnnouncements repairAnnouncements() {
+        return repairs.announcements;
+    }
+
     public boolean isWritingSnapshot() {
         return throttle.isWritingCheckpoint();
     }
@@ -216,7 +220,9 @@ public final class Execution {
                 state.clientTable.resultBudget(clients),
                 state.registry.revokedClients(),
                 state.registry.ownership(),
-                digest));
+                digest,
+                state.outcomes.head().digest(),
+                state.outcomes.next(seq, recordedDigest)));
     }
 
     private List<Effect.OperationCall> planCalls(
@@ -411,6 +417,7 @@ public final class Execution {
     private void takeSnapshot(long seq, Map<Bytes, Optional<Bytes>> changes, Effects out) {
         state.registry.drainChanges(seq, changes);
         state.eventLog.drainChanges(changes);
+        state.outcomes.storeHead(changes);
         if (state.parameters.hasLedger()) {
             ledger.drainChanges(seq, changes);
         }
@@ -479,6 +486,7 @@ public final class Execution {
         state.clientTable.load(system);
         state.clientTable.setFeatureLevel(StoredSettings.featureLevelIn(system));
         state.eventLog.load(system);
+        state.outcomes.load(system);
         ledger.load(seq, system);
         state.eventLog.setRetention(
                 ExecutionParameters.activeAt(state.config.terms(), seq + 1).eventBytesMax(), seq + 1);

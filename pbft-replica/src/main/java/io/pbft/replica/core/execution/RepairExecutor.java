@@ -29,6 +29,7 @@ final class RepairExecutor {
         ENDED
     }
 
+    final RepairAnnouncements announcements;
     private final ReplicaState state;
     private final Execution execution;
     private Phase phase = Phase.INAPPLICABLE;
@@ -37,6 +38,7 @@ final class RepairExecutor {
     RepairExecutor(ReplicaState state, Execution execution) {
         this.state = state;
         this.execution = execution;
+        this.announcements = new RepairAnnouncements(state);
     }
 
     /** A replica with a pending repair loads only stable checkpoints and the kept state before it executes anything. */
@@ -80,7 +82,7 @@ final class RepairExecutor {
             return execution.tryRecordRepair(file.approved(), out)
                     ? Optional.empty()
                     : Optional.of(RepairRules.NOT_APPROVED);
-        } else {
+        } else if (announcements.awaitedMembers().isEmpty()) {
             execution.takeExtraSnapshot(out);
             end(file, "executed the repair, and waiting for a quorum with the same repair and approvals", out);
         }

@@ -1,5 +1,6 @@
 package io.pbft.replica.core.replicated;
 
+import io.pbft.protocol.repair.OutcomeHistory;
 import io.pbft.checkpoint.StateView;
 import io.pbft.checkpoint.store.StateLimits;
 import io.pbft.crypto.Bytes;
@@ -33,8 +34,12 @@ public final class RepairRules {
 
     private RepairRules() {}
 
-    /** Returns why a replica that is starting must not accept the repair. The caller verifies the signatures of the approvals. */
-    public static Optional<String> refusal(Config config, Recovered recovered, Verifier verifier, RepairFile file) {
+    /**
+     * Returns why a replica that is starting must not accept the repair. The caller verifies the signatures of the approvals.
+     *
+     * @param accepted the repair that the replica has accepted last
+     */
+    public static Optional<String> refusal(Config config, Recovered recovered, Verifier verifier, RepairFile file, Optional<Repair> accepted) {
         if (recovered.rejoining() || !config.era().members().has(config.self())) {
             return Optional.of("this replica does not vote. It will fetch the repaired state from its peers");
         }
@@ -45,7 +50,30 @@ public final class RepairRules {
                 recovered.checkpoints().stream().map(Signed::statement).toList();
         CheckpointCertificate stable = Recovered.lastStable(recovered.stable(), recovered.newView());
         return fileProblem(file, config.era(), config.parameters(), verifier)
-                .or(() -> journalProblem(file, stable.seq(), recovered.prepared(), signed));
+                .or(() -> journalProblem(file, stable.seq(), recovered.prepared(), signed))
+                .or(() -> accepted.flatMap(earlier -> replacementProblem(file.repair(), earlier)))
+                .or(() -> outcomeProblem(file.repair(), recovered.outcomes()));
+    }
+
+    /** Peers rely on a replica to stay silent up to the end of a repair that it has announced, and to sign no other state there. */
+    public static Optional<String> replacementProblem(Repair repair, Repair accepted) {
+        return repair.resumeSeq() > accepted.resumeSeq() || repair.equals(accepted)
+                ? Optional.empty()
+                : Optional.of("this replica has accepted a different repair that ends at " + accepted.resumeSeq()
+                        + ". Prepare it again on this replica");
+    }
+
+    /** Checks the repair against the certificates in a replica's journal (rule: repair keeps confirmed outcomes). */
+    public static Optional<String> outcomeProblem(Repair repair, OutcomeHistory own) {
+        return repair.permittedLoss() == Repair.Loss.KNOWN || !repair.dropsOutcome(own.lastCertifiedSeq())
+                ? Optional.empty()
+                : Optional.of("it drops the results of sequence number " + own.lastCertifiedSeq()
+                        + ", which this replica may have sent to clients. Prepare it again on this replica");
+    }
+
+    /** Returns whether a replica with this journal signs the repaired state only after every member has accepted the repair. */
+    public static boolean needsEveryMember(Repair repair, OutcomeHistory own) {
+        return repair.permittedLoss() == Repair.Loss.NONE && repair.dropsOutcome(own.lastComputedSeq());
     }
 
     /** Checks the certificates, and that the repair ends within the window and the era of its base. */
@@ -55,6 +83,7 @@ public final class RepairRules {
             return Optional.of("it is for era " + file.repair().era() + ", and this replica is in era " + era.number());
         }
         if (verifier.verify(file.base()).isPresent()
+                || file.outcomes().certificates().stream().anyMatch(each -> verifier.verify(each).isPresent())
                 || file.batches().values().stream()
                         .anyMatch(each -> verifier.verify(each.certificate()).isPresent())) {
             return Optional.of("it contains a certificate that the replicas did not sign");

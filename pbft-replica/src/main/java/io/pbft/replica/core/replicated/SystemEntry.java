@@ -50,7 +50,9 @@ public enum SystemEntry {
     LEDGER_BUDGET_USAGE(Keys.startingWith("V"), Release.V0_5, Successor.DROPPED),
     INHERITED_EXPULSIONS(Keys.startingWith("I"), Release.V0_5, Successor.DERIVED),
 
-    RESTORED_IDENTITY(Keys.startingWith("OI"), Release.V0_6, Successor.COPIED_IF_ORGANIZATION_CONTINUES);
+    RESTORED_IDENTITY(Keys.startingWith("OI"), Release.V0_6, Successor.COPIED_IF_ORGANIZATION_CONTINUES),
+    /** The sequence number and the digest of the last chained outcome. */
+    LAST_OUTCOME(Keys.only("M"), Release.V0_7, Successor.DROPPED);
 
     /** The treatment of an entry when a new cluster continues from a backup. */
     public enum Successor {

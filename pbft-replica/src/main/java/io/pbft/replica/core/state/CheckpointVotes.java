@@ -1,5 +1,7 @@
 package io.pbft.replica.core.state;
 
+import java.util.stream.Collectors;
+import io.pbft.replica.core.Concern;
 import io.pbft.crypto.Digest;
 import io.pbft.protocol.Quorum;
 import io.pbft.protocol.message.Checkpoint;
@@ -110,8 +112,35 @@ public final class CheckpointVotes {
             return signersByState.values().stream().mapToInt(List::size).sum();
         }
 
-        int largestGroupSize() {
+        public int largestGroupSize() {
             return signersByState.values().stream().mapToInt(List::size).max().orElse(0);
+        }
+
+        /** @param awaitsVotes false to assume that the missing votes never arrive, provided that a quorum has voted */
+        public boolean preventsQuorum(Quorum quorum, boolean awaitsVotes) {
+            boolean mayGrow = awaitsVotes || signerCount() < quorum.quorum();
+            int missing = mayGrow ? quorum.replicas() - signerCount() : 0;
+            return largestGroupSize() + missing < quorum.quorum();
+        }
+
+        /** @param noun the meaning of the digests */
+        public String describe(String noun) {
+            return signersByState.entrySet().stream()
+                    .map(entry -> (entry.getValue().size() == 1 ? "replica " : "replicas ")
+                            + entry.getValue().stream().map(String::valueOf).collect(Collectors.joining(", "))
+                            + (entry.getValue().size() == 1 ? " has " : " have ")
+                            + noun + " " + entry.getKey())
+                    .collect(Collectors.joining("; "));
+        }
+
+        /** Returns a concern for each replica that differs from {@code self}. */
+        public List<Concern> concerns(int self) {
+            return signersByState.values().stream()
+                    .filter(same -> !same.contains(self))
+                    .flatMap(List::stream)
+                    .sorted()
+                    .map(other -> new Concern(Concern.Kind.STATE_DIFFERS, other, seq))
+                    .toList();
         }
     }
 
@@ -136,11 +165,7 @@ public final class CheckpointVotes {
     @Nullable
     Divergence findFirstDivergence(Quorum quorum, boolean awaitsVotes, long from) {
         return votesBySeq(Long.MAX_VALUE).tailMap(from).values().stream()
-                .filter(at -> {
-                    boolean mayGrow = awaitsVotes || at.signerCount() < quorum.quorum();
-                    int missing = mayGrow ? quorum.replicas() - at.signerCount() : 0;
-                    return at.largestGroupSize() + missing < quorum.quorum();
-                })
+                .filter(at -> at.preventsQuorum(quorum, awaitsVotes))
                 .findFirst()
                 .orElse(null);
     }

@@ -41,6 +41,9 @@ public final class DivergenceRecovery {
     private long idleIntervals;
     private long awaitedSeq;
 
+    /** Stays true if the window moves past the proof, until the local state has been compared or replaced. */
+    private boolean isProven;
+
     public DivergenceRecovery(ReplicaState state, CheckpointVotes votes) {
         this.state = state;
         this.votes = votes;
@@ -100,10 +103,12 @@ public final class DivergenceRecovery {
      */
     public void onStateLoaded(long seq) {
         unverifiedSeq = seq > state.lowWaterMark() ? seq : 0;
+        isProven = divergenceToReport(true) != null;
     }
 
     /** Records that the local state at {@code seq} equals the stable checkpoint. */
     public void onStateMatchedStable(long seq) {
+        isProven = divergenceToReport(true) != null;
         if (seq >= unverifiedSeq) {
             unverifiedSeq = 0;
         }
@@ -154,7 +159,14 @@ public final class DivergenceRecovery {
 
     /** Reports a divergence as soon as the votes prove it, without starting the recovery. */
     public void onCheckpointVote(Effects out) {
-        reportOnce(divergenceToReport(true), out);
+        CheckpointVotes.@Nullable Divergence split = divergenceToReport(true);
+        isProven |= split != null;
+        reportOnce(split, out);
+    }
+
+    /** Returns whether CHECKPOINTs prove that no state can reach a quorum (rule: no replies after a divergence). */
+    public boolean isProven() {
+        return isProven;
     }
 
     /** Ignores the divergence that a pending repair resolves, because operators would conclude that the repair has failed. */
@@ -165,17 +177,8 @@ public final class DivergenceRecovery {
     private void reportOnce(CheckpointVotes.@Nullable Divergence split, Effects out) {
         if (split != null && lastReportedSeq < split.seq()) {
             lastReportedSeq = split.seq();
-            state.reportEvent(out, CoreEvent.STATES_DIFFER, split.seq(), describe(split.signersByState()));
+            state.reportEvent(out, CoreEvent.STATES_DIFFER, split.seq(), split.describe("state"));
         }
-    }
-
-    private static String describe(Map<Digest, List<Integer>> states) {
-        return states.entrySet().stream()
-                .map(entry -> (entry.getValue().size() == 1 ? "replica " : "replicas ")
-                        + entry.getValue().stream().map(String::valueOf).collect(Collectors.joining(", "))
-                        + (entry.getValue().size() == 1 ? " has state " : " have state ")
-                        + entry.getKey())
-                .collect(Collectors.joining("; "));
     }
 
     /** Returns the checkpoint at which this replica wants to test whether the states agree again, or 0 for none. */

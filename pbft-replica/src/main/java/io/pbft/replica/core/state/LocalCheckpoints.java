@@ -19,6 +19,10 @@ public final class LocalCheckpoints {
         roots.put(seq, root);
     }
 
+    public void discardFrom(long seq) {
+        roots.tailMap(seq).clear();
+    }
+
     public void discardBelow(long seq) {
         roots.headMap(seq, false).clear();
     }

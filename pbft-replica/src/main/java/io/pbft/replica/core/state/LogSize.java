@@ -19,6 +19,9 @@ public final class LogSize {
 
     private long bytes;
 
+    /** A backup accepts a batch before it knows the outcome, so these bytes limit only the primary. */
+    private long outcomeBytes;
+
     /**
      * An upper bound on the bytes left over from earlier views or from before a restart. They do not count against the
      * current primary, and are released when their sequence numbers are proposed again.
@@ -42,6 +45,10 @@ public final class LogSize {
         bytes += batchBytes(batch);
     }
 
+    void addOutcomeBytes(long more) {
+        outcomeBytes += more;
+    }
+
     void remove(long batchBytes) {
         bytes -= batchBytes;
         inheritedBytes = Math.min(inheritedBytes, bytes);
@@ -63,12 +70,12 @@ public final class LogSize {
      * yet in the log.
      */
     public boolean isFull(long pendingBytes) {
-        return bytes + pendingBytes >= Limits.LOG_BYTES_MAX;
+        return bytes + outcomeBytes + pendingBytes >= Limits.LOG_BYTES_MAX;
     }
 
     /** Returns whether the primary's log may be full. Its size can differ from that of the local log. */
     public boolean mayBeFullOnPrimary() {
-        return 2 * bytes >= Limits.LOG_BYTES_MAX;
+        return 2 * (bytes + outcomeBytes) >= Limits.LOG_BYTES_MAX;
     }
 
     /**

@@ -65,6 +65,7 @@ public final class ReplicaState {
     public final BroadcastRequests broadcastRequests = new BroadcastRequests(this);
     public final BroadcastAcks broadcastAcks = new BroadcastAcks();
     public final MessageLog log;
+    public final OutcomeLog outcomes;
     public final LocalCheckpoints localCheckpoints = new LocalCheckpoints();
     public final ViewProgress progress = new ViewProgress(this);
     public final Connections connections = new Connections(this);
@@ -135,6 +136,11 @@ public final class ReplicaState {
         this.highestKnownStableSeq = stableCheckpoint.seq();
         this.lastExecuted = recovered.stateSeq();
         this.log = new MessageLog(this, reservation);
+        this.outcomes = new OutcomeLog(log.logSize());
+        recovered.outcomes().records().forEach(outcomes::add);
+        if (repair != null) {
+            repair.outcomes().certifiedRecords().forEach(outcomes::add);
+        }
         this.arrivals = new PeerArrivals(members.idLimit(), quorum);
     }
 
@@ -332,6 +338,7 @@ public final class ReplicaState {
         learnStableCheckpoint(certificate);
         stableCheckpoint = certificate;
         log.discardUpTo(certificate.seq());
+        outcomes.discardUpTo(certificate.seq());
     }
 
     /** Returns whether diverged states prevent checkpoints from becoming stable. See {@link DivergenceRecovery}. */

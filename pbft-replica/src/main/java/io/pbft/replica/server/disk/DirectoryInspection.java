@@ -1,5 +1,7 @@
 package io.pbft.replica.server.disk;
 
+import io.pbft.protocol.message.OutcomeCertificate;
+import io.pbft.protocol.message.OutcomeRecord;
 import io.pbft.checkpoint.durable.LmdbStateStore;
 import io.pbft.checkpoint.journal.JournalEntry;
 import io.pbft.checkpoint.journal.JournalEntry.Kind;
@@ -160,6 +162,14 @@ public record DirectoryInspection(
                 case PREPARED -> {
                     PreparedCertificate certificate = Codec.decodePreparedCertificate(entry.content());
                     return Era.of(certificate.view()) < era.number() ? Optional.empty() : verifier.verify(certificate);
+                }
+                case OUTCOME -> {
+                    OutcomeRecord.of(entry.content());
+                    return Optional.empty();
+                }
+                case CONFIRMED -> {
+                    OutcomeCertificate certificate = Codec.decodeOutcomeCertificate(entry.content());
+                    return certificate.seq() <= era.base().seq() ? Optional.empty() : verifier.verify(certificate);
                 }
                 case RESERVED -> {
                     Reservation.decode(entry.content());

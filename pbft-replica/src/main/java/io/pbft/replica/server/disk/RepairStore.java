@@ -106,7 +106,7 @@ public record RepairStore(ReplicaFolder folder) {
         try {
             RepairFile file = RepairFile.decode(Bytes.wrap(Files.readAllBytes(offered())));
             refusal = file.approved().isSigned(clusterId, new Ed25519())
-                    ? RepairRules.refusal(config, recovered, verifier, file)
+                    ? RepairRules.refusal(config, recovered, verifier, file, findAccepted())
                     : Optional.of("it is for a different cluster or has an invalid signature");
         } catch (MalformedMessage e) {
             refusal = Optional.of(String.valueOf(e.getMessage()));

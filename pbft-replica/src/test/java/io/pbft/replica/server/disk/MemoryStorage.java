@@ -90,7 +90,7 @@ public final class MemoryStorage implements Storage {
             thread.execute(() -> {
                 synchronized (durable) {
                     durable.keySet().removeIf(entry -> switch (entry.kind()) {
-                        case PROPOSAL, PREPARED, PREPARE, COMMIT -> entry.seq() <= seq;
+                        case PROPOSAL, PREPARED, PREPARE, COMMIT, OUTCOME, CONFIRMED -> entry.seq() <= seq;
                         case CHECKPOINT -> entry.seq() < seq;
                         case STABLE, VIEW_CHANGE, NEW_VIEW, RESERVED -> false;
                     });

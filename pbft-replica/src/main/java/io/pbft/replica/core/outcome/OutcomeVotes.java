@@ -1,0 +1,54 @@
+package io.pbft.replica.core.outcome;
+
+import java.util.ArrayList;
+import io.pbft.replica.core.state.CheckpointVotes;
+import io.pbft.crypto.Digest;
+import java.util.List;
+import java.util.Map;
+import java.util.NavigableMap;
+import java.util.Optional;
+import io.pbft.protocol.message.OutcomeCertificate;
+import io.pbft.protocol.message.OutcomeVote;
+import io.pbft.protocol.message.Signed;
+import java.util.stream.Stream;
+import java.util.TreeMap;
+
+/**
+ * Stores each replica's OUTCOMEs for a bounded number of sequence numbers. A later vote replaces an earlier one, because a
+ * replica continues a different chain after it has fetched a state. Not thread-safe.
+ */
+final class OutcomeVotes {
+    private final int perReplicaMax;
+    private final TreeMap<Integer, TreeMap<Long, Signed<OutcomeVote>>> byReplica = new TreeMap<>();
+
+    OutcomeVotes(int perReplicaMax) {
+        this.perReplicaMax = perReplicaMax;
+    }
+
+    void add(Signed<OutcomeVote> vote) {
+        NavigableMap<Long, Signed<OutcomeVote>> votes = of(vote.statement().replica());
+        votes.put(vote.statement().seq(), vote);
+        if (votes.size() > perReplicaMax) {
+            votes.pollFirstEntry();
+        }
+    }
+
+    NavigableMap<Long, Signed<OutcomeVote>> of(int replica) {
+        return byReplica.computeIfAbsent(replica, first -> new TreeMap<>());
+    }
+
+    private Stream<Signed<OutcomeVote>> at(long seq) {
+        return byReplica.values().stream().flatMap(votes -> Stream.ofNullable(votes.get(seq)));
+    }
+
+    Optional<OutcomeCertificate> certificate(long seq, Digest digest, int quorum) {
+        List<Signed<OutcomeVote>> matching = at(seq).filter(vote -> vote.statement().digest().equals(digest)).limit(quorum).toList();
+        return matching.size() < quorum ? Optional.empty() : Optional.of(new OutcomeCertificate(seq, digest, matching));
+    }
+
+    CheckpointVotes.Divergence signersAt(long seq) {
+        Map<Digest, List<Integer>> signers = new TreeMap<>();
+        at(seq).map(Signed::statement).forEach(vote -> signers.computeIfAbsent(vote.digest(), first -> new ArrayList<>()).add(vote.replica()));
+        return new CheckpointVotes.Divergence(seq, signers);
+    }
+}

@@ -1,0 +1,2 @@
+/** The votes with which replicas confirm the outcomes of batches. */
+package io.pbft.replica.core.outcome;

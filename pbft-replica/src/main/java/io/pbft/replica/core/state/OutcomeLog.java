@@ -1,0 +1,134 @@
+package io.pbft.replica.core.state;
+
+import java.util.ArrayDeque;
+import io.pbft.crypto.Bytes;
+import java.util.Collections;
+import io.pbft.crypto.Digest;
+import io.pbft.replica.core.InvariantViolation;
+import java.util.List;
+import java.util.Map;
+import java.util.NavigableMap;
+import java.util.Optional;
+import io.pbft.protocol.message.OutcomeRecord;
+import java.util.function.Predicate;
+import io.pbft.checkpoint.StateView;
+import io.pbft.replica.core.replicated.SystemEntry;
+import java.util.TreeMap;
+import io.pbft.protocol.wire.WireReader;
+import io.pbft.protocol.wire.WireWriter;
+
+/**
+ * The known outcomes above the stable checkpoint, and the chain that leads to the current state. See spec/outcomes.md. Not
+ * thread-safe.
+ */
+public final class OutcomeLog {
+    /** The last outcome of a chain. */
+    public record Head(long seq, Digest digest) {
+        public static final Head NONE = new Head(0, Digest.ZERO);
+    }
+
+    private final LogSize logSize;
+
+    /** A sequence number has several outcomes only if they have different parents, or if the first is from a peer. */
+    private final TreeMap<Long, ArrayDeque<OutcomeRecord>> known = new TreeMap<>();
+
+    /** The digests at the end of the current chain that the replica has not confirmed. */
+    private final TreeMap<Long, Digest> unconfirmed = new TreeMap<>();
+
+    private Head head = Head.NONE;
+
+    /** The last confirmed outcome of the current chain, or -1 if not even the loaded state is confirmed. */
+    private long confirmedSeq;
+
+    OutcomeLog(LogSize logSize) {
+        this.logSize = logSize;
+    }
+
+    /** Adds an outcome, which takes precedence over any known outcome of the same batch and parent. */
+    public void add(OutcomeRecord outcome) {
+        if (find(outcome.seq(), other -> other.digest().equals(outcome.digest())).isEmpty()) {
+            known.computeIfAbsent(outcome.seq(), seq -> new ArrayDeque<>(1)).addFirst(outcome);
+            logSize.addOutcomeBytes(outcome.encoding().size());
+        }
+    }
+
+    /** Returns the outcome with which the current chain must continue (rule: one outcome for a batch). */
+    public Optional<OutcomeRecord> next(long seq, Digest batch) {
+        return find(seq, outcome -> outcome.parent().equals(head.digest()) && outcome.batch().equals(batch));
+    }
+
+    /** Returns an unconfirmed outcome of the current chain. */
+    public Optional<OutcomeRecord> unconfirmedAt(long seq) {
+        return find(seq, outcome -> outcome.digest().equals(unconfirmed.get(seq)));
+    }
+
+    private Optional<OutcomeRecord> find(long seq, Predicate<OutcomeRecord> condition) {
+        ArrayDeque<OutcomeRecord> candidates = known.get(seq);
+        return candidates == null ? Optional.empty() : candidates.stream().filter(condition).findFirst();
+    }
+
+    public void append(OutcomeRecord outcome) {
+        InvariantViolation.check(outcome.parent().equals(head.digest()), "an outcome does not continue the chain");
+        add(outcome);
+        head = new Head(outcome.seq(), outcome.digest());
+        unconfirmed.put(head.seq(), head.digest());
+    }
+
+    public Head head() {
+        return head;
+    }
+
+    public NavigableMap<Long, Digest> unconfirmed() {
+        return Collections.unmodifiableNavigableMap(unconfirmed);
+    }
+
+    public long confirmedSeq() {
+        return confirmedSeq;
+    }
+
+    /** Returns the first sequence number whose state may depend on an unconfirmed outcome. */
+    public long firstUnconfirmedSeq() {
+        if (unconfirmed.isEmpty()) {
+            return Long.MAX_VALUE;
+        }
+        return confirmedSeq < 0 ? 0 : unconfirmed.firstKey();
+    }
+
+    /** Records that a quorum shares the current chain up to {@code seq}. */
+    public void confirmUpTo(long seq) {
+        while (!unconfirmed.isEmpty() && unconfirmed.firstKey() <= seq) {
+            confirmedSeq = unconfirmed.pollFirstEntry().getKey();
+        }
+    }
+
+    public void discardUpTo(long seq) {
+        while (!known.isEmpty() && known.firstKey() <= seq) {
+            known.pollFirstEntry().getValue().forEach(outcome -> logSize.addOutcomeBytes(-outcome.encoding().size()));
+        }
+    }
+
+    /** Adds the head to the system changes of a checkpoint. */
+    public void storeHead(Map<Bytes, Optional<Bytes>> changes) {
+        if (head.seq() > 0) {
+            WireWriter out = new WireWriter();
+            out.i64(head.seq());
+            out.digest(head.digest());
+            changes.put(SystemEntry.LAST_OUTCOME.key(), Optional.of(out.toBytes()));
+        }
+    }
+
+    /** Continues the chain of a checkpoint, which counts as unconfirmed. */
+    public void load(List<StateView.Entry> system) {
+        head = Head.NONE;
+        confirmedSeq = 0;
+        unconfirmed.clear();
+        for (StateView.Entry entry : system) {
+            if (SystemEntry.LAST_OUTCOME.matches(entry.key())) {
+                WireReader in = new WireReader(entry.value());
+                head = new Head(in.i64("seq"), in.digest("digest"));
+                confirmedSeq = -1;
+                unconfirmed.put(head.seq(), head.digest());
+            }
+        }
+    }
+}

@@ -1,0 +1,92 @@
+package io.pbft.replica.outcome;
+
+import io.pbft.crypto.Bytes;
+import io.pbft.protocol.codec.Codec;
+import java.util.function.Consumer;
+import io.pbft.replica.core.Effect;
+import io.pbft.replica.core.Input;
+import io.pbft.protocol.repair.KeptState;
+import java.util.List;
+import java.util.Optional;
+import io.pbft.protocol.message.OutcomeRecord;
+import java.util.SortedMap;
+import java.util.stream.Stream;
+import java.util.function.Supplier;
+import io.pbft.protocol.wire.WireReader;
+import io.pbft.protocol.wire.WireWriter;
+
+/**
+ * All effects of a batch outside the core. The replicated state contains a digest of this encoding, so a change needs a
+ * feature level.
+ *
+ * @param calls the writes of each call that has some, in the order of execution
+ * @param settings the driver's system entries after the batch, with only the quotas that it changed
+ */
+public record BatchOutcome(Input.Executed executed, List<CallWrites> calls, SortedMap<Bytes, Optional<Bytes>> settings) {
+    /**
+     * The final value of each key that one call wrote. An empty value is a deletion.
+     *
+     * @param position the index of the operation. The positions of timers count down from -1
+     */
+    public record CallWrites(int position, SortedMap<Bytes, Optional<Bytes>> writes) {}
+
+    public OutcomeRecord encode(Effect.Execute batch) {
+        return OutcomeRecord.of(batch.seq(), batch.parentOutcome(), batch.seed(), out -> {
+            putAll(out, executed.results(), result -> putResult(out, result));
+            out.u32(executed.featureLevel());
+            putAll(out, executed.timers(), timer -> {
+                out.i64(timer.deadlineMillis());
+                out.bytes(timer.operation());
+                putResult(out, timer.result());
+            });
+            out.i64(executed.nextTimerMillis());
+            putAll(out, calls, call -> {
+                out.i64(call.position());
+                KeptState.putChanges(out, call.writes());
+            });
+            KeptState.putChanges(out, settings);
+        });
+    }
+
+    public static BatchOutcome decode(OutcomeRecord record) {
+        WireReader in = new WireReader(record.body());
+        BatchOutcome outcome = new BatchOutcome(
+                new Input.Executed(
+                        record.seq(),
+                        readAll(in, () -> readResult(in)),
+                        in.u32("featureLevel", Integer.MAX_VALUE),
+                        readAll(in, () -> new Input.TimerResult(in.signedI64("deadline"), bytes(in), readResult(in))),
+                        in.signedI64("nextTimer")),
+                readAll(in, () -> new CallWrites((int) in.signedI64("position"), KeptState.readChanges(in))),
+                KeptState.readChanges(in));
+        in.requireEnd();
+        return outcome;
+    }
+
+    private static void putResult(WireWriter out, Input.Result result) {
+        out.raw(result.outcome().code());
+        out.bytes(result.content());
+        putAll(out, result.events(), event -> {
+            out.bytes(event.key());
+            out.bytes(event.body());
+        });
+    }
+
+    private static Input.Result readResult(WireReader in) {
+        return new Input.Result(Codec.readOutcome(in), bytes(in), readAll(in, () -> new Input.Event(bytes(in), bytes(in))));
+    }
+
+    /** Copies the bytes, because a cached result outlives its outcome. */
+    private static Bytes bytes(WireReader in) {
+        return in.bytes("content", in.remaining()).compact();
+    }
+
+    private static <T> void putAll(WireWriter out, List<T> elements, Consumer<T> writer) {
+        out.u32(elements.size());
+        elements.forEach(writer);
+    }
+
+    private static <T> List<T> readAll(WireReader in, Supplier<T> reader) {
+        return Stream.generate(reader).limit(in.elementCount("list", Integer.MAX_VALUE, 1)).toList();
+    }
+}
