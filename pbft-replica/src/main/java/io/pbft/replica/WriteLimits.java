@@ -2,6 +2,7 @@ package io.pbft.replica;
 
 import io.pbft.crypto.Bytes;
 import io.pbft.protocol.Limits;
+import io.pbft.protocol.service.BoundedEncoding;
 import org.jetbrains.annotations.ApiStatus;
 
 /**
@@ -37,8 +38,8 @@ public final class WriteLimits {
                     "an event's key has at most " + Limits.KEY_BYTES_MAX + " bytes, this one has " + key.size());
         }
         if (body.size() > Limits.VALUE_BYTES_MAX) {
-            throw new IllegalArgumentException(
-                    "an event has at most " + Limits.VALUE_BYTES_MAX + " bytes, this one has " + body.size());
+            throw new IllegalArgumentException("an event has at most " + Limits.VALUE_BYTES_MAX
+                    + " bytes, this one has " + BoundedEncoding.sizeOf(body));
         }
     }
 }

@@ -5,12 +5,14 @@ import io.pbft.checkpoint.SizeLimit;
 import io.pbft.checkpoint.State;
 import io.pbft.checkpoint.StateView;
 import io.pbft.crypto.Bytes;
+import io.pbft.protocol.service.BoundedEncoding;
+import io.pbft.protocol.service.FormatMeter;
 import io.pbft.protocol.service.Timer;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 
-/** Charges the current {@link WorkMeter} for each access to the state. Events are free, because they have their own limit. */
+/** Charges the current {@link WorkMeter} for each access to the state. */
 public final class MeteredState implements State {
     private static final int READ_STEPS = 200;
     private static final int SCAN_STEPS = 1_000;
@@ -40,8 +42,7 @@ public final class MeteredState implements State {
     }
 
     private static void charge(int steps, long bytes) {
-        WorkMeter meter = WorkMeter.charged();
-        meter.charge(steps + bytes / WorkMeter.BYTES_PER_STEP, meter.isVariable);
+        WorkMeter.charged().chargeData(steps + bytes / WorkMeter.BYTES_PER_STEP);
     }
 
     private record Reads(StateView state) implements StateView {
@@ -97,6 +98,8 @@ public final class MeteredState implements State {
 
     @Override
     public void emit(Bytes key, Bytes body) {
+        // Events are free for a jar below feature level 5.
+        FormatMeter.charge(READ_STEPS + (2L * key.size() + 2L * body.size()) / WorkMeter.BYTES_PER_STEP);
         state.emit(key, body);
     }
 
@@ -117,7 +120,7 @@ public final class MeteredState implements State {
 
         @Override
         public void set(String name, long timeMillis, Bytes payload) {
-            charge(TIMER_STEPS, 2L * payload.size());
+            charge(TIMER_STEPS, 2 * BoundedEncoding.sizeOf(payload));
             timers.set(name, timeMillis, payload);
         }
 

@@ -1,7 +1,11 @@
 package io.pbft.replica.limits;
 
 import io.pbft.protocol.MachineErrors;
+import io.pbft.protocol.membership.Feature;
+import io.pbft.protocol.service.FormatMeter;
+import io.pbft.protocol.service.JarRules;
 import io.pbft.protocol.service.WorkLimits;
+import java.util.Objects;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
@@ -24,6 +28,10 @@ public final class WorkMeter {
 
     private final long stepsMax;
     private final int depthMax;
+
+    /** Whether the jar has the costs and messages of {@link Feature#JAR_LEVELS}. */
+    private final boolean isRevised;
+
     private @Nullable WorkMeter outer;
     private @Nullable WorkMeter logging;
     private boolean isMigration;
@@ -56,13 +64,14 @@ public final class WorkMeter {
         }
     }
 
-    private WorkMeter(long stepsMax, int depthMax) {
+    private WorkMeter(long stepsMax, int depthMax, boolean isRevised) {
+        this.isRevised = isRevised;
         this.stepsMax = stepsMax;
         this.depthMax = depthMax;
     }
 
     private static WorkMeter unlimited() {
-        return new WorkMeter(Long.MAX_VALUE, Integer.MAX_VALUE);
+        return new WorkMeter(Long.MAX_VALUE, Integer.MAX_VALUE, false);
     }
 
     static WorkMeter current() {
@@ -71,30 +80,42 @@ public final class WorkMeter {
 
     /** Returns the meter to charge. Each replica has its own log level, so the arguments of a logger have a separate meter. */
     static WorkMeter charged() {
-        WorkMeter meter = current();
-        if (meter.callee != MeteredFrame.LOGGER) {
-            return meter;
+        return current().orLogging();
+    }
+
+    private WorkMeter orLogging() {
+        if (callee != MeteredFrame.LOGGER) {
+            return this;
         }
-        if (meter.logging == null) {
-            meter.logging = new WorkMeter(meter.stepsMax, meter.depthMax);
+        if (logging == null) {
+            logging = new WorkMeter(stepsMax, depthMax, isRevised);
         }
-        return meter.logging;
+        return logging;
+    }
+
+    /** Returns whether a limited call is running, and no method of its jar is on the stack. */
+    public static boolean isCalledByReplica() {
+        return current().isLimited() && current().depth == 0;
     }
 
     /** @throws LimitExceededException if the code exceeds a limit, even if it later returns or throws */
-    public static <T> T run(WorkLimits limits, Supplier<T> code) {
-        return new WorkMeter(limits.steps(), limits.depth()).run(code);
+    public static <T> T run(JarRules rules, Supplier<T> code) {
+        return of(rules, 1).run(code);
     }
 
-    public static <T> T runMigration(WorkLimits limits, Supplier<T> code) {
-        WorkMeter meter = new WorkMeter(limits.steps() * MIGRATION_FACTOR, limits.depth());
+    private static WorkMeter of(JarRules rules, int factor) {
+        return new WorkMeter(rules.limits().steps() * factor, rules.limits().depth(), rules.has(Feature.JAR_LEVELS));
+    }
+
+    public static <T> T runMigration(JarRules rules, Supplier<T> code) {
+        WorkMeter meter = of(rules, MIGRATION_FACTOR);
         meter.isMigration = true;
         return meter.run(code);
     }
 
     /** Runs a timer with the current limits, but with its own counts, so that it cannot fail the enclosing operation. */
     public static <T> T runSeparately(Supplier<T> code) {
-        return new WorkMeter(current().stepsMax, current().depthMax).runAlone(code);
+        return new WorkMeter(current().stepsMax, current().depthMax, current().isRevised).runAlone(code);
     }
 
     /** Runs work of pbft that is no part of the current call. */
@@ -158,7 +179,7 @@ public final class WorkMeter {
             MachineErrors.rethrow(e);
             throw new LimitExceededException(cause);
         } finally {
-            CURRENT.set(enclosing);
+            enclosing.makeCurrent();
             Usage own = isLimited() ? new Usage(Math.max(exactSteps, variableSteps), deepest) : Usage.NONE;
             enclosing.peak = enclosing.peak.max(peak).max(own);
         }
@@ -167,20 +188,26 @@ public final class WorkMeter {
     private WorkMeter open() {
         WorkMeter enclosing = current();
         outer = enclosing;
-        CURRENT.set(this);
+        makeCurrent();
         return enclosing;
+    }
+
+    private void makeCurrent() {
+        CURRENT.set(this);
+        FormatMeter.set(isRevised ? steps -> orLogging().chargeData(Math.min(steps, stepsMax + 1)) : null);
     }
 
     /** A class initializer runs in whichever call first needs the class, so it must not count towards that call. */
     static void beginInitializer() {
         WorkMeter enclosing = current();
         WorkLimits least = WorkLimits.DEFAULT;
-        new WorkMeter(Math.max(enclosing.stepsMax, least.steps()), Math.max(enclosing.depthMax, least.depth())).open();
+        long steps = Math.max(enclosing.stepsMax, least.steps());
+        new WorkMeter(steps, Math.max(enclosing.depthMax, least.depth()), enclosing.isRevised).open();
     }
 
     /** Fails with the error that every later use of the class throws, so that a warm and a restarted replica agree. */
     void endInitializer() {
-        CURRENT.set(outer);
+        Objects.requireNonNull(outer).makeCurrent();
         Error cause = findExcess();
         if (cause != null) {
             throw (Error) new NoClassDefFoundError("a class initializer exceeded a work limit").initCause(cause);
@@ -199,6 +226,11 @@ public final class WorkMeter {
     void charge(long steps, boolean variable) {
         add(steps, variable);
         requireWithinLimits();
+    }
+
+    /** Charges for an access to the state, or for the work of a format or table. */
+    void chargeData(long steps) {
+        charge(steps, isVariable);
     }
 
     void addWrittenBytes(long bytes) {

@@ -131,7 +131,7 @@ public final class PinnedServices {
             ServiceProvider provider = newProvider(jar, rules);
             ClassLoader loader = provider.getClass().getClassLoader();
             StateMachine machine = new JarMachine(JarCode.run(loader, () -> create(version, jar, provider)), loader);
-            return rules.isPresent() ? new LimitedMachine(machine, rules.get().limits()) : machine;
+            return rules.isPresent() ? new LimitedMachine(machine, rules.get()) : machine;
         } catch (RuntimeException e) {
             // The jar has worked at its activation, so the cause may be local and must not become a result.
             throw new ConfigException(
@@ -198,7 +198,7 @@ public final class PinnedServices {
             own.delete(VersionedService.ACTIVE_VERSION_KEY);
         }
         if (jar != null && rules.isPresent()) {
-            WorkMeter.runMigration(rules.get().limits(), () -> migrate(next, jar, rules, previous, MeteredState.of(own)));
+            WorkMeter.runMigration(rules.get(), () -> migrate(next, jar, rules, previous, MeteredState.of(own)));
         } else if (jar != null) {
             migrate(next, jar, rules, previous, own);
         }

@@ -3,7 +3,10 @@ package io.pbft.replica.service;
 import io.pbft.checkpoint.StateView;
 import io.pbft.crypto.Bytes;
 import io.pbft.protocol.ledger.FiredTimer;
+import io.pbft.protocol.service.BoundedEncoding;
+import io.pbft.protocol.service.Format;
 import io.pbft.replica.Operation;
+import io.pbft.replica.limits.WorkMeter;
 import java.time.Instant;
 import java.util.List;
 import java.util.Optional;
@@ -13,9 +16,16 @@ public sealed class QueryContext implements StateView permits Transaction {
     private final Operation operation;
     private final StateView state;
 
+    /** A layer inside the jar may compress or split a value, so the size limits apply only without one. */
+    private final boolean isBounded = WorkMeter.isCalledByReplica();
+
     QueryContext(Operation operation, StateView state) {
         this.operation = operation;
         this.state = state;
+    }
+
+    final Bytes encode(Format<Object> format, Object value, int bytesMax) {
+        return isBounded ? BoundedEncoding.encode(format, value, bytesMax) : format.encode(value);
     }
 
     /**

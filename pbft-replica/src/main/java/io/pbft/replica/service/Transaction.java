@@ -4,6 +4,7 @@ import io.pbft.checkpoint.ServiceTimers;
 import io.pbft.checkpoint.SizeLimit;
 import io.pbft.checkpoint.State;
 import io.pbft.crypto.Bytes;
+import io.pbft.protocol.Limits;
 import io.pbft.protocol.service.TypedOperations;
 import io.pbft.replica.Operation;
 import java.time.Instant;
@@ -30,7 +31,8 @@ public final class Transaction extends QueryContext implements State {
                     + timer.getClass().getName() + ".");
         }
         // Round up, so that the handler's time is never before the deadline.
-        timers().set(name, deadline.plusNanos(999_999).toEpochMilli(), TypedOperations.encode(timer));
+        long millis = deadline.plusNanos(999_999).toEpochMilli();
+        timers().set(name, millis, encode(TypedOperations.formatOf(timer), timer, ServiceTimers.PAYLOAD_BYTES_MAX));
     }
 
     /** Deletes a waiting or failed timer, and returns whether it existed. */
@@ -43,7 +45,7 @@ public final class Transaction extends QueryContext implements State {
      * for the record or for a sealed interface that it implements.
      */
     public void emit(String key, Object event) {
-        state.emit(utf8(key), TypedOperations.encode(event));
+        state.emit(utf8(key), encode(TypedOperations.formatOf(event), event, Limits.VALUE_BYTES_MAX));
     }
 
     @Override

@@ -4,6 +4,7 @@ import io.pbft.checkpoint.State;
 import io.pbft.checkpoint.StateView;
 import io.pbft.checkpoint.StorageFailure;
 import io.pbft.crypto.Bytes;
+import io.pbft.protocol.Limits;
 import io.pbft.protocol.ledger.FiredTimer;
 import io.pbft.protocol.service.Command;
 import io.pbft.protocol.service.Format;
@@ -115,7 +116,9 @@ final class TypedDispatcher implements StateMachine {
     private Bytes run(Object value, QueryContext context) {
         Handler handler = Objects.requireNonNull(handlers.get(value.getClass()));
         Format<Object> results = TypedOperations.results(value.getClass());
-        return withCode(Rejection.REJECTED, () -> results.encode(handler.run(value, context)));
+        return withCode(
+                Rejection.REJECTED,
+                () -> context.encode(results, handler.run(value, context), Limits.RESULT_BYTES_MAX));
     }
 
     /** An exception without a message of the service, such as a NullPointerException, passes unchanged. */

@@ -1,6 +1,7 @@
 package io.pbft.replica.table;
 
 import io.pbft.crypto.Bytes;
+import io.pbft.protocol.service.FormatMeter;
 import java.time.Instant;
 import java.time.LocalDate;
 import java.time.format.DateTimeFormatter;
@@ -10,7 +11,6 @@ import java.util.List;
 import java.util.Locale;
 import java.util.Optional;
 import java.util.UUID;
-import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
 /**
@@ -25,6 +25,7 @@ enum PartType {
 
     static final String END = "#";
 
+    private static final int PART_STEPS = 30;
     private static final int LONG_DIGITS = 19;
     private static final DateTimeFormatter NANOSECONDS =
             new DateTimeFormatterBuilder().appendInstant(9).toFormatter(Locale.ROOT);
@@ -46,6 +47,8 @@ enum PartType {
 
     /** Encodes a value whose class this type {@link #accepts}. */
     String encode(Object value) {
+        FormatMeter.charge(PART_STEPS + (value instanceof String text ? 2L * text.length() : 0));
+        FormatMeter.chargeScalar(value);
         String encoded = switch (this) {
             case TEXT ->
                 value instanceof LocalDate
@@ -61,7 +64,9 @@ enum PartType {
     private static String escape(String text) {
         for (int i = 0; i < text.length(); i++) {
             if (text.charAt(i) <= '%' || Character.isSurrogate(text.charAt(i))) {
-                return text.codePoints().mapToObj(PartType::escape).collect(Collectors.joining());
+                StringBuilder escaped = new StringBuilder();
+                text.codePoints().forEach(c -> escaped.append(escape(c)));
+                return escaped.toString();
             }
         }
         return text;

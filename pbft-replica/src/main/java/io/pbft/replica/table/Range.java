@@ -3,6 +3,7 @@ package io.pbft.replica.table;
 import io.pbft.checkpoint.StateView;
 import io.pbft.checkpoint.StateView.Entry;
 import io.pbft.crypto.Bytes;
+import io.pbft.protocol.service.FormatMeter;
 import io.pbft.protocol.service.Page;
 import java.util.ArrayList;
 import java.util.Base64;
@@ -87,6 +88,7 @@ public final class Range<V> {
     }
 
     private static Bytes decodeCursor(String cursor) {
+        FormatMeter.charge(cursor.length() / 2);
         try {
             return Bytes.wrap(Base64.getUrlDecoder().decode(cursor));
         } catch (IllegalArgumentException e) {

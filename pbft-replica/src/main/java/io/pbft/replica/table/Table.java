@@ -3,6 +3,7 @@ package io.pbft.replica.table;
 import io.pbft.checkpoint.State;
 import io.pbft.checkpoint.StateView;
 import io.pbft.crypto.Bytes;
+import io.pbft.protocol.service.BoundedEncoding;
 import io.pbft.protocol.service.Format;
 import io.pbft.protocol.service.Rejection;
 import java.util.ArrayList;
@@ -105,10 +106,10 @@ public final class Table<K, V> {
 
     /** Adds or replaces a row, and returns it. */
     public V put(State state, V row) {
-        Bytes value = format.encode(row);
+        Bytes value = BoundedEncoding.encode(format, row, ROW_BYTES_MAX);
         if (value.size() > ROW_BYTES_MAX) {
             throw new IllegalArgumentException("a row of the table " + layout.table + " has at most " + ROW_BYTES_MAX
-                    + " bytes of JSON, not " + value.size());
+                    + " bytes of JSON, not " + BoundedEncoding.sizeOf(value));
         }
         // Later writes find the index entries through the decoded row, which a constructor may have changed.
         V decoded = format.decode(value);

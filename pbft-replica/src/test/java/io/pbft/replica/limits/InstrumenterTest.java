@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.pbft.checkpoint.State;
+import io.pbft.protocol.service.JarRules;
 import io.pbft.protocol.service.WorkLimits;
 import java.lang.reflect.Method;
 import java.lang.reflect.Modifier;
@@ -56,7 +57,7 @@ class InstrumenterTest {
     private static Runnable limited(WorkLimits limits, byte[] classFile) throws ReflectiveOperationException {
         Runnable code =
                 (Runnable) new Loader().define(classFile).getConstructor().newInstance();
-        return () -> WorkMeter.run(limits, () -> {
+        return () -> WorkMeter.run(JarRules.newest(limits), () -> {
             code.run();
             return true;
         });

@@ -37,7 +37,7 @@ final class ExactCodecs {
     }
 
     interface Writer {
-        void write(@Nullable Object value, StringBuilder out, int depth);
+        void write(@Nullable Object value, BoundedEncoding out, int depth);
     }
 
     record Codec(Reader reader, Writer writer, Map<String, Object> schema) {}
@@ -119,11 +119,14 @@ final class ExactCodecs {
     }
 
     private static Object parse(ExactScalar scalar, String text, String location) {
-        return scalar.parse(text).orElseThrow(() -> mustBe(location, scalar.description()));
+        Object value = scalar.parse(text).orElseThrow(() -> mustBe(location, scalar.description()));
+        FormatMeter.chargeScalar(value);
+        return value;
     }
 
     /** Parses the text again, because a value that decoding rejects could be stored but never read. */
     private static String print(ExactScalar scalar, @Nullable Object value, String location) {
+        FormatMeter.chargeScalar(value);
         String text = scalar.printer().apply(as(Object.class, value, location, "present"));
         parse(scalar, text, location);
         return text;
@@ -161,16 +164,18 @@ final class ExactCodecs {
             for (JsonNode next : node) {
                 require(all.add(element.reader().read(next)), inside, "unique");
             }
+            HashCollisions.chargeAll(all);
             return all;
         };
         Writer writer = (value, out, depth) -> {
             Collection<@Nullable Object> all = empty.get();
             for (Object next : as(Collection.class, value, location, "present")) {
+                FormatMeter.charge(FormatMeter.ELEMENT_STEPS);
                 all.add(as(Object.class, next, inside, "present"));
             }
             open('[', out, depth);
             all.forEach(next -> element.writer().write(next, separate(out), depth + 1));
-            out.append(']');
+            out.append("]");
         };
         return new Codec(reader, writer, Map.of("type", "array", "items", element.schema(), "uniqueItems", set));
     }
@@ -185,15 +190,19 @@ final class ExactCodecs {
                 all.put(parse(key, next.getKey(), inside), element.reader().read(next.getValue()));
             }
             require(all.size() == node.size(), inside, "unique");
+            HashCollisions.chargeAll(all.keySet());
             return all;
         };
         Writer writer = (value, out, depth) -> {
             Map<?, ?> entries = as(Map.class, value, location, "present");
             Map<Object, Object> all = new TreeMap<>();
-            entries.forEach((name, next) -> all.put(as(Object.class, name, inside, "present"), next));
+            entries.forEach((name, next) -> {
+                FormatMeter.charge(2L * FormatMeter.ELEMENT_STEPS);
+                all.put(as(Object.class, name, inside, "present"), next);
+            });
             open('{', out, depth);
             all.forEach((name, next) -> element.writer().write(next, name(print(key, name, inside), out), depth + 1));
-            out.append('}');
+            out.append("}");
         };
         return new Codec(reader, writer, Map.of("type", "object", "additionalProperties", element.schema()));
     }
@@ -241,13 +250,14 @@ final class ExactCodecs {
         Writer writer = (value, out, depth) -> {
             open('{', out, depth);
             out.append(tag);
+            FormatMeter.charge((long) FormatMeter.FIELD_STEPS * fields.size());
             for (Field field : fields.values()) {
                 Object component = access.get(value, field.index());
                 if (!field.optional() || !(component == null || component.equals(field.absent()))) {
                     field.codec().writer().write(component, separate(out).append(field.label()), depth + 1);
                 }
             }
-            out.append('}');
+            out.append("}");
         };
         String reference =
                 define(union + name, Map.of("type", "object", "properties", properties, "required", required));
@@ -275,6 +285,7 @@ final class ExactCodecs {
 
     /** Reads the fields in the order of the input, so that a streaming decoder could report the same fault. */
     private @Nullable Object[] components(JsonNode node, String name, Map<String, Field> fields) {
+        FormatMeter.charge((long) FormatMeter.FIELD_STEPS * fields.size());
         @Nullable Object[] components = new Object[fields.size()];
         for (Map.Entry<String, JsonNode> next : node.properties()) {
             Field field = fields.get(next.getKey());
@@ -307,36 +318,35 @@ final class ExactCodecs {
         return "#/components/schemas/" + unique;
     }
 
-    private static void open(char bracket, StringBuilder out, int depth) {
+    private static void open(char bracket, BoundedEncoding out, int depth) {
         if (depth >= JsonTree.DEPTH_MAX) {
             throw new Mismatch("It has more than " + JsonTree.DEPTH_MAX + " levels.");
         }
         out.append(bracket);
     }
 
-    private static StringBuilder separate(StringBuilder out) {
-        char last = out.charAt(out.length() - 1);
+    private static BoundedEncoding separate(BoundedEncoding out) {
+        char last = out.last();
         return last == '[' || last == '{' ? out : out.append(',');
     }
 
-    private static StringBuilder name(String name, StringBuilder out) {
+    private static BoundedEncoding name(String name, BoundedEncoding out) {
         return append(name, true, separate(out)).append(':');
     }
 
-    private static StringBuilder append(String text, boolean quoted, StringBuilder out) {
+    private static BoundedEncoding append(String text, boolean quoted, BoundedEncoding out) {
+        out.reserve(text.length());
         for (int i = 0; i < text.length(); i++) {
             char c = text.charAt(i);
             if (c < ' ' || c == '"' || c == '\\') {
-                return out.append('"')
-                        .append(JsonStringEncoder.getInstance().quoteAsString(text))
-                        .append('"');
+                return out.append(quote(text));
             }
         }
         return quoted ? out.append('"').append(text).append('"') : out.append(text);
     }
 
     private static String quote(String text) {
-        return append(text, true, new StringBuilder()).toString();
+        return '"' + new String(JsonStringEncoder.getInstance().quoteAsString(text)) + '"';
     }
 
     private static JsonNode object(JsonNode node, String location) {

@@ -27,13 +27,16 @@ record ExactJsonFormat<T>(String name, ExactCodecs.Codec codec, boolean tolerant
 
     @Override
     public Bytes encode(@Nullable T value) {
-        StringBuilder out = new StringBuilder(128);
+        return encode(value, new BoundedEncoding(BoundedEncoding.RETAINED_MAX, false));
+    }
+
+    Bytes encode(@Nullable T value, BoundedEncoding out) {
         try {
             codec.writer().write(value, out, 0);
         } catch (ExactCodecs.Mismatch e) {
             throw new IllegalArgumentException("Cannot encode " + name + ". " + e.getMessage(), e);
         }
-        return Bytes.utf8(out.toString());
+        return out.toBytes();
     }
 
     @Override

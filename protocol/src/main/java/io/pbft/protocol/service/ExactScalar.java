@@ -20,6 +20,7 @@ import java.time.LocalTime;
 import java.time.OffsetDateTime;
 import java.time.OffsetTime;
 import java.time.Period;
+import java.time.ZoneOffset;
 import java.time.format.DateTimeFormatter;
 import java.time.temporal.TemporalAccessor;
 import java.time.temporal.TemporalQuery;
@@ -27,6 +28,7 @@ import java.util.Base64;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Optional;
 import java.util.UUID;
 import java.util.function.Function;
@@ -84,16 +86,7 @@ record ExactScalar(
 
         String dateTime = DATE + "[Tt]" + TIME;
         String example = "an RFC 3339 time such as 2030-01-31T10:00:00Z";
-        // Instant.parse would turn a leap second into the second before it.
-        Function<String, Instant> instant = value -> OffsetDateTime.parse(value).toInstant();
-        Predicate<String> fourDigitYear =
-                value -> instant.apply(value).toString().indexOf('-') == 4;
-        add(
-                Instant.class,
-                example,
-                "string date-time",
-                matches(dateTime + OFFSET).and(fourDigitYear),
-                instant);
+        add(Instant.class, example, "string date-time", matches(dateTime + OFFSET), ExactScalar::parseInstant);
         time(OffsetDateTime.class, "date-time", dateTime + OFFSET, ISO_OFFSET_DATE_TIME, OffsetDateTime::from);
         time(OffsetTime.class, "time", TIME + OFFSET, ISO_OFFSET_TIME, OffsetTime::from);
         time(LocalDateTime.class, "date-time-local", dateTime, ISO_LOCAL_DATE_TIME, LocalDateTime::from);
@@ -105,19 +98,29 @@ record ExactScalar(
         add(Period.class, "an ISO 8601 period such as P1M15D", "string", period, Period::parse);
     }
 
+    /** Instant.parse would turn a leap second into the second before it. */
+    private static Instant parseInstant(String text) {
+        OffsetDateTime time = OffsetDateTime.parse(text).withOffsetSameInstant(ZoneOffset.UTC);
+        if (time.getYear() < 0 || time.getYear() > 9_999) {
+            throw new DateTimeException("The year in UTC must have four digits.");
+        }
+        return time.toInstant();
+    }
+
     static Optional<ExactScalar> of(Class<?> type) {
         if (!type.isEnum()) {
             return Optional.ofNullable(
                     BY_TYPE.get(MethodType.methodType(type).wrap().returnType()));
         }
-        List<?> constants = List.of(type.getEnumConstants());
         Function<Object, String> name = constant -> ((Enum<?>) constant).name();
         List<String> names = Stream.of(type.getEnumConstants()).map(name).toList();
+        Map<String, Object> constants = new HashMap<>();
+        Stream.of(type.getEnumConstants()).forEach(constant -> constants.put(name.apply(constant), constant));
         return Optional.of(new ExactScalar(
                 "one of " + String.join(", ", names),
                 Map.of("type", "string", "enum", names),
-                names::contains,
-                text -> constants.get(names.indexOf(text)),
+                constants::containsKey,
+                text -> Objects.requireNonNull(constants.get(text)),
                 name));
     }
 
@@ -128,6 +131,10 @@ record ExactScalar(
         } catch (DateTimeException | IllegalArgumentException e) {
             return Optional.empty();
         }
+    }
+
+    static boolean hasValueHash(Class<?> type) {
+        return BY_TYPE.containsKey(type) && !type.isArray();
     }
 
     static boolean isWellFormed(String text) {

@@ -8,11 +8,14 @@ record FunctionFormat<T>(String typeName, Format.Step<T, Bytes> encoder, Format.
         implements Format<T> {
     @Override
     public Bytes encode(T value) {
-        return applyStep(encoder, value);
+        Bytes bytes = applyStep(encoder, value);
+        FormatMeter.charge(bytes == null ? 0 : bytes.size() / 4);
+        return bytes;
     }
 
     @Override
     public T decode(Bytes bytes) {
+        FormatMeter.charge(bytes == null ? 0 : bytes.size() / 4);
         return applyStep(decoder, bytes);
     }
 

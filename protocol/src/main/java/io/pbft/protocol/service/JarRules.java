@@ -25,6 +25,11 @@ public record JarRules(WorkLimits limits, int level, boolean confirmsOutcomes) {
         return new JarRules(limits, level, level > FIRST_LEVEL);
     }
 
+    /** Returns the rules of an activation in a new cluster. */
+    public static JarRules newest(WorkLimits limits) {
+        return atLevel(FeatureLevel.NEWEST, limits);
+    }
+
     public boolean has(Feature feature) {
         return feature.release().generation() <= level;
     }

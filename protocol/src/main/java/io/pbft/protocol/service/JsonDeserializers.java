@@ -49,7 +49,9 @@ final class JsonDeserializers {
                     && new BigInteger(text.substring(exponent)).bitLength() >= Integer.SIZE) {
                 throw new NumberFormatException("The exponent is too large.");
             }
-            return super.deserialize(in, context);
+            BigDecimal value = super.deserialize(in, context);
+            FormatMeter.chargeScalar(value);
+            return value;
         }
     }
 

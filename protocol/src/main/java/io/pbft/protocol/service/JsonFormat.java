@@ -2,8 +2,8 @@ package io.pbft.protocol.service;
 
 import com.fasterxml.jackson.annotation.JsonCreator;
 import com.fasterxml.jackson.annotation.JsonTypeInfo;
+import com.fasterxml.jackson.core.JsonGenerator;
 import com.fasterxml.jackson.core.JsonParser;
-import com.fasterxml.jackson.core.JsonProcessingException;
 import com.fasterxml.jackson.core.StreamWriteFeature;
 import com.fasterxml.jackson.databind.DeserializationFeature;
 import com.fasterxml.jackson.databind.MapperFeature;
@@ -14,6 +14,7 @@ import com.fasterxml.jackson.databind.annotation.JsonDeserialize;
 import com.fasterxml.jackson.databind.exc.ValueInstantiationException;
 import com.fasterxml.jackson.databind.json.JsonMapper;
 import com.fasterxml.jackson.databind.jsontype.NamedType;
+import com.fasterxml.jackson.databind.module.SimpleModule;
 import io.pbft.crypto.Bytes;
 import io.pbft.protocol.MachineErrors;
 import java.io.IOException;
@@ -91,6 +92,7 @@ final class JsonFormat<T> implements Format<T> {
                 .disable(DeserializationFeature.ACCEPT_FLOAT_AS_INT)
                 .disable(MapperFeature.ALLOW_COERCION_OF_SCALARS)
                 .enable(SerializationFeature.ORDER_MAP_ENTRIES_BY_KEYS)
+                .addModule(new SimpleModule("pbft-metered").setDeserializerModifier(new MeteredContainers()))
                 .addModule(JsonDeserializers.module());
     }
 
@@ -137,8 +139,16 @@ final class JsonFormat<T> implements Format<T> {
             throw new IllegalArgumentException("Cannot encode null as " + typeName + ".");
         }
         try {
-            return Bytes.wrap(writer.writeValueAsBytes(value));
-        } catch (JsonProcessingException e) {
+            if (!FormatMeter.isActive()) {
+                return Bytes.wrap(writer.writeValueAsBytes(value));
+            }
+            MeteredJson out = new MeteredJson();
+            // Closing charges the buffered text also after a failure, so the size of Jackson's buffer has no effect.
+            try (JsonGenerator generator = writer.createGenerator(out)) {
+                writer.writeValue(generator, value);
+            }
+            return Bytes.wrap(out.toByteArray());
+        } catch (IOException e) {
             MachineErrors.rethrow(e);
             String reason = e.getCause() instanceof JsonRecords.NullComponentException missing
                     ? missing.getMessage()
@@ -149,6 +159,7 @@ final class JsonFormat<T> implements Format<T> {
 
     @Override
     public T decode(Bytes bytes) {
+        MeteredJson.chargeInput(bytes);
         return JsonLimits.withEnoughStack(() -> read(() -> JsonInput.parser(bytes.toByteArray(), reader)));
     }
 

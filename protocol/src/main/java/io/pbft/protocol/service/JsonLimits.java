@@ -6,7 +6,9 @@ import com.fasterxml.jackson.core.StreamWriteConstraints;
 import com.fasterxml.jackson.core.exc.StreamConstraintsException;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
+import java.util.function.LongConsumer;
 import java.util.function.Supplier;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Fixes the limits of the JSON formats, and provides the stack that they require.
@@ -36,8 +38,16 @@ final class JsonLimits {
     }
 
     private static final class LargeStackThread extends Thread {
+        private final @Nullable LongConsumer meter = FormatMeter.get();
+
         LargeStackThread(Runnable work) {
             super(null, work, "pbft-deep-json", LARGE_STACK_BYTES);
+        }
+
+        @Override
+        public void run() {
+            FormatMeter.set(meter);
+            super.run();
         }
     }
 

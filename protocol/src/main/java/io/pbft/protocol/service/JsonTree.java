@@ -53,6 +53,7 @@ final class JsonTree {
      * @param exact whether to reject blank input, and an unpaired surrogate in a value as well as in a name
      */
     static JsonNode parse(Bytes bytes, boolean exact) throws IOException {
+        MeteredJson.chargeInput(bytes);
         JsonTree in = new JsonTree(bytes.toUtf8(), exact);
         // The decoder has replaced any malformed UTF-8 with this character.
         in.require(in.text.indexOf('\uFFFD') < 0 || Bytes.utf8(in.text).equals(bytes));

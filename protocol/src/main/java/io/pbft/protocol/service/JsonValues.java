@@ -65,6 +65,7 @@ final class JsonValues {
     private static <T> TextType<T> time(Class<T> type, Function<String, T> parse, String grammar) {
         Pattern pattern = Pattern.compile(grammar.replace("#", "[-+]?\\d++"), Pattern.CASE_INSENSITIVE);
         return new TextType<>(type, Object::toString, text -> {
+            FormatMeter.charge(FormatMeter.TIME_STEPS);
             if (!pattern.matcher(text).matches()) {
                 throw new DateTimeException("The text does not match " + pattern);
             }

@@ -86,7 +86,7 @@ final class OrderedSetSerializer extends ContainerSerializer<Collection<?>> impl
         JsonLimits.requireDepth(depth, DEPTH_MAX);
         provider.setAttribute(OrderedSetSerializer.class, depth);
         List<Bytes> elements = new ArrayList<>(set.size());
-        ByteArrayOutputStream buffer = new ByteArrayOutputStream();
+        ByteArrayOutputStream buffer = new MeteredJson();
         for (Object element : set) {
             buffer.reset();
             try (JsonGenerator single = out.getCodec().getFactory().createGenerator(buffer)) {

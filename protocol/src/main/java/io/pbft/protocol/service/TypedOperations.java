@@ -48,7 +48,11 @@ public final class TypedOperations {
 
     /** Encodes an operation or event together with the name of its record. */
     public static Bytes encode(Object record) {
-        return RECORDS.get(record.getClass()).encode(record);
+        return formatOf(record).encode(record);
+    }
+
+    public static Format<Object> formatOf(Object record) {
+        return RECORDS.get(record.getClass());
     }
 
     /** Returns the format of an operation's result, which skips unknown fields. */

@@ -5,6 +5,7 @@ import io.pbft.checkpoint.StateView;
 import io.pbft.crypto.Bytes;
 import io.pbft.protocol.Limits;
 import io.pbft.protocol.MachineErrors;
+import io.pbft.protocol.service.JarRules;
 import io.pbft.protocol.service.WorkLimits;
 import io.pbft.replica.Operation;
 import io.pbft.replica.StateMachine;
@@ -85,7 +86,7 @@ record Outcome(
         return of(
                 operation,
                 state,
-                overlay -> WorkMeter.runMigration(WorkLimits.DEFAULT, () -> {
+                overlay -> WorkMeter.runMigration(JarRules.newest(WorkLimits.DEFAULT), () -> {
                     Services.migration(provider.name(), own -> provider.migrate(MeteredState.of(own)))
                             .accept(overlay);
                     return Bytes.EMPTY;

@@ -7,6 +7,7 @@ import io.pbft.benchmarks.compare.LoadCommand;
 import io.pbft.benchmarks.compare.Subprocess;
 import io.pbft.benchmarks.pair.PairCommand;
 import io.pbft.benchmarks.registry.RegistryCommand;
+import io.pbft.benchmarks.steps.StepsCommand;
 import picocli.CommandLine;
 import picocli.CommandLine.Command;
 
@@ -19,6 +20,7 @@ import picocli.CommandLine.Command;
             CompareCommand.class,
             PairCommand.class,
             RegistryCommand.class,
+            StepsCommand.class,
             LedgerAuditCommand.class,
             LedgerCostCommand.class,
             LoadCommand.class

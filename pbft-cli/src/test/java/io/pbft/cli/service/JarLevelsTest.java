@@ -1,0 +1,120 @@
+package io.pbft.cli.service;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.pbft.checkpoint.store.MemoryStateStore;
+import io.pbft.cli.service.CostlyShop.Add;
+import io.pbft.cli.service.CostlyShop.Decode;
+import io.pbft.cli.service.CostlyShop.Row;
+import io.pbft.cli.service.CostlyShop.Run;
+import io.pbft.crypto.Bytes;
+import io.pbft.crypto.Digest;
+import io.pbft.protocol.service.BoundedEncoding;
+import io.pbft.protocol.service.Format;
+import io.pbft.protocol.service.Service;
+import io.pbft.protocol.service.TypedOperations;
+import io.pbft.protocol.service.WorkLimits;
+import io.pbft.replica.ActivationTrial;
+import io.pbft.replica.ActivationTrial.Call;
+import io.pbft.replica.kv.KvStateMachine;
+import io.pbft.replica.service.JarStore;
+import io.pbft.replica.service.PinnedJar;
+import io.pbft.replica.service.Services;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.time.Instant;
+import java.util.Collections;
+import java.util.List;
+import java.util.Optional;
+import java.util.stream.IntStream;
+import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
+
+/** Compares a jar that was activated at feature level 4 with the same jar at level 5, both in a cluster of level 5. */
+class JarLevelsTest {
+    private static final String EXCEEDED = "the service exceeded its limit of ";
+
+    private static PinnedJar jar;
+
+    private final ActivationTrial released = activatedAt(4, Optional.empty());
+    private final ActivationTrial current = activatedAt(5, Optional.empty());
+
+    @BeforeAll
+    static void writeJar(@TempDir Path temp) throws IOException {
+        jar = PinnedJar.read(TestJars.withNestedClasses(temp, CostlyShop.class, "shop", 1));
+    }
+
+    private static ActivationTrial activatedAt(int level, Optional<WorkLimits> limits) {
+        ActivationTrial replica = new ActivationTrial(
+                Digest.ZERO,
+                List.of(),
+                List.of(),
+                new MemoryStateStore(new MemoryStateStore.Disk()),
+                Services.of(new KvStateMachine()).withJars(JarStore.of().add(jar)));
+        replica.activate("pbft-features", 3, level);
+        assertThat(replica.activate(jar.version(), limits).failure()).isEmpty();
+        replica.activate("pbft-features", level, 5);
+        return replica;
+    }
+
+    private static Call call(ActivationTrial replica, Object operation) {
+        return replica.apply(Service.prefix("shop").concat(TypedOperations.encode(operation)));
+    }
+
+    private static String text(ActivationTrial replica, Object operation) {
+        return call(replica, operation).result().content().toUtf8();
+    }
+
+    /** The texts for the released jar are those of release 0.6.0. */
+    @ParameterizedTest
+    @CsvSource(
+            delimiter = '|',
+            value = {
+                "result | a result has at most 262144 bytes, this operation's has 10000001",
+                "row | [REJECTED] a row of the table rows has at most 131072 bytes of JSON, not 10000042",
+                "event | [REJECTED] an event has at most 262144 bytes, this one has 10000055",
+                "timer | bytes, not 10000055"
+            })
+    void oversizedValueFailsOnlyItsOperation(String task, String releasedText) {
+        assertThat(text(released, new Run(task, 100))).endsWith(releasedText);
+        assertThat(text(current, new Run(task, 100))).contains("It has more than");
+        assertThat(call(current, new Run(task, 100)).usage().steps()).isLessThan(200_000);
+    }
+
+    @Test
+    void unmeteredEncodingCountsAnOversizedValueWithoutRetainingIt() {
+        Row row = new Row(0, Collections.nCopies(100, "x".repeat(99_997)), List.of(), List.of());
+        Bytes placeholder = BoundedEncoding.encode(Format.exactJson(Row.class), row, 1);
+        assertThat(placeholder.size()).isLessThan(300_000);
+        assertThat(BoundedEncoding.sizeOf(placeholder)).isEqualTo(10_000_042);
+    }
+
+    @Test
+    void decodingIsChargedOnlyFromLevel5() {
+        Add add = new Add(new Row(0, List.of(), Collections.nCopies(1_000, Instant.EPOCH), List.of()));
+        call(released, add);
+        call(current, add);
+        assertThat(call(released, new Run("read", 60)).usage().steps()).isEqualTo(260_117);
+        assertThat(text(current, new Run("read", 30))).isEqualTo("[]");
+        assertThat(text(current, new Run("read", 60))).startsWith(EXCEEDED);
+    }
+
+    @Test
+    void olderFormatsChargeExponentsCollisionsAndOutput() {
+        List<List<Integer>> colliding =
+                IntStream.range(0, 700).mapToObj(i -> List.of(i, -31 * i)).toList();
+        for (Object operation : List.of(
+                new Decode("{\"set\":[],\"map\":{\"1\":1e999999999}}"),
+                new Decode("{\"set\":[],\"map\":{\"1e-999999999\":1}}"),
+                new Decode("{\"set\":" + colliding + ",\"map\":{}}"),
+                new Run("older", 100))) {
+            assertThat(call(released, operation).failure()).isEmpty();
+            assertThat(text(current, operation)).startsWith(EXCEEDED);
+        }
+        assertThat(text(current, new Decode("{\"set\":[[1],[2],[1]],\"map\":{\"1\":1e999}}")))
+                .isEqualTo("2");
+    }
+}

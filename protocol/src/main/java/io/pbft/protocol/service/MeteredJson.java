@@ -1,0 +1,59 @@
+package io.pbft.protocol.service;
+
+import io.pbft.crypto.Bytes;
+import java.io.ByteArrayOutputStream;
+
+/** Charges for JSON text before it is parsed or buffered. The sum does not depend on how Jackson divides its output. */
+final class MeteredJson extends ByteArrayOutputStream {
+    private static final int UNITS_PER_STEP = 4;
+    private static final int CHEAP_DIGITS = 14;
+
+    private long units;
+    private long writtenBytes;
+    private int depth;
+    private int digits;
+    private boolean inString;
+    private boolean escaped;
+
+    static void chargeInput(Bytes json) {
+        if (FormatMeter.isActive()) {
+            new MeteredJson().charge(json);
+        }
+    }
+
+    @Override
+    public synchronized void write(byte[] bytes, int offset, int length) {
+        if (FormatMeter.isActive()) {
+            writtenBytes += length;
+            FormatMeter.charge(writtenBytes > BoundedEncoding.RETAINED_MAX ? FormatMeter.ALL_STEPS : 0);
+            charge(Bytes.wrap(bytes).view(offset, offset + length));
+        }
+        super.write(bytes, offset, length);
+    }
+
+    private void charge(Bytes json) {
+        for (int i = 0; i < json.size(); i++) {
+            units += unitsOf(json.get(i));
+        }
+        FormatMeter.charge(units / UNITS_PER_STEP);
+        units %= UNITS_PER_STEP;
+    }
+
+    private int unitsOf(byte next) {
+        if (next == 0) {
+            // The older formats accept UTF-16 and UTF-32, whose nesting this method cannot follow.
+            return UNITS_PER_STEP * JsonLimits.DEPTH_MAX;
+        } else if (inString) {
+            inString = escaped || next != '"';
+            escaped = !escaped && next == '\\';
+            return escaped || next < 0 ? UNITS_PER_STEP : 2;
+        }
+        inString = next == '"';
+        boolean opens = next == '[' || next == '{';
+        depth = Math.max(0, depth + (opens ? 1 : next == ']' || next == '}' ? -1 : 0));
+        digits = next >= '0' && next <= '9' ? digits + 1 : 0;
+        // Each enclosing level may copy or hash an element again.
+        int steps = opens || next == ',' ? FormatMeter.ELEMENT_STEPS + 2 * depth : digits > CHEAP_DIGITS ? 8 : 2;
+        return UNITS_PER_STEP * steps;
+    }
+}
