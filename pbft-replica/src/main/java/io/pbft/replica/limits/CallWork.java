@@ -1,0 +1,57 @@
+package io.pbft.replica.limits;
+
+/**
+ * Adds up the work of the operation, timer or query that a thread is running, in steps (rule: batch budget).
+ *
+ * <p><i>Agreed</i> steps must be the same on every replica and in every later release, because they decide which calls a batch
+ * defers. <i>Local</i> steps may differ, and only decide when this replica serves a client again.
+ */
+public final class CallWork {
+    private static final ThreadLocal<CallWork> OF_THREAD = ThreadLocal.withInitial(CallWork::new);
+
+    /** The steps for each entry of a scan, without its bytes. */
+    public static final int ENTRY_STEPS = 100;
+
+    private long agreedSteps;
+    private long meteredSteps;
+    private long accessSteps;
+
+    private CallWork() {}
+
+    public static CallWork ofThisThread() {
+        return OF_THREAD.get();
+    }
+
+    public void reset() {
+        agreedSteps = 0;
+        meteredSteps = 0;
+        accessSteps = 0;
+    }
+
+    public void addAgreed(long steps) {
+        agreedSteps += steps;
+    }
+
+    /** Adds the counts of a {@link WorkMeter}. The variable count may have stopped a call at any exact count. */
+    void addMetered(long exactSteps, long variableSteps, boolean hasExceededLimit, boolean isExactAgreed) {
+        meteredSteps += exactSteps + variableSteps;
+        agreedSteps += hasExceededLimit ? WorkBudget.STEPS : isExactAgreed ? exactSteps : 0;
+    }
+
+    /** Adds local steps for accesses to the state, which are the only visible work of a service without limits. */
+    public void addAccess(int entries, long bytes) {
+        accessSteps += (long) ENTRY_STEPS * entries + bytes / 8;
+    }
+
+    long agreedSteps() {
+        return agreedSteps;
+    }
+
+    public long meteredSteps() {
+        return meteredSteps;
+    }
+
+    long localSteps() {
+        return Math.max(meteredSteps, accessSteps);
+    }
+}

@@ -1,0 +1,70 @@
+package io.pbft.replica.limits;
+
+import java.util.Map;
+import java.util.TreeMap;
+
+/**
+ * Shares the work of one batch among its clients, of which the timers together are one (rule: batch budget). A client's calls
+ * are deferred once the batch has used up the budget and the client has used up its equal share. Its first call therefore
+ * always runs. The constants decide replicated results, so a change needs a new feature. Not thread-safe.
+ */
+public final class WorkBudget {
+    public static final long STEPS = 1 << 23;
+
+    /** A call is free up to this many steps, plus one for each byte of its operation. The size of a batch bounds such calls. */
+    static final long FREE_STEPS = 1 << 14;
+
+    private static final class Usage {
+        long agreedSteps;
+        long localSteps;
+    }
+
+    private final CallWork work = CallWork.ofThisThread();
+    private final TreeMap<Integer, Usage> usageByClient = new TreeMap<>();
+    private final long shareSteps;
+    private long agreedSteps;
+    private Usage running = new Usage();
+    private int runningClient = Integer.MIN_VALUE;
+
+    public WorkBudget(int clientCount) {
+        shareSteps = STEPS / Math.max(1, clientCount);
+    }
+
+    /** Starts a call, or returns false if it must wait for a later batch. All later calls of that client must then wait too. */
+    public boolean tryBegin(int client) {
+        if (client != runningClient) {
+            runningClient = client;
+            running = usageByClient.computeIfAbsent(client, unused -> new Usage());
+        }
+        work.reset();
+        return agreedSteps < STEPS || running.agreedSteps < shareSteps;
+    }
+
+    /** Charges the call that has just ended. */
+    public void end(int operationBytes) {
+        long steps = round(work.agreedSteps() - operationBytes);
+        agreedSteps += steps;
+        running.agreedSteps += steps;
+        running.localSteps += Math.max(work.agreedSteps(), work.localSteps());
+    }
+
+    /** Rounds up to a power of four, so that small differences in the counts of a faulty jar do not add up. */
+    private static long round(long steps) {
+        long rounded = FREE_STEPS;
+        while (rounded < steps) {
+            rounded *= 4;
+        }
+        return rounded == FREE_STEPS ? 0 : rounded;
+    }
+
+    /** Returns the local steps of each client that has at least {@code stepsMin}. */
+    public Map<Integer, Long> localSteps(long stepsMin) {
+        Map<Integer, Long> steps = new TreeMap<>();
+        usageByClient.forEach((client, usage) -> {
+            if (usage.localSteps >= stepsMin) {
+                steps.put(client, usage.localSteps);
+            }
+        });
+        return steps;
+    }
+}
