@@ -55,8 +55,10 @@ module io.pbft.replica {
             io.pbft.cli;
     exports io.pbft.replica.limits to
             io.pbft.cli,
+            io.pbft.etcd,
             io.pbft.simulator,
-            io.pbft.testing;
+            io.pbft.testing,
+            io.pbft.zookeeper;
     exports io.pbft.replica.server.admin to
             io.pbft.benchmarks,
             io.pbft.cli;

@@ -26,6 +26,8 @@ import io.pbft.protocol.service.JarVersion;
 import io.pbft.replica.core.Effect;
 import io.pbft.replica.core.Input;
 import io.pbft.replica.core.ResultBudget;
+import io.pbft.replica.limits.CallWork;
+import io.pbft.replica.limits.WorkBudget;
 import io.pbft.replica.service.MissingJarError;
 import io.pbft.replica.service.PinnedServices;
 import io.pbft.replica.timer.DueTimers;
@@ -53,6 +55,7 @@ import org.jspecify.annotations.Nullable;
 final class OperationRunner {
     private static final Input.Result RESULTS_FULL = new Input.Result(Outcome.RESULTS_FULL, Bytes.EMPTY);
     private static final Bytes ELLIPSIS = Bytes.utf8("...");
+    private static final int RESULT_BYTES_PER_STEP = 4;
 
     private final StateMachine stateMachine;
     private final StateStore store;
@@ -77,6 +80,11 @@ final class OperationRunner {
 
     private long timeMillis;
     private List<Input.TimerResult> firedTimers = List.of();
+
+    private final List<Integer> deferredCalls = new ArrayList<>();
+
+    /** The budget of the current batch, or null below its feature level. */
+    private @Nullable WorkBudget workBudget;
 
     /** Whether the current batch may have changed the next deadline. */
     private boolean timersChanged;
@@ -168,7 +176,16 @@ final class OperationRunner {
     /** Fires the due timers of a batch, and runs its operations. */
     Input.Executed execute(Effect.Execute batch) {
         List<Input.Result> results = run(batch);
-        return new Input.Executed(batch.seq(), results, settings.featureLevel(), firedTimers, nextTimerMillis());
+        return new Input.Executed(
+                batch.seq(), results, settings.featureLevel(), firedTimers, nextTimerMillis(), deferredCalls);
+    }
+
+    /** Returns the local measurement of the last batch, unless all of its clients were cheap. */
+    Optional<Input.WorkMeasured> measuredWork() {
+        return Optional.ofNullable(workBudget)
+                .map(budget -> budget.localSteps(Input.WorkMeasured.STEPS_MIN))
+                .filter(steps -> !steps.isEmpty())
+                .map(Input.WorkMeasured::new);
     }
 
     /** Like {@link #execute}, but returns only the results of the operations. */
@@ -192,6 +209,9 @@ final class OperationRunner {
         ResultBudget.Meter budgetMeter = batch.budget().newMeter();
         OperationView.EventBudget events = new OperationView.EventBudget();
         timeMillis = batch.timeMillis();
+        WorkBudget work = settings.isActive(Feature.BATCH_BUDGET) ? new WorkBudget(() -> countClients(batch)) : null;
+        workBudget = work;
+        deferredCalls.clear();
         firedTimers = batch.isNull() ? List.of() : fireDueTimers(batch, tracker, events);
         for (Effect.OperationCall call : batch.calls()) {
             tracker.begin(ServiceCallTracker.Kind.OPERATION, call.client(), seq, call.operation());
@@ -204,11 +224,23 @@ final class OperationRunner {
                 continue;
             }
             useActiveJars();
+            if (work != null && !work.tryBegin(call.client())) {
+                deferredCalls.add(position + deferredCalls.size());
+                continue;
+            }
             Operation operation = newOperation(batch, call, budgetMeter.availableBytes(call.client()));
             results.add(apply(operation.nested(position), budgetMeter, events));
+            if (work != null) {
+                work.end(call.operation().size());
+            }
         }
         updateNextTimer();
         return results;
+    }
+
+    /** The timers always count as one client. */
+    private static long countClients(Effect.Execute batch) {
+        return 1 + batch.calls().stream().map(Effect.OperationCall::client).distinct().count();
     }
 
     private Operation newOperation(Effect.Execute batch, Effect.OperationCall call, int resultBytesMax) {
@@ -234,14 +266,15 @@ final class OperationRunner {
         timersChanged = true;
         Operation context =
                 newOperation(batch, new Effect.OperationCall(FiredTimer.CLIENT, Bytes.EMPTY), Limits.RESULT_BYTES_MAX);
-        return DueTimers.fire(context, this::earliestTimer, stateMachine::apply, (index, timer, work) -> {
+        return DueTimers.fire(context, workBudget, this::earliestTimer, stateMachine::apply, (index, timer, work) -> {
             tracker.begin(
                     ServiceCallTracker.Kind.TIMER,
                     FiredTimer.CLIENT,
                     seq,
                     timer.route().concat(timer.content()));
             position = -1 - index;
-            useActiveJars();
+            // Only a replica that has just started loads the jars here, so that work must not count.
+            CallWork.ofThisThread().runUncounted(this::useActiveJars);
             OperationView view = openView(timer.payer(), events);
             // The result is only hashed for the ledger, so it counts against no budget.
             return closeView(view, runCatching(OperationFailure.Kind.TIMER, FiredTimer.CLIENT, () -> work.apply(view)));
@@ -423,6 +456,7 @@ final class OperationRunner {
             requireAvailable(operation);
             return view.sizeLimit().enforce(() -> stateMachine.apply(operation, withTimers(view, operation.client())));
         });
+        CallWork.ofThisThread().addAgreed(result.content().size() / RESULT_BYTES_PER_STEP);
         if (!budgetMeter.tryCharge(operation.client(), result.content().size())) {
             result = RESULTS_FULL;
         }
@@ -476,6 +510,7 @@ final class OperationRunner {
     private Input.Result runQuery(Effect.RunQuery query) {
         seq = query.seq();
         useActiveJars();
+        CallWork.ofThisThread().reset();
         Operation operation = new Operation(
                 query.operation(),
                 query.client(),

@@ -6,9 +6,12 @@ import io.pbft.checkpoint.store.StateStore;
 import io.pbft.crypto.Bytes;
 import io.pbft.protocol.Limits;
 import io.pbft.replica.core.Input;
+import io.pbft.replica.limits.CallWork;
 import java.util.ArrayList;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Optional;
+import java.util.Set;
 import java.util.TreeMap;
 import java.util.function.Supplier;
 import org.jetbrains.annotations.ApiStatus;
@@ -27,6 +30,12 @@ import org.jspecify.annotations.Nullable;
 @ApiStatus.Internal
 @SuppressWarnings("exports")
 public final class OperationView implements State {
+    private static final int WRITE_STEPS = 500;
+
+    private record Write(Bytes key, long steps) {}
+
+    private final CallWork work = CallWork.ofThisThread();
+    private final List<Write> chargedWrites = new ArrayList<>(1);
     private final StateStore store;
     private final State state;
     private final boolean writable;
@@ -68,7 +77,9 @@ public final class OperationView implements State {
         if (!WriteLimits.isValidKey(key)) {
             return Optional.empty();
         }
-        return accessStore(() -> state.get(key));
+        Optional<Bytes> value = accessStore(() -> state.get(key));
+        work.addAccess(value.isPresent() ? value.get().size() : 0);
+        return value;
     }
 
     @Override
@@ -81,15 +92,22 @@ public final class OperationView implements State {
             return List.of();
         }
         if (from.size() <= Limits.KEY_BYTES_MAX) {
-            return accessStore(() -> state.scan(prefix, from, limit));
+            return scanStore(prefix, from, limit);
         }
         // "from" is longer than any key, so scan from its longest valid prefix. Only that prefix can be an extra match.
         Bytes beginning = from.slice(0, Limits.KEY_BYTES_MAX);
         int limitPlusOne = limit == Integer.MAX_VALUE ? limit : limit + 1;
-        return accessStore(() -> state.scan(prefix, beginning, limitPlusOne)).stream()
+        return scanStore(prefix, beginning, limitPlusOne).stream()
                 .filter(entry -> entry.key().compareTo(from) >= 0)
                 .limit(limit)
                 .toList();
+    }
+
+    private List<Entry> scanStore(Bytes prefix, Bytes from, int limit) {
+        List<Entry> entries = accessStore(() -> state.scan(prefix, from, limit));
+        work.addAccess(0);
+        entries.forEach(entry -> work.addAccess(entry.value().size()));
+        return entries;
     }
 
     @Override
@@ -122,6 +140,9 @@ public final class OperationView implements State {
     }
 
     private void trackWrite(Bytes key, Optional<Bytes> value) {
+        long bytes = (long) key.size() + (value.isPresent() ? value.get().size() : 0);
+        chargedWrites.add(new Write(key, WRITE_STEPS + bytes));
+        work.addAccess(bytes);
         if (writes != null) {
             StateWrite earlier = writes.get(key);
             writes.put(key, new StateWrite(key, earlier == null ? get(key) : earlier.before(), value));
@@ -179,12 +200,27 @@ public final class OperationView implements State {
             throw storeError;
         }
         if (keep) {
+            work.addAgreed(keptWriteSteps() + 2L * emittedBytes);
             return;
         }
         eventBudget.remainingBytes += emittedBytes;
         if (writable) {
             store.undoToMark();
         }
+    }
+
+    /** Counts only the last write of each key, because a deterministic service may reach it in different ways. */
+    private long keptWriteSteps() {
+        if (chargedWrites.size() <= 1) {
+            return chargedWrites.isEmpty() ? 0 : chargedWrites.get(0).steps();
+        }
+        Set<Bytes> keys = new HashSet<>();
+        long steps = 0;
+        for (int i = chargedWrites.size() - 1; i >= 0; i--) {
+            Write write = chargedWrites.get(i);
+            steps += keys.add(write.key()) ? write.steps() : 0;
+        }
+        return steps;
     }
 
     /** Fails an operation or query whose result is too large. */

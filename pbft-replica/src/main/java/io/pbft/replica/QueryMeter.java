@@ -3,12 +3,13 @@ package io.pbft.replica;
 import io.pbft.checkpoint.State;
 import io.pbft.checkpoint.StateView;
 import io.pbft.crypto.Bytes;
+import io.pbft.replica.limits.CallWork;
 import io.pbft.replica.service.PinnedServices;
 import java.util.List;
 import java.util.Optional;
 
 /**
- * Measures how much state a query reads, so that a query with a short result cannot scan the state for free. Not
+ * Measures the work of a query, so that a query with a short result cannot compute or scan for free. Not
  * thread-safe.
  */
 final class QueryMeter implements StateMachine {
@@ -22,9 +23,9 @@ final class QueryMeter implements StateMachine {
         this.inner = inner;
     }
 
-    /** Returns the cost of the last query's state accesses, in bytes. */
-    int bytesRead() {
-        return (int) Math.min(bytesRead, Integer.MAX_VALUE / 2);
+    /** Returns the cost of the last query in bytes. A step of a service with work limits counts as one byte. */
+    int costBytes() {
+        return (int) Math.min(Math.max(bytesRead, CallWork.ofThisThread().meteredSteps()), Integer.MAX_VALUE / 2);
     }
 
     @Override

@@ -11,7 +11,7 @@ import java.util.TreeMap;
 import java.util.function.ToIntFunction;
 
 /**
- * Limits the result bytes of unordered reads per tick, and shares the budget equally among active clients. Reading,
+ * Limits the bytes and work of unordered reads per tick, and shares the budget equally among active clients. Reading,
  * hashing, encrypting and sending a large result costs as much as ordering many operations. Without a limit, a single
  * client that only reads can halve the throughput of all other clients.
  *

@@ -442,6 +442,7 @@ public final class ReplicaDriver {
         obsoleteVotes.onExecuted(batch.seq(), batch.orderedDigest());
         dependencies.listener().onStageEntered(batch.seq(), Stage.EXECUTE);
         Input.Executed executed = operationRunner.execute(batch);
+        operationRunner.measuredWork().ifPresent(this::handle);
         if (batch.calls().stream().anyMatch(call -> call.client() >= Administrators.FIRST_ID)) {
             dependencies.listener().onVersionsMayHaveChanged();
         }
@@ -596,7 +597,7 @@ public final class ReplicaDriver {
     }
 
     /**
-     * Returns the cost in bytes: the operation, and either its result or the state that it read, whichever is larger.
+     * Returns the cost in bytes: the operation, and either its result or its work, whichever is larger.
      */
     private int runQuery(Effect.RunQuery query) {
         Input.Result result;
@@ -614,7 +615,7 @@ public final class ReplicaDriver {
                         NodeId.client(query.client()),
                         new ReadReply(
                                 query.nonce(), query.seq(), query.timeMillis(), result.outcome(), digest, content));
-        return query.operation().size() + Math.max(result.content().size(), queryMeter.bytesRead());
+        return query.operation().size() + Math.max(result.content().size(), queryMeter.costBytes());
     }
 
     private void journalStableCheckpoint(CheckpointCertificate stable) {

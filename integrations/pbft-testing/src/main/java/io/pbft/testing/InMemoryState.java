@@ -21,6 +21,7 @@ import io.pbft.replica.StateMachine;
 import io.pbft.replica.VersionedService;
 import io.pbft.replica.core.Input;
 import io.pbft.replica.limits.LimitedMachine;
+import io.pbft.replica.limits.WorkBudget;
 import io.pbft.replica.service.TypedService;
 import io.pbft.replica.timer.DueTimers;
 import io.pbft.replica.timer.ScheduledTimer;
@@ -170,7 +171,8 @@ public final class InMemoryState implements State {
         Operation context = next.withRights(Rights.ALL)
                 .withResultBytesMax(Limits.RESULT_BYTES_MAX)
                 .nested(-1 - ++timerBatchCount);
-        DueTimers.fire(context, this::earliestTimer, limited(machine)::apply, (index, timer, work) -> {
+        WorkBudget budget = new WorkBudget(() -> 1);
+        DueTimers.fire(context, budget, this::earliestTimer, limited(machine)::apply, (index, timer, work) -> {
             try {
                 return new Input.Result(Outcome.EXECUTED, runOnWholeState(true, work));
             } catch (RuntimeException e) {

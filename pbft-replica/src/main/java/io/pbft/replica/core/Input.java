@@ -7,6 +7,7 @@ import io.pbft.protocol.Outcome;
 import io.pbft.protocol.Verified;
 import io.pbft.protocol.membership.FeatureLevel;
 import java.util.List;
+import java.util.Map;
 
 /** An input to the core. Inputs are the core's only source of information about the outside world. */
 public sealed interface Input {
@@ -62,24 +63,44 @@ public sealed interface Input {
     /**
      * An {@link Effect.Execute} completed.
      *
-     * @param results one result per operation, in order
+     * @param results one result per operation that was not deferred, in order
      * @param featureLevel the cluster's {@link FeatureLevel} after these operations
      * @param timers the timers that fired before the operations, in order
      * @param nextTimerMillis the earliest deadline of a timer that can fire, or {@link #NO_TIMER}
+     * @param deferredCalls the ascending indexes of the calls that did not run (rule: batch budget)
      */
-    record Executed(long seq, List<Result> results, int featureLevel, List<TimerResult> timers, long nextTimerMillis)
+    record Executed(
+            long seq,
+            List<Result> results,
+            int featureLevel,
+            List<TimerResult> timers,
+            long nextTimerMillis,
+            List<Integer> deferredCalls)
             implements Input {
         public static final long NO_TIMER = Long.MAX_VALUE;
 
         public Executed {
             results = List.copyOf(results);
             timers = List.copyOf(timers);
+            deferredCalls = List.copyOf(deferredCalls);
+        }
+
+        public Executed(long seq, List<Result> results, int featureLevel, List<TimerResult> timers, long nextMillis) {
+            this(seq, results, featureLevel, timers, nextMillis, List.of());
         }
 
         /** Creates the input of a state without timers. */
         public Executed(long seq, List<Result> results) {
             this(seq, results, FeatureLevel.BASE, List.of(), NO_TIMER);
         }
+    }
+
+    /**
+     * The clients that needed at least {@link #STEPS_MIN} steps in the running batch. The steps differ between replicas, so they
+     * must not affect the replicated state.
+     */
+    record WorkMeasured(Map<Integer, Long> stepsByClient) implements Input {
+        public static final long STEPS_MIN = 2_000_000;
     }
 
     /** The result of a timer. Its operation is an encoded {@link io.pbft.protocol.ledger.FiredTimer}. */

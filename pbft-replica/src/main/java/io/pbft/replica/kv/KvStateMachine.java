@@ -9,6 +9,7 @@ import io.pbft.protocol.kv.KvOperation;
 import io.pbft.protocol.kv.KvResult;
 import io.pbft.replica.Operation;
 import io.pbft.replica.StateMachine;
+import io.pbft.replica.limits.CallWork;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
@@ -128,6 +129,7 @@ public final class KvStateMachine implements StateMachine {
             int wanted = Math.min(SCAN_CHUNK_ENTRIES - 1, scan.limit() - found.size()) + 1;
             List<StateView.Entry> chunk = state.scan(
                     scan.prefix(), after.map(KvStateMachine::keyPlusZeroByte).orElse(Bytes.EMPTY), wanted);
+            CallWork.ofThisThread().addScanned(chunk.size());
             for (StateView.Entry entry : chunk) {
                 KvResult.Entry result = new KvResult.Entry(entry.key(), entry.value());
                 bytesLeft -= result.encodedBytes();

@@ -10,7 +10,7 @@ public final class CallWork {
     private static final ThreadLocal<CallWork> OF_THREAD = ThreadLocal.withInitial(CallWork::new);
 
     /** The steps for each entry of a scan, without its bytes. */
-    public static final int ENTRY_STEPS = 100;
+    private static final int ENTRY_STEPS = 100;
 
     private long agreedSteps;
     private long meteredSteps;
@@ -28,6 +28,19 @@ public final class CallWork {
         accessSteps = 0;
     }
 
+    public void runUncounted(Runnable code) {
+        long agreedBefore = agreedSteps;
+        long meteredBefore = meteredSteps;
+        code.run();
+        agreedSteps = agreedBefore;
+        meteredSteps = meteredBefore;
+    }
+
+    /** Adds agreed steps for the entries that a built-in service has scanned. */
+    public void addScanned(long entries) {
+        agreedSteps += ENTRY_STEPS * entries;
+    }
+
     public void addAgreed(long steps) {
         agreedSteps += steps;
     }
@@ -38,9 +51,9 @@ public final class CallWork {
         agreedSteps += hasExceededLimit ? WorkBudget.STEPS : isExactAgreed ? exactSteps : 0;
     }
 
-    /** Adds local steps for accesses to the state, which are the only visible work of a service without limits. */
-    public void addAccess(int entries, long bytes) {
-        accessSteps += (long) ENTRY_STEPS * entries + bytes / 8;
+    /** Adds local steps for an access to the state, which is the only visible work of a service without limits. */
+    public void addAccess(long bytes) {
+        accessSteps += ENTRY_STEPS + bytes / 8;
     }
 
     long agreedSteps() {

@@ -2,6 +2,7 @@ package io.pbft.replica.limits;
 
 import java.util.Map;
 import java.util.TreeMap;
+import java.util.function.LongSupplier;
 
 /**
  * Shares the work of one batch among its clients, of which the timers together are one (rule: batch budget). A client's calls
@@ -11,8 +12,11 @@ import java.util.TreeMap;
 public final class WorkBudget {
     public static final long STEPS = 1 << 23;
 
-    /** A call is free up to this many steps, plus one for each byte of its operation. The size of a batch bounds such calls. */
-    static final long FREE_STEPS = 1 << 14;
+    /** A call is free up to this many steps, plus those for its operation. The size of a batch bounds such calls. */
+    public static final long FREE_STEPS = 1 << 14;
+
+    /** Covers storing and emitting the bytes of the operation itself. */
+    private static final long FREE_STEPS_PER_OPERATION_BYTE = 4;
 
     private static final class Usage {
         long agreedSteps;
@@ -21,13 +25,15 @@ public final class WorkBudget {
 
     private final CallWork work = CallWork.ofThisThread();
     private final TreeMap<Integer, Usage> usageByClient = new TreeMap<>();
-    private final long shareSteps;
+    private final LongSupplier countClients;
+    private long shareSteps = Long.MAX_VALUE;
     private long agreedSteps;
     private Usage running = new Usage();
     private int runningClient = Integer.MIN_VALUE;
 
-    public WorkBudget(int clientCount) {
-        shareSteps = STEPS / Math.max(1, clientCount);
+    /** @param countClients is called only if the batch uses up the budget */
+    public WorkBudget(LongSupplier countClients) {
+        this.countClients = countClients;
     }
 
     /** Starts a call, or returns false if it must wait for a later batch. All later calls of that client must then wait too. */
@@ -37,15 +43,18 @@ public final class WorkBudget {
             running = usageByClient.computeIfAbsent(client, unused -> new Usage());
         }
         work.reset();
-        return agreedSteps < STEPS || running.agreedSteps < shareSteps;
+        if (agreedSteps >= STEPS && shareSteps == Long.MAX_VALUE) {
+            shareSteps = STEPS / countClients.getAsLong();
+        }
+        return running.agreedSteps < shareSteps;
     }
 
     /** Charges the call that has just ended. */
     public void end(int operationBytes) {
-        long steps = round(work.agreedSteps() - operationBytes);
-        agreedSteps += steps;
-        running.agreedSteps += steps;
-        running.localSteps += Math.max(work.agreedSteps(), work.localSteps());
+        long steps = work.agreedSteps() - FREE_STEPS_PER_OPERATION_BYTE * operationBytes;
+        agreedSteps += round(steps);
+        running.agreedSteps += round(steps);
+        running.localSteps += Math.max(steps, work.localSteps());
     }
 
     /** Rounds up to a power of four, so that small differences in the counts of a faulty jar do not add up. */

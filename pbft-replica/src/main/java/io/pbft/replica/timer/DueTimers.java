@@ -9,12 +9,14 @@ import io.pbft.protocol.ledger.FiredTimer;
 import io.pbft.replica.Operation;
 import io.pbft.replica.core.Input;
 import io.pbft.replica.limits.LimitExceededException;
+import io.pbft.replica.limits.WorkBudget;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 import java.util.function.BiFunction;
 import java.util.function.Function;
 import java.util.function.Supplier;
+import org.jspecify.annotations.Nullable;
 
 /** Fires the timers at the start of a batch. Replicas, replays and the test kits share this code. */
 public final class DueTimers {
@@ -37,10 +39,12 @@ public final class DueTimers {
     /**
      * Fires the timers that are due at the time of {@code context}, up to the limits of one batch.
      *
+     * @param budget the budget of the batch, or null if it has none
      * @param earliest returns the next waiting timer of the current state
      */
     public static List<Input.TimerResult> fire(
             Operation context,
+            @Nullable WorkBudget budget,
             Supplier<Optional<ScheduledTimer>> earliest,
             BiFunction<Operation, State, Bytes> machine,
             Transactions transactions) {
@@ -49,6 +53,9 @@ public final class DueTimers {
         while (fired.size() < ServiceTimers.FIRED_PER_BATCH_MAX && emittedBytes < EMITTED_BYTES_MAX) {
             ScheduledTimer timer = earliest.get().orElse(null);
             if (timer == null || timer.timeMillis() > context.timeMillis()) {
+                break;
+            }
+            if (budget != null && !budget.tryBegin(FiredTimer.CLIENT)) {
                 break;
             }
             int index = fired.size();
@@ -65,6 +72,9 @@ public final class DueTimers {
             Input.Result result = deliver.apply(timer.content());
             if (result.outcome() != Outcome.EXECUTED && !isFailureRecordedByLayer(timer, result, deliver)) {
                 transactions.run(index, timer, state -> recordFailure(timer, result.content(), state));
+            }
+            if (budget != null) {
+                budget.end(0);
             }
             for (Input.Event event : result.events()) {
                 emittedBytes += Limits.EMITTED_EVENT_BYTES

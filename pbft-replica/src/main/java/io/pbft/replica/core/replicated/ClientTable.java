@@ -80,6 +80,9 @@ public final class ClientTable {
         long lastUsedSeq;
         long lastUsedMillis;
 
+        /** The highest deferred number, or 0 once a deferred request has been ordered again. */
+        long deferredUpTo;
+
         /** No executed or running operation has a higher number, so a new one is recognized without a search. */
         long highestNumber;
 
@@ -292,10 +295,7 @@ public final class ClientTable {
         session.lastUsedMillis = timeMillis;
         dropAcknowledgedReplies(request, sessions, session);
         evictForRequest(request, sessions, timeMillis);
-        if (!session.changed) {
-            session.changed = true;
-            changedSessions.add(new SessionKey(request.client(), request.epoch()));
-        }
+        markChanged(request, session);
         for (int i = 0; i < request.operations().size(); i++) {
             long number = request.firstNumber() + i;
             if (number < session.lowWaterMark || session.isCachedOrRunning(number)) {
@@ -464,15 +464,47 @@ public final class ClientTable {
         return resultUsage.budget(clientsOfThem);
     }
 
+    /** Reverses the admission of an operation that did not run, so that a later batch can admit it again. */
+    public void defer(PlannedOperation planned) {
+        Session session = endExecution(planned);
+        sessionsOf(planned.request().client()).replyCount--;
+        session.deferredUpTo = Math.max(session.deferredUpTo, planned.number());
+    }
+
+    /**
+     * Defers a request that would overtake deferred operations of its session, because it was already in flight. The request
+     * runs when it is ordered again, so it never depends on a request that might not return (rule: batch budget).
+     */
+    public boolean tryDeferBehindEarlier(Request request) {
+        Session session = findSession(request.client(), request.epoch());
+        if (session == null || session.deferredUpTo == 0 || isSettled(request)) {
+            return false;
+        }
+        session.deferredUpTo = request.firstNumber() > session.deferredUpTo ? request.lastNumber() : 0;
+        markChanged(request, session);
+        return session.deferredUpTo != 0;
+    }
+
+    private void markChanged(Request request, Session session) {
+        if (!session.changed) {
+            session.changed = true;
+            changedSessions.add(new SessionKey(request.client(), request.epoch()));
+        }
+    }
+
     /** Caches the reply to an admitted operation. */
     public void cacheReply(PlannedOperation planned, CachedReply reply) {
+        endExecution(planned).putReply(planned.number(), reply);
+        resultUsage.add(planned.request().client(), reply.result().size());
+    }
+
+    private Session endExecution(PlannedOperation planned) {
         Session session = InvariantViolation.checkNotNull(
                 findSession(planned.request().client(), planned.request().epoch()),
                 "an executed operation has no session");
         InvariantViolation.check(
                 session.executingNumbers.remove(planned.number()), "an executed operation was never admitted");
-        session.putReply(planned.number(), reply);
-        resultUsage.add(planned.request().client(), reply.result().size());
+        return session;
     }
 
     /**
@@ -522,9 +554,10 @@ public final class ClientTable {
     private void drainSessionChanges(SessionKey key, Map<Bytes, Optional<Bytes>> changes) {
         Session session = InvariantViolation.checkNotNull(
                 findSession(key.client(), key.epoch()), "a modified session is missing from the client table");
+        Bytes entry = encodeLongs(session.lowWaterMark, session.lastUsedSeq, session.lastUsedMillis);
         changes.put(
                 sessionKey(key.client(), key.epoch()),
-                Optional.of(encodeLongs(session.lowWaterMark, session.lastUsedSeq, session.lastUsedMillis)));
+                Optional.of(session.deferredUpTo == 0 ? entry : entry.concat(encodeLongs(session.deferredUpTo))));
         for (long number : session.checkpointedNumbers) {
             if (!session.replies.containsKey(number)) {
                 changes.put(replyKey(key.client(), key.epoch(), number), Optional.empty());
@@ -558,6 +591,7 @@ public final class ClientTable {
                 session.lowWaterMark = value.getLong();
                 session.lastUsedSeq = value.getLong();
                 session.lastUsedMillis = value.getLong();
+                session.deferredUpTo = value.hasRemaining() ? value.getLong() : 0;
             } else if (SystemEntry.REPLY.matches(entry.key())) {
                 int client = key.getInt();
                 Session session = getOrCreateSession(client, key.getLong());

@@ -24,6 +24,7 @@ import io.pbft.protocol.wire.WireWriter;
 import io.pbft.replica.Operation;
 import io.pbft.replica.frontend.SessionClock;
 import io.pbft.replica.frontend.Upload;
+import io.pbft.replica.limits.CallWork;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
@@ -118,6 +119,7 @@ final class CommandExecution {
         }
         meta.writeDebtBytes = Math.max(debtBefore, meta.writeDebtBytes - 2L * commandBytes);
         index.flush();
+        CallWork.ofThisThread().addScanned(budget.workUnits());
         return out.toBytes();
     }
 

@@ -4,6 +4,7 @@ import io.pbft.checkpoint.SizeLimit;
 import io.pbft.checkpoint.State;
 import io.pbft.checkpoint.StateView;
 import io.pbft.crypto.Bytes;
+import io.pbft.replica.limits.CallWork;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
@@ -114,6 +115,7 @@ final class StateBuffer implements State {
         while (untouched < limit) {
             int wanted = Math.min(SCAN_ENTRIES, limit - untouched);
             List<StateView.Entry> chunk = state.scan(prefix, next, wanted);
+            CallWork.ofThisThread().addScanned(chunk.size());
             for (StateView.Entry entry : chunk) {
                 if (!drafted.containsKey(entry.key())) {
                     found.add(entry.key());

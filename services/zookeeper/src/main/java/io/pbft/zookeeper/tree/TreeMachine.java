@@ -8,6 +8,7 @@ import io.pbft.replica.Operation;
 import io.pbft.replica.StateMachine;
 import io.pbft.replica.frontend.SessionClock;
 import io.pbft.replica.frontend.Upload;
+import io.pbft.replica.limits.CallWork;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
@@ -122,6 +123,7 @@ public final class TreeMachine implements StateMachine {
         Bytes next = from;
         while (true) {
             List<StateView.Entry> chunk = state.scan(prefix, next, 16);
+            CallWork.ofThisThread().addScanned(chunk.size());
             for (StateView.Entry entry : chunk) {
                 boolean end = prefix.isEmpty() && entry.key().startsWith(Keys.LOG);
                 capacity -= TreeResult.Page.sizeOf(entry);
