@@ -64,7 +64,9 @@ public record BehaviourSpec(String name, String argument, long fromMicros, long 
             "flood",
             "hoard",
             "greedy",
-            "partial-spread");
+            "partial-spread",
+            "hidden-backlog",
+            "rejected-backlog");
 
     /**
      * Parses the comma-separated behaviours of one replica.

@@ -46,13 +46,18 @@ public final class AttackPlan {
         /** The milliseconds between two bursts of a colluding client. */
         BURST_INTERVAL(60_000, 200, 20, 60, 1_000),
         /** The requests in a burst. */
-        BURST(2_000, 1, 1, 4, 12),
+        BURST(2_000, 1, 1, 4, 12, 64),
         /** The operations in each of those requests. */
         OPERATIONS(1_024, 1, 1, 16),
         /** The padding of each of those operations. */
         BYTES(200_000, 0, 0, 6_000, 6_000, 60_000, 70_000),
-        /** Colluding clients send to the primary (0), to all replicas (1), or the last request of a burst only to backups (2). */
-        ROUTE(2, 0, 1, 2);
+        /**
+         * Colluding clients send to the primary (0), to all replicas (1), the lowest (2) or highest (3) request of a burst only to
+         * the backups, or different requests to each replica (4).
+         */
+        ROUTE(4, 0, 1, 2, 3, 4),
+        /** If 1, colluding clients repeat the same requests, which are beyond their window. */
+        REJECTED(1, 0, 0, 1);
 
         private final int max;
 
@@ -162,6 +167,13 @@ public final class AttackPlan {
 
     private static String labels() {
         return Arrays.stream(Parameter.values()).map(Parameter::label).collect(Collectors.joining(", "));
+    }
+
+    /** Returns whether the first primary is correct, and has no reason to resign. */
+    boolean mustKeepFirstPrimary() {
+        return get(Parameter.REPLICA) != 0
+                && get(Parameter.PREFERRED) % 4 == 0
+                && Adversary.FalseStatus.values()[get(Parameter.STATUS)] != Adversary.FalseStatus.LEFT_VIEW_SIGNED;
     }
 
     int get(Parameter parameter) {

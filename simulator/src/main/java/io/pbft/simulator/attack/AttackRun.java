@@ -107,11 +107,16 @@ public record AttackRun(
     }
 
     public boolean passed() {
-        return latePercent <= allowedPercent && !halted;
+        return latePercent <= allowedPercent && !halted && !replacedCorrectPrimary();
+    }
+
+    private boolean replacedCorrectPrimary() {
+        return highestView > 0 && plan.mustKeepFirstPrimary();
     }
 
     boolean isWorseThan(AttackRun other) {
         return Comparator.comparing(AttackRun::halted)
+                        .thenComparing(AttackRun::replacedCorrectPrimary)
                         .thenComparingDouble(AttackRun::latePercent)
                         .thenComparingDouble(run -> (double) run.percentile99Millis / run.boundMillis)
                         .compare(this, other)
@@ -131,6 +136,6 @@ public record AttackRun(
                 maxMillis,
                 highestView,
                 plan,
-                halted ? "; a node halted" : "");
+                halted ? "; a node halted" : replacedCorrectPrimary() ? "; a correct primary was replaced" : "");
     }
 }

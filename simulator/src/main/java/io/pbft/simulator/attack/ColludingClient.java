@@ -41,15 +41,15 @@ final class ColludingClient {
         int primary =
                 accomplice.report().map(report -> (int) (report.view() % 4)).orElse(0);
         int route = plan.get(Parameter.ROUTE);
+        nextNumber = plan.get(Parameter.REJECTED) == 1 ? 1L << 32 : nextNumber;
         List<Message> burst = new ArrayList<>();
         for (int i = 0; i < plan.get(Parameter.BURST); i++) {
             burst.add(nextRequest());
         }
-        // In descending order, the request that only the backups receive has the lowest number.
         for (int i = burst.size() - 1; i >= 0; i--) {
-            boolean toBackups = route == 2 && i == 0;
+            boolean toBackups = (route == 2 && i == 0) || (route == 3 && i == burst.size() - 1);
             for (int replica = 0; replica < 4; replica++) {
-                if (route == 1 || (replica == primary) != toBackups) {
+                if (route == 4 ? replica == i % 4 : (route == 1 || (replica == primary) != toBackups)) {
                     world.network().send(endpoint, NodeId.replica(replica), burst.get(i), 0);
                 }
             }
@@ -67,7 +67,7 @@ final class ColludingClient {
         }
         long unacknowledged =
                 Math.min(world.options().parameters().sessionWindow(), 16L * count * plan.get(Parameter.BURST));
-        long lowest = Math.max(1, nextNumber - unacknowledged);
+        long lowest = plan.get(Parameter.REJECTED) == 1 ? 1 : Math.max(1, nextNumber - unacknowledged);
         return sealer.seal(new Request(id, World.START_WALL_MILLIS << 20, lowest, first, -1, operations))
                 .message();
     }

@@ -41,6 +41,9 @@ public final class ByzantineClient {
     private static final int GREEDY_PER_TICK = 300;
     private static final long GREEDY_NUMBER_OFFSET = 1_000_000;
 
+    private static final int REJECTED_PER_TICK = 24;
+    private static final int REJECTED_TICKS_MAX = 500;
+
     /** A large value that consumes result capacity. */
     private static final String LARGE_VALUE = "x".repeat(400);
 
@@ -61,7 +64,11 @@ public final class ByzantineClient {
 
     private long inventedCount;
     private long greedyCount;
+    private long rejectedTicks;
     private long ticks;
+
+    /** The first recipient of the latest request, which is usually the primary. */
+    private int primary;
 
     private ByzantineClient(World world, ClientNode node, List<BehaviourSpec> specs, RunObserver observer) {
         this.world = world;
@@ -124,6 +131,7 @@ public final class ByzantineClient {
             forward(to, message);
             return;
         }
+        primary = replayBuffer.contains(message) ? primary : to;
         saveForReplay(message);
         long about = SplitMix64.mix(request.firstNumber(), to);
         if (isBehaviourActive("partial-spread")
@@ -251,12 +259,36 @@ public final class ByzantineClient {
             replayOldRequests("flood", FLOOD_PER_TICK);
         }
         if (isBehaviourActive("greedy")) {
-            sendGreedyRequests();
+            sendGreedyRequests("greedy", 1);
+        }
+        if (isBehaviourActive("hidden-backlog")) {
+            sendGreedyRequests("hidden-backlog", GREEDY_PER_TICK);
+        }
+        if (isBehaviourActive("rejected-backlog") && rejectedTicks++ < REJECTED_TICKS_MAX) {
+            sendRejectedRequests();
+        }
+    }
+
+    /** Repeats requests beyond the window. The backups receive only the one with the highest number. */
+    private void sendRejectedRequests() {
+        Request old = (Request) ((Signed<?>) replayBuffer.get(0)).statement();
+        for (int i = 1; i <= REJECTED_PER_TICK; i++) {
+            Request request = new Request(old.client(), old.epoch(), 1, (1L << 32) + i, -1, List.of(Bytes.EMPTY));
+            sendBacklog("rejected-backlog", request, i == REJECTED_PER_TICK);
+        }
+    }
+
+    private void sendBacklog(String name, Request request, boolean isRevealed) {
+        Message message = node.sealer().seal(request).message();
+        for (int to = 0; to < world.options().replicas(); to++) {
+            if (isRevealed || to == primary) {
+                sendForged(name, to, message);
+            }
         }
     }
 
     /** Sends valid requests in a separate session without waiting for replies. */
-    private void sendGreedyRequests() {
+    private void sendGreedyRequests(String name, int revealInterval) {
         Request oldRequest = (Request) ((Signed<?>) replayBuffer.get(0)).statement();
         for (int i = 0; i < GREEDY_PER_TICK && greedyCount < GREEDY_REQUESTS_MAX; i++) {
             greedyCount++;
@@ -264,13 +296,9 @@ public final class ByzantineClient {
             Call call = new Call(number, "get", "greedy", "", "");
             Bytes operation = call.encode();
             observer.onCallInvoked(node.index(), false, call, operation, false);
-            Message request = node.sealer()
-                    .seal(new Request(
-                            oldRequest.client(), oldRequest.epoch() + 1, 1, greedyCount, -1, List.of(operation)))
-                    .message();
-            for (int to = 0; to < world.options().replicas(); to++) {
-                sendForged("greedy", to, request);
-            }
+            Request request =
+                    new Request(oldRequest.client(), oldRequest.epoch() + 1, 1, greedyCount, -1, List.of(operation));
+            sendBacklog(name, request, greedyCount % revealInterval == 0);
         }
     }
 
