@@ -7,6 +7,7 @@ import io.pbft.replica.core.checkpoint.Checkpoints;
 import io.pbft.replica.core.state.DivergenceRecovery;
 import io.pbft.replica.core.state.PeerProgress;
 import io.pbft.replica.core.state.ReplicaState;
+import io.pbft.replica.core.state.RequestQueue;
 import io.pbft.replica.core.state.Slot;
 import java.util.Map;
 import java.util.TreeMap;
@@ -148,6 +149,15 @@ final class DelayAllowance {
         return batchMicros() * Math.min(request.operations().size(), operationsMax) / operationsMax
                 + (batchMicros() + transitMicros) * bytes / state.parameters.batchBytesMax()
                 + roundTripMicros() * bytes / BYTES_PER_ROUND_TRIP;
+    }
+
+    /**
+     * Returns the wait that the limit on a client's requests in flight may cause, if a batch has {@code count} of them and
+     * {@code overtaking} of those came from other sources. A correct local client uses only half of the limit.
+     */
+    long backlogMicros(int count, int overtaking) {
+        return (count > RequestQueue.CLIENT_IN_FLIGHT_MAX / 2 ? slackMicros() : 0)
+                + overtaking * (roundTripMicros() == 0 ? 2 * commitPhaseMicros : roundTripMicros() / 3);
     }
 
     /** Returns the time for a null request if a correct primary may have to propose one now, and otherwise 0. */

@@ -1,7 +1,7 @@
 package io.pbft.replica.core.monitor;
 
+import io.pbft.crypto.Bytes;
 import io.pbft.protocol.message.Batch;
-import io.pbft.protocol.message.RequestNotice;
 import io.pbft.protocol.message.client.Request;
 import io.pbft.replica.core.state.ReplicaState;
 import java.util.ArrayDeque;
@@ -9,15 +9,14 @@ import java.util.ArrayList;
 import java.util.Deque;
 import java.util.List;
 import java.util.Map;
-import java.util.Set;
 import java.util.TreeMap;
-import java.util.TreeSet;
+import java.util.stream.Collectors;
 
 /**
  * Times the requests that this backup forwarded, and reports by how much they miss their deadlines (rule: slow primary). Not
  * thread-safe.
  *
- * <p>A correct primary serves the clients round-robin, and each session in the order of its numbers. Only requests that such
+ * <p>A correct primary serves the clients round-robin, and likewise the sources of each client. Only requests that such
  * a primary could have put first extend a deadline. A primary therefore gains little by keeping itself busy.
  */
 final class ForwardedRequests {
@@ -26,9 +25,6 @@ final class ForwardedRequests {
 
     /** The most requests that a correct client has in flight. */
     private static final int TIMED_PER_CLIENT_MAX = 16;
-
-    /** Exceeds the number of a correct client's probes that are not settled. */
-    private static final int PROBES_REMEMBERED_MAX = 256;
 
     /**
      * Lateness counts this many times, up to the whole wait. Otherwise, a primary could make all requests slightly late for a
@@ -47,15 +43,13 @@ final class ForwardedRequests {
         final long startTick;
         final long reportedMicrosAtStart;
 
-        /** The sessions whose probes started a round. The primary can replay a probe for as long as it is not settled. */
-        final Set<Long> probedEpochs = new TreeSet<>();
+        /** The batches with requests of the same client that may still precede this one (rule: sources take turns). */
+        long ownTurnsLeft;
 
         long extensionMicros;
 
         /** The number of the first proposal in the current round. A round ends when the request's own client is served. */
         long roundStart;
-
-        long servedInProposal = NEVER;
 
         /** The first sequence number that the primary used out of turn. */
         long outOfTurnSeq = NEVER;
@@ -66,6 +60,10 @@ final class ForwardedRequests {
             this.startTick = state.currentTick();
             this.reportedMicrosAtStart = reportedMicros;
             this.roundStart = nextProposal;
+            // Any number of requests can overtake a large one while the primary fetches it.
+            this.ownTurnsLeft = state.isLargeMessage(request.operationBytes())
+                    ? NEVER
+                    : (long) state.quorum.replicas() * state.queue.requestCount(request.client()) + TURNS_PER_ROUND - 1;
         }
 
         boolean isQueued() {
@@ -91,30 +89,25 @@ final class ForwardedRequests {
         this.allowance = allowance;
     }
 
-    boolean isEmpty() {
-        return waitsByClient.isEmpty();
-    }
-
     /** Starts to time a request, unless it is timed already or a correct primary might reject it. */
     void add(Request request) {
-        // The primary may still have a conflicting request queued that this backup has just executed.
-        RequestNotice firstOperation =
-                new RequestNotice(request.client(), request.epoch(), request.firstNumber(), 1, false);
-        // It may also be about to defer this request, which this backup has already done (rule: ledger budget).
+        // The primary may be about to defer this request, which this backup has already done (rule: ledger budget).
         long recentMillis = state.nextBatchMillis() - state.parameters.clockSkewMillis();
-        if (state.clientTable.isSettled(firstOperation)
+        if (isNumberSettled(request)
                 || state.registry.isLedgerBudgetExhausted(request.client(), recentMillis)
-                || !state.queue.isWithinSourceShare(request.client(), state.quorum.replicas() + 1)) {
+                || state.queue.requestCount(request.client()) > TIMED_PER_CLIENT_MAX) {
             return;
         }
         List<Wait> waits = waitsByClient.computeIfAbsent(request.client(), client -> new ArrayList<>());
-        if (waits.size() < TIMED_PER_CLIENT_MAX && !contains(waits, request)) {
+        if (waits.stream().noneMatch(wait -> wait.request.digest().equals(request.digest()))) {
             waits.add(new Wait(request));
         }
     }
 
-    private boolean contains(List<Wait> waits, Request request) {
-        return waits.stream().anyMatch(wait -> wait.request.digest().equals(request.digest()));
+    /** The primary may have queued a shorter request with the same number instead, which it drops once that is settled. */
+    private boolean isNumberSettled(Request request) {
+        return state.clientTable.isSettled(
+                new Request(request.client(), request.epoch(), 1, request.firstNumber(), -1, List.of(Bytes.EMPTY)));
     }
 
     /** Extends the deadlines for an accepted proposal. {@code requests} omits settled and repeated requests. */
@@ -123,7 +116,9 @@ final class ForwardedRequests {
             turnsByClient.clear();
             return;
         }
-        requests.forEach(this::startRoundsOfClient);
+        requests.stream()
+                .collect(Collectors.groupingBy(Request::client, TreeMap::new, Collectors.toCollection(ArrayList::new)))
+                .forEach(this::startRoundsOfClient);
         TreeMap<Long, Long> extensions = extensionsByRoundStart(requests);
         long nullMicros = batch.requests().isEmpty() ? allowance.nullRequestMicros() : 0;
         for (List<Wait> waits : waitsByClient.values()) {
@@ -138,26 +133,17 @@ final class ForwardedRequests {
         nextProposal++;
     }
 
-    private void startRoundsOfClient(Request served) {
-        List<Wait> waits = waitsByClient.getOrDefault(served.client(), List.of());
-        for (Wait wait : waits) {
-            boolean isLater =
-                    served.epoch() == wait.request.epoch() && served.firstNumber() >= wait.request.firstNumber();
-            if (isLater
-                    || wait.servedInProposal == nextProposal
-                    || (served.isProbe() && !wait.probedEpochs.add(served.epoch()))) {
-                continue;
+    private void startRoundsOfClient(int client, List<Request> served) {
+        int count = served.size();
+        for (Wait wait : waitsByClient.getOrDefault(client, List.of())) {
+            // The requests that remain were not forwarded before this one, so they had the turns of other sources.
+            boolean isProposed = served.remove(wait.request);
+            if (wait.ownTurnsLeft > 0 && (!isProposed || count > 1)) {
+                wait.roundStart = nextProposal;
+                wait.outOfTurnSeq = NEVER;
+                wait.extensionMicros += allowance.backlogMicros(count, served.size());
             }
-            wait.servedInProposal = nextProposal;
-            wait.roundStart = nextProposal;
-            wait.outOfTurnSeq = NEVER;
-            if (!contains(waits, served)) {
-                // The client has a backlog on the primary, which may need one batch for every few requests.
-                wait.extensionMicros += allowance.ownMicros(served);
-            }
-            if (wait.probedEpochs.size() > PROBES_REMEMBERED_MAX) {
-                wait.probedEpochs.clear();
-            }
+            wait.ownTurnsLeft = isProposed ? 0 : wait.ownTurnsLeft - 1;
         }
     }
 
@@ -203,7 +189,7 @@ final class ForwardedRequests {
         if (state.lastExecuted() - state.parameters.pipelineDepth() < wait.outOfTurnSeq) {
             wait.extensionMicros += excusedMicros;
         }
-        if (state.clientTable.isSettled(wait.request)) {
+        if (isNumberSettled(wait.request)) {
             report(wait);
             return true;
         }

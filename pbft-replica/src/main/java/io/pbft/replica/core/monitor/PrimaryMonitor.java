@@ -129,9 +129,7 @@ public final class PrimaryMonitor {
         if (isMonitoringBackup()) {
             long fairnessTicks = state.progress.backoffTimeoutTicks(state.parameters.fairnessTimeoutMillis());
             if (state.queue.hasStarvedClient(
-                    state.currentTick(),
-                    late ? LAGGING_TIMEOUT_FACTOR * fairnessTicks : fairnessTicks,
-                    state.clientTable)) {
+                    state.currentTick(), late ? LAGGING_TIMEOUT_FACTOR * fairnessTicks : fairnessTicks)) {
                 return "the primary skipped a request until the fairness timeout expired";
             }
             // If the peers make progress without this replica, the fault lies with its own connection.

@@ -10,6 +10,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
+import java.util.TreeSet;
 
 /**
  * Detects a primary that delays requests by less than the timeouts (rule: slow primary). Not thread-safe.
@@ -35,6 +36,9 @@ public final class SlowPrimaryDetector {
 
     /** The keys of {@link #proposedSeqs} by sequence number, so that a proposal does not scan the whole window. */
     private final TreeMap<Long, List<Digest>> proposedBySeq = new TreeMap<>();
+
+    /** The accepted proposals with an unsettled request. Their execution is progress, even if it rejects the request. */
+    private final TreeSet<Long> seqsWithTurn = new TreeSet<>();
 
     /** The used part of each replica's budget. It can reach twice the budget. */
     private final long[] usedMicros;
@@ -77,11 +81,14 @@ public final class SlowPrimaryDetector {
                 state.queue.onProposed(request);
                 if (proposedSeqs.putIfAbsent(request.digest(), seq) == null) {
                     added.add(request.digest());
-                    if (!forwarded.isEmpty() && !state.clientTable.isSettled(request)) {
+                    if (!state.clientTable.isSettled(request)) {
                         unsettled.add(request);
                     }
                 }
             }
+        }
+        if (!unsettled.isEmpty()) {
+            seqsWithTurn.add(seq);
         }
         forwarded.onProposed(seq, batch, unsettled);
     }
@@ -89,6 +96,9 @@ public final class SlowPrimaryDetector {
     /** Advances one tick in the normal case. */
     void tick() {
         allowance.tick();
+        if (seqsWithTurn.removeIf(seq -> seq <= state.lastExecuted())) {
+            state.progress.recordProgress();
+        }
         for (int replica = 0; replica < usedMicros.length; replica++) {
             refill(replica, allowance.tickMicros() / REFILL_DIVISOR);
         }
@@ -112,6 +122,7 @@ public final class SlowPrimaryDetector {
         allowance.assumesSlowLinks = assumesSlowLinks;
         forwarded.clear();
         proposedSeqs.clear();
+        seqsWithTurn.clear();
         proposedBySeq.clear();
         slowUntilTick = 0;
         chargedInViewMicros = 0;

@@ -9,12 +9,10 @@ import io.pbft.replica.core.Effects;
 import io.pbft.replica.core.IgnoreReason;
 import io.pbft.replica.core.monitor.SlowPrimaryDetector;
 import io.pbft.replica.core.state.ReplicaState;
-import io.pbft.replica.core.state.RequestQueue;
 import java.util.ArrayDeque;
 import java.util.Deque;
 import java.util.List;
 import java.util.TreeMap;
-import org.jspecify.annotations.Nullable;
 
 /**
  * Forwards queued requests from a backup to the primary, so that a client is served even if it reaches only some
@@ -101,7 +99,8 @@ public final class RequestForwarder {
         forwardedTicks.values().removeIf(tick -> state.currentTick() - tick >= timeoutTicks / 2);
         noticeSentTicks.values().removeIf(tick -> state.currentTick() - tick >= timeoutTicks);
         while (!delayedNotices.isEmpty() && delayedNotices.element().dueTick() <= state.currentTick()) {
-            Signed<Request> request = findUnproposed(delayedNotices.remove().notice());
+            Signed<Request> request =
+                    state.queue.findUnproposed(delayedNotices.remove().notice());
             if (request != null && isBackup()) {
                 forwardOrNotify(request, out);
             }
@@ -109,16 +108,19 @@ public final class RequestForwarder {
     }
 
     public void onNotice(int from, RequestNotice notice, Effects out) {
+        Signed<Request> queued = state.queue.find(notice);
         if (notice.isFetch()) {
             onPrimaryFetch(from, notice, out);
-        } else if (state.queue.find(notice) == null && !state.clientTable.isSettled(notice)) {
+        } else if (queued != null) {
+            state.queue.offer(queued, from, state.currentTick());
+        } else if (!state.clientTable.isSettled(notice)) {
             // Fetch the request even if the view has not started here yet, because this replica is about to lead it.
             out.add(new Effect.Send(ReplicaState.replicaNode(from), notice.asFetch()));
         }
     }
 
     private void onPrimaryFetch(int from, RequestNotice notice, Effects out) {
-        Signed<Request> request = findUnproposed(notice);
+        Signed<Request> request = state.queue.findUnproposed(notice);
         if (request == null
                 || !isBackup()
                 || from != state.primary()
@@ -128,13 +130,6 @@ public final class RequestForwarder {
             return;
         }
         forwardInFull(request, out);
-    }
-
-    private @Nullable Signed<Request> findUnproposed(RequestNotice notice) {
-        Signed<Request> request = state.queue.find(notice);
-        return request != null && state.queue.stage(request.statement()) == RequestQueue.Stage.UNPROPOSED
-                ? request
-                : null;
     }
 
     private void forwardOrNotify(Signed<Request> request, Effects out) {

@@ -8,11 +8,11 @@ import io.pbft.protocol.validation.ApprovalVerifier;
 import io.pbft.replica.core.InvariantViolation;
 import io.pbft.replica.core.replicated.ClientMap;
 import io.pbft.replica.core.replicated.ClientTable;
+import java.util.ArrayDeque;
 import java.util.ArrayList;
-import java.util.Comparator;
+import java.util.Deque;
 import java.util.Iterator;
 import java.util.List;
-import java.util.Map;
 import java.util.TreeMap;
 import java.util.TreeSet;
 import org.jspecify.annotations.Nullable;
@@ -20,14 +20,12 @@ import org.jspecify.annotations.Nullable;
 /**
  * Queues the requests that this replica has received but not executed. Not thread-safe.
  *
- * <p>Each client's sessions are served in arrival order, and each session in the order of its numbers. Clients are
- * served round-robin, so a greedy client delays the rest by at most one request per round. While other clients are active, a
- * client has at most {@link #CLIENT_IN_FLIGHT_MAX} requests in flight (rule: equal turns). Its remaining requests wait, and
- * neither fill nor trigger a batch.
+ * <p>Clients are served round-robin. The <em>sources</em> of a client's requests, which are the client and each forwarding replica,
+ * share its turns in the same way (rule: sources take turns). While other clients are active, a client has at most
+ * {@link #CLIENT_IN_FLIGHT_MAX} requests in flight (rule: equal turns). Its remaining requests neither fill nor trigger a batch.
  *
- * <p>Each client has a quota, and requests beyond it are rejected. If the queue as a whole is full, a recent request
- * of the client with the most bytes is evicted in favor of smaller clients. A client resends an evicted request if it
- * still needs it.
+ * <p>Each source has a quota, and requests beyond it are rejected. If the queue as a whole is full, the source with the most
+ * bytes loses its newest request. A client resends an evicted request if it still needs it.
  */
 public final class RequestQueue {
     /**
@@ -42,7 +40,7 @@ public final class RequestQueue {
      */
     static final int CLIENT_ACTIVE_TICKS = 10;
 
-    /** The quota per client, in requests and in bytes. */
+    /** The quota per client and source, in requests and in bytes. */
     public static final int CLIENT_REQUESTS_MAX = 4_096;
 
     static final long CLIENT_BYTES_MAX = 16L << 20;
@@ -59,14 +57,6 @@ public final class RequestQueue {
         REJECTED
     }
 
-    /** The progress of a queued request. */
-    public enum Stage {
-        UNPROPOSED,
-        PROPOSED,
-        /** The request was executed or evicted. */
-        REMOVED
-    }
-
     record Key(long epoch, long firstNumber) implements Comparable<Key> {
         static Key of(Request request) {
             return new Key(request.epoch(), request.firstNumber());
@@ -81,18 +71,14 @@ public final class RequestQueue {
 
     static final class QueuedRequest {
         final Signed<Request> request;
-        /** The ID of the replica that forwarded the request, or {@link #FROM_CLIENT}. */
-        final int sourceReplica;
-
         final long arrivalNumber;
         final long bytes;
         long waitStartTick;
         boolean receivedFromClient;
         boolean proposed;
 
-        QueuedRequest(Signed<Request> request, int sourceReplica, long arrivalNumber, long bytes, long tick) {
+        QueuedRequest(Signed<Request> request, long arrivalNumber, long bytes, long tick) {
             this.request = request;
-            this.sourceReplica = sourceReplica;
             this.arrivalNumber = arrivalNumber;
             this.bytes = bytes;
             this.waitStartTick = tick;
@@ -103,24 +89,32 @@ public final class RequestQueue {
             return request.statement().digest().equals(other.digest());
         }
 
-        /** Returns the share of its client's quota of bytes or of requests that it uses, whichever is larger, as bytes. */
-        long load() {
-            return loadOf(bytes);
-        }
-
         int operationCount() {
             return request.statement().operations().size();
+        }
+    }
+
+    /** The requests of one client that one sender is waiting for. A request can have several sources. */
+    private static final class Source {
+        final int sender;
+        final Deque<QueuedRequest> requests = new ArrayDeque<>(4);
+        long bytes;
+
+        Source(int sender) {
+            this.sender = sender;
+        }
+
+        void remove(QueuedRequest pending) {
+            bytes -= requests.remove(pending) ? pending.bytes : 0;
         }
     }
 
     static final class ClientQueue {
         final TreeMap<Key, QueuedRequest> byKey = new TreeMap<>();
         final TreeMap<Long, QueuedRequest> byArrival = new TreeMap<>();
-        /** The {@link QueuedRequest#load} of the queued requests from each source. */
-        final TreeMap<Integer, Long> loadBySource = new TreeMap<>();
+        /** The sources in the order of their next turns. */
+        private final Deque<Source> sources = new ArrayDeque<>(4);
 
-        int directCount;
-        long bytes;
         /** When an operation of this client was last executed. A client that is being served is not starved. */
         long servedTick;
 
@@ -165,7 +159,7 @@ public final class RequestQueue {
     private long lastArrivalTick = Long.MIN_VALUE / 2;
     private long otherClientArrivalTick = Long.MIN_VALUE / 2;
 
-    private final StarvationChecks starvation = new StarvationChecks(clientQueues, this::remove);
+    private final StarvationChecks starvation = new StarvationChecks(clientQueues);
 
     /**
      * Offers a request from a batch that a view change dropped. It has bypassed the limits on approvals, so the next primary
@@ -179,38 +173,61 @@ public final class RequestQueue {
     /**
      * Offers a request to the queue.
      *
-     * @param source the replica that forwarded the request, or {@link #FROM_CLIENT}
+     * @param sender the replica that forwarded or announced the request, or {@link #FROM_CLIENT}
      */
-    public OfferResult offer(Signed<Request> request, int source, long tick) {
+    public OfferResult offer(Signed<Request> request, int sender, long tick) {
         int client = request.statement().client();
+        Source source = sourceOrNew(client, sender);
+        // A conflicting request stands in for this one, because its execution also ends the sender's wait.
         QueuedRequest known = withSameNumber(request.statement());
-        if (known != null) {
-            return known.matches(request.statement()) ? OfferResult.DUPLICATE : OfferResult.CONFLICT;
+        long size = known == null ? size(request.statement()) : known.bytes;
+        if (known != null && source.requests.contains(known)) {
+            // A backup repeats only its oldest request, for which its fairness timer runs.
+            if (sender != FROM_CLIENT && source.requests.remove(known)) {
+                source.requests.addFirst(known);
+            }
+        } else if (source.requests.size() < CLIENT_REQUESTS_MAX
+                && source.bytes + size <= CLIENT_BYTES_MAX
+                && (known != null || evictToFit(size, source.bytes + size))) {
+            source.requests.add(known == null ? add(request, size, tick) : known);
+            source.bytes += size;
+            if (!clientQueue(client).sources.contains(source)) {
+                clientQueue(client).sources.add(source);
+            }
+        } else {
+            return OfferResult.REJECTED;
         }
-        long size = size(request.statement());
-        while (!ensureCapacity(client, size)) {
-            ClientQueue full = clientQueues.get(client);
-            if (full == null
-                    || !evictFromLargestSource(full, full.loadBySource.getOrDefault(source, 0L) + loadOf(size))) {
-                return OfferResult.REJECTED;
+        if (known == null) {
+            return OfferResult.ADDED;
+        }
+        return known.matches(request.statement()) ? OfferResult.DUPLICATE : OfferResult.CONFLICT;
+    }
+
+    private Source sourceOrNew(int client, int sender) {
+        ClientQueue queue = clientQueues.get(client);
+        for (Source source : queue == null ? List.<Source>of() : queue.sources) {
+            if (source.sender == sender) {
+                return source;
             }
         }
+        return new Source(sender);
+    }
+
+    private QueuedRequest add(Signed<Request> request, long size, long tick) {
+        int client = request.statement().client();
         // Create the client's queue only once the request is accepted, so that no client queue is ever empty.
         ClientQueue queue = clientQueues.getOrCreate(client, ClientQueue::new);
-        QueuedRequest pending = new QueuedRequest(request, source, nextArrivalNumber++, size, tick);
+        QueuedRequest pending = new QueuedRequest(request, nextArrivalNumber++, size, tick);
         requestCount++;
         queue.byKey.put(Key.of(request.statement()), pending);
         queue.byArrival.put(pending.arrivalNumber, pending);
-        queue.loadBySource.merge(source, pending.load(), Long::sum);
-        queue.directCount += source == FROM_CLIENT ? 1 : 0;
-        queue.bytes += size;
         bytes += size;
         adjustUnproposedTotals(pending, queue, 1);
         if (queue.byArrival.size() > CLIENT_IN_FLIGHT_MAX) {
             backloggedClients.add(client);
         }
         recordArrival(client, tick);
-        return OfferResult.ADDED;
+        return pending;
     }
 
     private @Nullable QueuedRequest withSameNumber(Request request) {
@@ -222,10 +239,10 @@ public final class RequestQueue {
         return queue == null ? null : queue.byKey.get(key);
     }
 
-    /** Returns all queued requests, ordered by client and number. */
-    private List<QueuedRequest> inKeyOrder() {
+    /** Returns all queued requests, ordered by client and arrival. */
+    private List<QueuedRequest> inArrivalOrder() {
         List<QueuedRequest> all = new ArrayList<>(requestCount);
-        clientQueues.values().forEach(queue -> all.addAll(queue.byKey.values()));
+        clientQueues.values().forEach(queue -> all.addAll(queue.byArrival.values()));
         return all;
     }
 
@@ -250,71 +267,34 @@ public final class RequestQueue {
                 : Integer.MAX_VALUE;
     }
 
-    private boolean ensureCapacity(int client, long size) {
-        ClientQueue known = clientQueues.get(client);
-        long ownBytes = known == null ? 0 : known.bytes;
-        return ownBytes + size <= CLIENT_BYTES_MAX
-                && (known == null || known.byArrival.size() < CLIENT_REQUESTS_MAX)
-                && evictToFit(size, ownBytes + size);
-    }
-
-    private static long loadOf(long bytes) {
-        return Math.max(bytes, CLIENT_BYTES_MAX / CLIENT_REQUESTS_MAX);
-    }
-
-    /**
-     * Returns whether the queued requests of {@code client} use so little of its quota that the primary admits them all from
-     * this replica, whatever the other {@code sources} supply.
-     */
-    public boolean isWithinSourceShare(int client, int sources) {
-        ClientQueue queue = clientQueues.get(client);
-        return queue != null
-                && queue.loadBySource.values().stream()
-                                        .mapToLong(Long::longValue)
-                                        .sum()
-                                * sources
-                        < CLIENT_BYTES_MAX;
-    }
-
-    /**
-     * Evicts a request from the source that supplied the most, if its load exceeds {@code loadMin}. A backup that forwards a
-     * request would suspect a primary that rejects it. Without this rule, a client could fill its own quota on the primary,
-     * even with useless requests, and get a correct primary replaced.
-     */
-    private boolean evictFromLargestSource(ClientQueue queue, long loadMin) {
-        List<Map.Entry<Integer, Long>> sources = new ArrayList<>(queue.loadBySource.entrySet());
-        sources.removeIf(source -> source.getValue() <= loadMin);
-        sources.sort(Map.Entry.comparingByValue(Comparator.reverseOrder()));
-        for (Map.Entry<Integer, Long> source : sources) {
-            for (QueuedRequest pending : queue.byArrival.descendingMap().values()) {
-                if (!pending.proposed && pending.sourceReplica == source.getKey()) {
-                    remove(pending.request.statement());
-                    return true;
-                }
-            }
-        }
-        return false;
-    }
-
-    /**
-     * Evicts unproposed requests of the largest clients until {@code size} more bytes fit. Only clients with
-     * more than {@code ownBytes} bytes are considered.
-     */
+    /** Evicts unproposed requests from the largest sources above {@code ownBytes} until {@code size} more bytes fit. */
     private boolean evictToFit(long size, long ownBytes) {
         while (bytes + size > BYTES_MAX) {
-            ClientQueue largest = null;
-            long most = ownBytes;
+            Source largest = null;
+            QueuedRequest newest = null;
             for (ClientQueue queue : clientQueues.values()) {
-                if (queue.bytes > most && queue.unproposedBytes > 0) {
-                    most = queue.bytes;
-                    largest = queue;
+                for (Source source : queue.sources) {
+                    QueuedRequest last = firstUnproposed(source.requests.descendingIterator());
+                    if (last != null && source.bytes > (largest == null ? ownBytes : largest.bytes)) {
+                        largest = source;
+                        newest = last;
+                    }
                 }
             }
-            if (largest == null || !evictFromLargestSource(largest, 0)) {
+            if (largest == null || newest == null) {
                 return false;
             }
+            largest.remove(newest);
+            removeIfWithoutSource(newest);
         }
         return true;
+    }
+
+    private void removeIfWithoutSource(QueuedRequest pending) {
+        Request request = pending.request.statement();
+        if (clientQueue(request.client()).sources.stream().noneMatch(source -> source.requests.contains(pending))) {
+            remove(request);
+        }
     }
 
     private static long size(Request request) {
@@ -323,16 +303,18 @@ public final class RequestQueue {
 
     /** Returns all queued requests, each client's in arrival order. */
     public List<Signed<Request>> all() {
-        return clientQueues.values().stream()
-                .flatMap(queue -> queue.byArrival.values().stream())
-                .map(pending -> pending.request)
-                .toList();
+        return inArrivalOrder().stream().map(pending -> pending.request).toList();
     }
 
     /** Returns the number of queued requests that came directly from {@code client}. */
     public int directRequestCount(int client) {
+        return sourceOrNew(client, FROM_CLIENT).requests.size();
+    }
+
+    /** Returns the number of queued requests of {@code client} from all sources. */
+    public int requestCount(int client) {
         ClientQueue queue = clientQueues.get(client);
-        return queue == null ? 0 : queue.directCount;
+        return queue == null ? 0 : queue.byArrival.size();
     }
 
     public boolean isEmpty() {
@@ -393,9 +375,14 @@ public final class RequestQueue {
         long size = 0;
         int checks = 0;
         while (unproposedCount > 0 && taken.size() < Limits.BATCH_REQUESTS_MAX) {
-            QueuedRequest next = nextRequestToPropose(table);
-            if (next == null) {
+            Turn turn = nextTurn(roundRobinClient);
+            if (turn == null) {
                 break;
+            }
+            QueuedRequest next = turn.request();
+            if (table.isSettled(next.request.statement())) {
+                remove(next.request.statement());
+                continue;
             }
             int count = next.operationCount();
             checks += ApprovalVerifier.countChecks(next.request.statement());
@@ -406,6 +393,8 @@ public final class RequestQueue {
                 break;
             }
             markProposed(next);
+            turn.queue().sources.remove(turn.source());
+            turn.queue().sources.addLast(turn.source());
             roundRobinClient = next.request.statement().client() + 1;
             operations += count;
             size += next.bytes;
@@ -414,50 +403,34 @@ public final class RequestQueue {
         return taken;
     }
 
-    private @Nullable QueuedRequest nextRequestToPropose(ClientTable table) {
-        QueuedRequest next = firstUnproposed(roundRobinClient, Integer.MAX_VALUE, table);
-        return next != null ? next : firstUnproposed(0, roundRobinClient, table);
-    }
+    private record Turn(ClientQueue queue, Source source, QueuedRequest request) {}
 
-    private @Nullable QueuedRequest firstUnproposed(int fromClient, int toClient, ClientTable table) {
-        List<Request> settled = new ArrayList<>();
-        QueuedRequest found = null;
+    private @Nullable Turn nextTurn(int fromClient) {
         for (int client = clientQueues.ceilingId(fromClient);
-                client != ClientMap.NONE && client < toClient;
+                client != ClientMap.NONE;
                 client = clientQueues.ceilingId(client + 1)) {
             ClientQueue queue = clientQueue(client);
             if (queue.unproposedBytes == 0 || inFlightCapacity(client, queue) == 0) {
                 continue;
             }
-            for (QueuedRequest pending : queue.byArrival.values()) {
-                if (pending.proposed) {
-                    continue;
+            for (Source source : queue.sources) {
+                QueuedRequest first = firstUnproposed(source.requests.iterator());
+                if (first != null) {
+                    return new Turn(queue, source, first);
                 }
-                if (table.isSettled(pending.request.statement())) {
-                    settled.add(pending.request.statement());
-                    continue;
-                }
-                found = lowestUnproposedOfSession(queue, pending, table);
-                break;
-            }
-            if (found != null) {
-                break;
             }
         }
-        settled.forEach(this::remove);
-        return found;
+        return fromClient == 0 ? null : nextTurn(0);
     }
 
-    /** Backups expect each session's requests in the order of their numbers (rule: slow primary). */
-    private static QueuedRequest lowestUnproposedOfSession(ClientQueue queue, QueuedRequest oldest, ClientTable table) {
-        Key key = Key.of(oldest.request.statement());
-        for (QueuedRequest lower :
-                queue.byKey.subMap(new Key(key.epoch(), Long.MIN_VALUE), key).values()) {
-            if (!lower.proposed && !table.isSettled(lower.request.statement())) {
-                return lower;
+    private static @Nullable QueuedRequest firstUnproposed(Iterator<QueuedRequest> requests) {
+        while (requests.hasNext()) {
+            QueuedRequest pending = requests.next();
+            if (!pending.proposed) {
+                return pending;
             }
         }
-        return oldest;
+        return null;
     }
 
     /** Marks {@code request} as proposed in the current view, if it is queued. */
@@ -474,18 +447,16 @@ public final class RequestQueue {
         return pending == null ? null : pending.request;
     }
 
+    /** Like {@link #find(RequestNotice)}, but returns null if the request is proposed. */
+    public @Nullable Signed<Request> findUnproposed(RequestNotice notice) {
+        QueuedRequest pending = find(notice.client(), new Key(notice.epoch(), notice.firstNumber()));
+        return pending == null || pending.proposed ? null : pending.request;
+    }
+
     /** Returns a number that identifies the entry of {@code request} in the queue, or -1 if there is none. */
     public long arrivalNumber(Request request) {
         QueuedRequest pending = withSameNumber(request);
         return pending == null || !pending.matches(request) ? -1 : pending.arrivalNumber;
-    }
-
-    public Stage stage(Request request) {
-        QueuedRequest pending = withSameNumber(request);
-        if (pending == null || !pending.matches(request)) {
-            return Stage.REMOVED;
-        }
-        return pending.proposed ? Stage.PROPOSED : Stage.UNPROPOSED;
     }
 
     /** Returns whether {@code request} is queued, and this is the first copy that its client has sent to this replica. */
@@ -531,8 +502,8 @@ public final class RequestQueue {
 
     /**
      * Removes an executed request, even if it was already settled, and returns whether it was queued. If it was its
-     * client's oldest, the client counts as served, even by a rejection. A later request does not count, because a primary
-     * can relay and order a rejected request any number of times.
+     * client's oldest or came from the client, the client counts as served, even by a rejection. Other requests do not count,
+     * because a primary can relay and order a rejected request any number of times.
      */
     public boolean onExecuted(Request request, long tick) {
         QueuedRequest pending = withSameNumber(request);
@@ -543,7 +514,8 @@ public final class RequestQueue {
             }
             return false;
         }
-        if (pending.arrivalNumber == clientQueue(request.client()).byArrival.firstKey()) {
+        long oldest = clientQueue(request.client()).byArrival.firstKey();
+        if (pending.receivedFromClient || pending.arrivalNumber == oldest) {
             markServed(request.client(), tick);
         }
         remove(request);
@@ -564,9 +536,7 @@ public final class RequestQueue {
         }
         bytes -= pending.bytes;
         queue.byArrival.remove(pending.arrivalNumber);
-        queue.loadBySource.merge(pending.sourceReplica, -pending.load(), Long::sum);
-        queue.directCount -= pending.sourceReplica == FROM_CLIENT ? 1 : 0;
-        queue.bytes -= pending.bytes;
+        queue.sources.forEach(source -> source.remove(pending));
         if (queue.byArrival.size() <= CLIENT_IN_FLIGHT_MAX) {
             backloggedClients.remove(request.client());
         }
@@ -589,7 +559,7 @@ public final class RequestQueue {
     /** Marks all requests as unproposed and restarts their waiting times for a new view. */
     public void onViewStarted(long tick) {
         starvation.onViewStarted();
-        for (QueuedRequest pending : inKeyOrder()) {
+        for (QueuedRequest pending : inArrivalOrder()) {
             if (pending.proposed) {
                 ClientQueue queue = clientQueue(pending.request.statement().client());
                 pending.proposed = false;
@@ -622,18 +592,12 @@ public final class RequestQueue {
 
     /** Drops all settled requests, for example after a state transfer. */
     public void dropSettled(ClientTable table) {
-        List<Request> settled = new ArrayList<>();
-        for (QueuedRequest pending : inKeyOrder()) {
-            if (table.isSettled(pending.request.statement())) {
-                settled.add(pending.request.statement());
-            }
-        }
-        settled.forEach(this::remove);
+        all().stream().map(Signed::statement).filter(table::isSettled).forEach(this::remove);
     }
 
     /** See {@link StarvationChecks#hasStarvedClient}. */
-    public boolean hasStarvedClient(long tick, long ticksMax, ClientTable table) {
-        return starvation.hasStarvedClient(tick, ticksMax, table);
+    public boolean hasStarvedClient(long tick, long ticksMax) {
+        return starvation.hasStarvedClient(tick, ticksMax);
     }
 
     /** See {@link StarvationChecks#overdueRequests}. */
@@ -644,7 +608,7 @@ public final class RequestQueue {
     /** Returns the unproposed requests ordered by client, for forwarding to a new primary. */
     public List<Signed<Request>> unproposedRequests() {
         List<Signed<Request>> waiting = new ArrayList<>(unproposedCount);
-        for (QueuedRequest pending : inKeyOrder()) {
+        for (QueuedRequest pending : inArrivalOrder()) {
             if (!pending.proposed) {
                 waiting.add(pending.request);
             }

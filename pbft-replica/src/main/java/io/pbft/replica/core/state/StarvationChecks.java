@@ -3,17 +3,14 @@ package io.pbft.replica.core.state;
 import io.pbft.protocol.message.Signed;
 import io.pbft.protocol.message.client.Request;
 import io.pbft.replica.core.replicated.ClientMap;
-import io.pbft.replica.core.replicated.ClientTable;
 import io.pbft.replica.core.state.RequestQueue.ClientQueue;
 import io.pbft.replica.core.state.RequestQueue.QueuedRequest;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.function.Consumer;
 
 /** Finds the requests in a {@link RequestQueue} that have waited too long (rule: no censorship). Not thread-safe. */
 final class StarvationChecks {
     private final ClientMap<ClientQueue> clientQueues;
-    private final Consumer<Request> removeSettled;
 
     /**
      * The highest arrival number executed in this view. A request that was executed without being queued here counts as
@@ -21,9 +18,8 @@ final class StarvationChecks {
      */
     private long highestExecutedArrival = -1;
 
-    StarvationChecks(ClientMap<ClientQueue> clientQueues, Consumer<Request> removeSettled) {
+    StarvationChecks(ClientMap<ClientQueue> clientQueues) {
         this.clientQueues = clientQueues;
-        this.removeSettled = removeSettled;
     }
 
     void onViewStarted() {
@@ -37,25 +33,17 @@ final class StarvationChecks {
     /**
      * Returns whether the primary is starving a client (Aardvark, NSDI'09, on fairness). A client is
      * starved if it has waited {@code ticksMax} without being served, although a request that arrived after its oldest
-     * one was executed.
+     * one was executed. The caller must first run {@link RequestQueue#dropLeadingSettled}.
      */
-    boolean hasStarvedClient(long tick, long ticksMax, ClientTable table) {
-        List<Request> settled = new ArrayList<>();
-        boolean passedOver = false;
+    boolean hasStarvedClient(long tick, long ticksMax) {
         for (ClientQueue queue : clientQueues.values()) {
             QueuedRequest first = queue.byArrival.firstEntry().getValue();
             long since = Math.max(first.waitStartTick, queue.servedTick);
-            if (tick - since < ticksMax || first.arrivalNumber >= highestExecutedArrival) {
-                continue;
-            }
-            if (table.isSettled(first.request.statement())) {
-                settled.add(first.request.statement());
-            } else {
-                passedOver = true;
+            if (tick - since >= ticksMax && first.arrivalNumber < highestExecutedArrival) {
+                return true;
             }
         }
-        settled.forEach(removeSettled);
-        return passedOver;
+        return false;
     }
 
     /**

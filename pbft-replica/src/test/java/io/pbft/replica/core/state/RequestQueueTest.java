@@ -208,15 +208,15 @@ class RequestQueueTest {
     @Test
     void clientIsStarvedIfLaterRequestExecutesDuringLongWait() {
         queue.offer(request(1, 1), 0);
-        assertThat(queue.hasStarvedClient(1_000, 10, table))
+        assertThat(queue.hasStarvedClient(1_000, 10))
                 .as("nothing else is executed either")
                 .isFalse();
         queue.offer(request(2, 1), 1);
         queue.onExecuted(request(2, 1).statement(), 2);
-        assertThat(queue.hasStarvedClient(9, 10, table)).as("not yet").isFalse();
-        assertThat(queue.hasStarvedClient(10, 10, table)).isTrue();
+        assertThat(queue.hasStarvedClient(9, 10)).as("not yet").isFalse();
+        assertThat(queue.hasStarvedClient(10, 10)).isTrue();
         queue.onViewStarted(10);
-        assertThat(queue.hasStarvedClient(100, 10, table))
+        assertThat(queue.hasStarvedClient(100, 10))
                 .as("the new primary has done nothing yet")
                 .isFalse();
     }
@@ -225,7 +225,7 @@ class RequestQueueTest {
     void executedRequestThatWasNeverQueuedCountsAsLater() {
         queue.offer(request(1, 1), 0);
         queue.onExecuted(request(2, 1).statement(), 5);
-        assertThat(queue.hasStarvedClient(10, 10, table)).isTrue();
+        assertThat(queue.hasStarvedClient(10, 10)).isTrue();
     }
 
     @Test
@@ -235,10 +235,10 @@ class RequestQueueTest {
         queue.onExecuted(request(2, 1).statement(), 1);
         queue.markServed(1, 8);
         queue.onExecuted(request(1, 2).statement(), 8);
-        assertThat(queue.hasStarvedClient(12, 10, table)).as("served at 8").isFalse();
-        assertThat(queue.hasStarvedClient(18, 10, table)).isTrue();
+        assertThat(queue.hasStarvedClient(12, 10)).as("served at 8").isFalse();
+        assertThat(queue.hasStarvedClient(18, 10)).isTrue();
         execute(request(1, 1).statement());
-        assertThat(queue.hasStarvedClient(18, 10, table)).isFalse();
+        assertThat(queue.hasStarvedClient(18, 10)).isFalse();
         assertThat(queue.isEmpty()).isTrue();
     }
 
@@ -275,7 +275,7 @@ class RequestQueueTest {
         queue.all().forEach(request -> queue.onProposed(request.statement()));
         Signed<Request> late = world.request(greedy, 1, large);
         assertThat(queue.offer(late, 0)).isEqualTo(RequestQueue.OfferResult.REJECTED);
-        assertThat(queue.hasStarvedClient(MANY, 1, table)).isFalse();
+        assertThat(queue.hasStarvedClient(MANY, 1)).isFalse();
         assertThat(queue.overdueRequests(MANY, 1, MANY)).isEmpty();
         queue.onViewStarted(0);
         assertThat(queue.offer(late, 0)).isEqualTo(RequestQueue.OfferResult.ADDED);
