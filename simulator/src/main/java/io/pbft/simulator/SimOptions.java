@@ -3,6 +3,7 @@ package io.pbft.simulator;
 import io.pbft.protocol.MessageType;
 import io.pbft.protocol.ProtocolParameters;
 import io.pbft.protocol.Quorum;
+import io.pbft.protocol.membership.FeatureLevel;
 import io.pbft.replica.core.GenesisRegistry;
 import io.pbft.simulator.world.LinkCut;
 import io.pbft.simulator.world.Partition;
@@ -12,6 +13,7 @@ import java.util.Collections;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.OptionalInt;
 import java.util.OptionalLong;
 import java.util.SortedMap;
 import java.util.SortedSet;
@@ -30,6 +32,7 @@ import java.util.TreeSet;
  * @param adminActivationSeq the sequence number up to which a cluster with administrators runs version 1, or {@link
  *     GenesisRegistry#NOT_ACTIVATED} to run it until the first administrative request
  * @param faults the scheduled node faults, in the order given
+ * @param chosenFeatureLevel if empty, a single run has the newest level and a campaign varies it
  * @param useWireCodec whether every message passes through the real wire encoding
  * @param bitFlipRate the probability that a byte of an encoded message is corrupted in transit
  * @param suppressedFaultIds the random faults to suppress (see {@link io.pbft.simulator.world.FaultPlan})
@@ -54,6 +57,7 @@ public record SimOptions(
         Clocks clocks,
         Disk disk,
         ProtocolParameters parameters,
+        OptionalInt chosenFeatureLevel,
         boolean realCrypto,
         boolean useWireCodec,
         double bitFlipRate,
@@ -132,6 +136,10 @@ public record SimOptions(
 
     public Builder toBuilder() {
         return new Builder(this);
+    }
+
+    public int featureLevel() {
+        return chosenFeatureLevel.orElse(FeatureLevel.NEWEST);
     }
 
     public Quorum quorum() {
@@ -378,6 +386,7 @@ public record SimOptions(
         long diskMinMicros = 50;
         long diskMaxMicros = 500;
         ProtocolParameters parameters = DEFAULT_PARAMETERS;
+        OptionalInt featureLevel = OptionalInt.empty();
         boolean realCrypto;
         boolean useWireCodec;
         double bitFlipRate;
@@ -421,6 +430,7 @@ public record SimOptions(
             diskMinMicros = options.disk.latencyMinMicros;
             diskMaxMicros = options.disk.latencyMaxMicros;
             parameters = options.parameters;
+            featureLevel = options.chosenFeatureLevel;
             realCrypto = options.realCrypto;
             useWireCodec = options.useWireCodec;
             bitFlipRate = options.bitFlipRate;
@@ -510,6 +520,7 @@ public record SimOptions(
                     new Clocks(skewMillis, driftPpm),
                     new Disk(diskMinMicros, diskMaxMicros),
                     parameters,
+                    featureLevel,
                     realCrypto,
                     useWireCodec,
                     bitFlipRate,

@@ -3,6 +3,7 @@ package io.pbft.simulator;
 import io.pbft.protocol.Limits;
 import io.pbft.protocol.MessageType;
 import io.pbft.protocol.ProtocolParameters;
+import io.pbft.protocol.membership.FeatureLevel;
 import io.pbft.replica.core.GenesisRegistry;
 import io.pbft.simulator.world.LinkCut;
 import io.pbft.simulator.world.Partition;
@@ -13,6 +14,7 @@ import java.util.List;
 import java.util.Locale;
 import java.util.Map;
 import java.util.Optional;
+import java.util.OptionalInt;
 import java.util.SortedSet;
 import java.util.TreeSet;
 import java.util.stream.Stream;
@@ -67,6 +69,7 @@ final class SimOptionsParser {
             "--crypto",
             "--flip",
             "--parameters",
+            "--feature-level",
             "--without",
             "--only",
             "--report",
@@ -138,8 +141,9 @@ final class SimOptionsParser {
             throw new OptionError("--administrators-after", "cannot be combined with organizations or restrictions");
         }
         if (options.parties.hasCharter()) {
-            if (options.administrators > 0) {
-                throw new OptionError("--administrators", "cannot be combined with --organizations");
+            if (options.administrators > 0 || options.featureLevel.isPresent()) {
+                String option = options.administrators > 0 ? "--administrators" : "--feature-level";
+                throw new OptionError(option, "cannot be combined with --organizations");
             }
             for (NodeFault fault : options.faults) {
                 if (!fault.kind().worksUnderCharter()) {
@@ -227,6 +231,9 @@ final class SimOptionsParser {
                 options.useWireCodec = true;
             }
             case "--parameters" -> options.parameters = parseParameters(name, value);
+            case "--feature-level" ->
+                options.featureLevel =
+                        OptionalInt.of(OptionText.parseInt(name, value, FeatureLevel.BASE, FeatureLevel.NEWEST));
             case "--without" -> options.suppressedFaultIds.addAll(faultIds(name, value));
             case "--only" -> {
                 SortedSet<Long> faultIds = new TreeSet<>(options.allowedFaultIds.orElse(new TreeSet<>()));
@@ -412,6 +419,7 @@ final class SimOptionsParser {
                 OptionText.interval(
                         defaults.disk().latencyMinMicros(), defaults.disk().latencyMaxMicros()));
         writeParameters(options.parameters(), words);
+        options.chosenFeatureLevel().ifPresent(level -> words.add("--feature-level", level));
         words.addUnlessDefault("--crypto", options.realCrypto() ? "real" : "fast", "fast");
         words.addSwitch("--codec", options.useWireCodec());
         words.addProbability("--flip", options.bitFlipRate(), 0);

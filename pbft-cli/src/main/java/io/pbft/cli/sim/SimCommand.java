@@ -44,6 +44,7 @@ import picocli.CommandLine.Spec;
             "  --think T --read-share P              think time; fraction of reads",
             "  --spread B                            broadcast requests of B bytes or more",
             "  --parameters FIELD=NUMBER[,...]       such as window=32",
+            "  --feature-level N                     default: the level of a new cluster",
             "  --crypto fast|real --codec            real signatures; real encoding",
             "Byzantine faults:",
             "  --byzantine I=BEHAVIOUR[:ARG][@T1..T2][,...]",

@@ -51,9 +51,13 @@ public final class ClusterIds {
 
     /** Returns the ID that starts with the given bytes and records this release's generation. */
     public static Digest withGeneration(Digest start) {
+        return withGeneration(start, GENERATION);
+    }
+
+    public static Digest withGeneration(Digest start, int generation) {
         byte[] id = start.toBytes().toByteArray();
         GENERATION_MARKER.copyTo(id, RANDOM_BYTES);
-        id[Digest.SIZE - 1] = (byte) GENERATION;
+        id[Digest.SIZE - 1] = (byte) generation;
         return Digest.copyOf(id, 0, Digest.SIZE);
     }
 

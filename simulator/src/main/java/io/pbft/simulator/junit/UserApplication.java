@@ -92,11 +92,6 @@ final class UserApplication implements Application {
     }
 
     @Override
-    public boolean hasCurrentFeatures() {
-        return true;
-    }
-
-    @Override
     public void installJars(String node) {
         rollout.ifPresent(jars -> jars.install(node));
     }

@@ -14,6 +14,7 @@ import io.pbft.protocol.Verifier;
 import io.pbft.protocol.VerifierContext;
 import io.pbft.protocol.governance.Descriptor;
 import io.pbft.protocol.membership.ClusterIds;
+import io.pbft.protocol.membership.FeatureLevel;
 import io.pbft.protocol.membership.Registration;
 import io.pbft.protocol.message.Signed;
 import io.pbft.protocol.message.client.Request;
@@ -151,7 +152,7 @@ public final class World {
         this.verifierContext = charteredConfig
                 .map(VerifierContext::of)
                 .orElseGet(() -> new VerifierContext(
-                        application.hasCurrentFeatures() ? ClusterIds.withGeneration(CLUSTER_ID) : CLUSTER_ID,
+                        clusterIdAt(options.featureLevel()),
                         options.quorum(),
                         replicaKeys,
                         clientKeys.subList(0, options.clients()),
@@ -163,6 +164,11 @@ public final class World {
                 ? eras.verifierFor(0, Map.of())
                 : new Verifier(verifierContext, scheme, VERIFIER_CACHE_ENTRIES);
         this.spareReplicaKeys = generateKeys(NodeId.Kind.REPLICA, options.replicas(), options.spareReplicaCount());
+    }
+
+    /** The lowest level uses an ID without a generation, like the oldest clusters. */
+    private static Digest clusterIdAt(int featureLevel) {
+        return featureLevel == FeatureLevel.BASE ? CLUSTER_ID : ClusterIds.withGeneration(CLUSTER_ID, featureLevel);
     }
 
     private ClusterConfig foundCharter(List<PublicKey> replicaKeys) {

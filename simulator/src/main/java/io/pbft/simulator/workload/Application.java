@@ -41,11 +41,6 @@ public interface Application {
         return List.of();
     }
 
-    /** Returns whether the cluster has the features of a new one. Otherwise, only a cluster with a charter has them. */
-    default boolean hasCurrentFeatures() {
-        return false;
-    }
-
     /** Gives a replica all {@link #jars}. Until then, it has only the first. */
     default void installJars(String node) {}
 
