@@ -3,6 +3,7 @@ package io.pbft.simulator;
 import com.fasterxml.jackson.databind.node.ArrayNode;
 import com.fasterxml.jackson.databind.node.JsonNodeFactory;
 import com.fasterxml.jackson.databind.node.ObjectNode;
+import io.pbft.simulator.check.Check;
 import io.pbft.simulator.check.ViolationCollector;
 import io.pbft.simulator.summary.RequestedFault;
 import java.io.PrintStream;
@@ -13,6 +14,8 @@ import java.util.Map;
 import java.util.TreeMap;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Function;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
 
 /**
  * Runs many seeds in parallel, each on a single thread. Results depend only on the seeds, not on thread scheduling.
@@ -79,6 +82,9 @@ public final class Campaign {
         synchronized (lock) {
             result.count("wallMillis", (System.nanoTime() - startedNanos) / 1_000_000);
             printProgress(true);
+            progressOut.println(Stream.of(Check.values())
+                    .map(check -> check.label() + " " + result.count("active " + check.label()))
+                    .collect(Collectors.joining(", ", "seeds in which each check was active: ", "")));
             if (!options.useBaseOptionsOnly() && !result.probesNeverHit().isEmpty()) {
                 progressOut.println("never seen: " + String.join("; ", result.probesNeverHit()));
             }
@@ -154,6 +160,10 @@ public final class Campaign {
                     .faults()
                     .forEach(fault ->
                             requestedFaults.merge(fault.option(), fault, (old, next) -> old.acted() ? old : next));
+        }
+        result.count("level " + found.options().featureLevel(), 1);
+        for (Check check : Check.values()) {
+            result.count("active " + check.label(), found.runEvents().activeChecks().contains(check) ? 1 : 0);
         }
         found.probeHits().forEach(result::addProbeHits);
         if (found.verdict() != SimResult.Verdict.OK || !repeats) {

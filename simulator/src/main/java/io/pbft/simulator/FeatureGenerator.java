@@ -1,12 +1,14 @@
 package io.pbft.simulator;
 
 import io.pbft.protocol.MessageType;
+import io.pbft.protocol.membership.FeatureLevel;
 import io.pbft.simulator.world.FaultPlan;
 import io.pbft.simulator.world.KeyedRandom;
 import io.pbft.simulator.world.RandomDecisionKind;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import java.util.OptionalInt;
 import java.util.SortedSet;
 import java.util.TreeSet;
 import java.util.function.UnaryOperator;
@@ -16,11 +18,14 @@ import java.util.stream.IntStream;
  * Combines the faults of one seed in five with a random subset of the optional features and the rarer faults: a ledger,
  * quotas, proactive recovery, a trusted replica, diverged states, a lost journal and altered transition proofs. Most of
  * these runs have administrators and several eras, and some follow {@link BoundaryScenario}. The choices come from a
- * separate random stream, so the other seeds are unaffected. Not thread-safe.
+ * separate random stream, so the other seeds are unaffected. It also chooses the feature level of every seed. Not thread-safe.
  */
 final class FeatureGenerator {
     /** Identifies the random stream. This value selects none of the seeds that tests and planted bugs had recorded. */
     private static final long STREAM = 139_387;
+
+    /** Identifies the stream of the feature level. The seeds of the rarest planted bugs keep their recorded level. */
+    private static final long LEVEL_STREAM = 30_826_452;
 
     private static final BehaviourSpec ALTER_PROOFS = new BehaviourSpec("alter-proofs", "", 0, Long.MAX_VALUE);
 
@@ -34,9 +39,20 @@ final class FeatureGenerator {
     /** Returns the options for {@code seed}. {@code swarm} adds the seed's ordinary faults to the given options. */
     static SimOptions extend(long seed, SimOptions base, UnaryOperator<SimOptions> swarm) {
         FeatureGenerator generator = new FeatureGenerator(seed);
+        SimOptions.Builder options = base.toBuilder().seed(seed);
+        if (options.featureLevel.isEmpty() && !base.parties().hasCharter()) {
+            options.featureLevel = OptionalInt.of(generator.chooseLevel());
+        }
         return generator.chance(20) && base.parties().isEmpty()
-                ? generator.generate(base.toBuilder().seed(seed), swarm)
-                : swarm.apply(base);
+                ? generator.generate(options, swarm)
+                : swarm.apply(options.build());
+    }
+
+    /** Half of all seeds have the newest feature level, and the others are divided among the earlier levels. */
+    private int chooseLevel() {
+        long earlier = FeatureLevel.SUPPORTED.size() - 1L;
+        long drawn = keyedRandom.randomBetween(RandomDecisionKind.SWARM, 0, LEVEL_STREAM, 0, 2 * earlier - 1);
+        return FeatureLevel.BASE + (int) Math.min(drawn, earlier);
     }
 
     private long between(long min, long max) {

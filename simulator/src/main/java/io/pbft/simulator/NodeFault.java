@@ -153,6 +153,10 @@ public record NodeFault(Kind kind, int targetId, long atMicros, long untilMicros
             return syntax == Syntax.SPAN;
         }
 
+        public boolean targetsReplica() {
+            return target == Target.REPLICA;
+        }
+
         /** Returns the number of possible targets. */
         int targetCount(int replicas, int clients) {
             return switch (target) {

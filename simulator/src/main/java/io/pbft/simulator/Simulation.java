@@ -190,7 +190,7 @@ public final class Simulation {
         schedule.scheduleFaults();
         if (attack.isEmpty()) {
             runEventLoop();
-            checks.runFinalChecks(replicas, faultsEndMicros);
+            checks.runFinalChecks(replicas);
         }
         ViolationCollector findings = attack.map(ForkAttack::run).orElse(checks.findings());
         long wallMillis = (System.nanoTime() - startedNanos) / 1_000_000;
@@ -207,6 +207,7 @@ public final class Simulation {
             finished = checks.findings().hasSafetyViolation() || (world.now() >= faultsEndMicros && isFinished());
         }
         stalled = !finished;
+        checks.findings().markActiveIf(!tooManyFaulty, Check.LIVENESS);
         if (!finished && !tooManyFaulty) {
             checks.findings().report(Check.LIVENESS, describeUnfinished(deadline));
         } else if (!tooManyFaulty && !checks.findings().hasSafetyViolation()) {
@@ -419,7 +420,8 @@ public final class Simulation {
                         world.reactions().all(),
                         checks.forkedHistories(),
                         stalled,
-                        describeUnchecked()),
+                        describeUnchecked(),
+                        findings.active()),
                 world.trace().text());
     }
 }

@@ -18,9 +18,9 @@ import java.util.TreeSet;
  * Generates the faults of a run, and their intensity, from a seed. A random subset of faults finds more bugs than all
  * faults together, because one fault often masks another (Groce et al., "Swarm testing", ISSTA'12).
  *
- * <p>Of every ten seeds, six use a random subset, two use twins, one enables everything, and one has only network
- * faults and crashes. About a third of the first group use {@link FaultScenarios}, which are important combinations that
- * rarely arise by chance. {@link FeatureGenerator} extends one seed in five.
+ * <p>One seed in eight has only Byzantine clients. Of every ten others, six use a random subset, two use twins, one enables
+ * everything, and one has only network faults and crashes. About a third of the six use {@link FaultScenarios}, which are
+ * important combinations that rarely arise by chance. {@link FeatureGenerator} extends one seed in five.
  *
  * <p>The result is expressed as ordinary options, so a run can be reproduced and minimized without this class. At most
  * f replicas are faulty unless the caller requests more. Each seed uses its own instance. Not thread-safe.
@@ -31,8 +31,12 @@ public final class SwarmGenerator {
         SWARM,
         TWINS,
         EVERYTHING,
-        NETWORK
+        NETWORK,
+        CLIENTS
     }
+
+    /** Identifies the random stream that selects {@link Style#CLIENTS}. It spares the recorded seeds of planted bugs. */
+    private static final long CLIENTS_STREAM = 3_554;
 
     /** The maximum number of behaviours that {@link #addByzantineReplicas} assigns to one replica. */
     private static final int BEHAVIOURS_MAX = 3;
@@ -101,7 +105,9 @@ public final class SwarmGenerator {
         this.baseOptions = baseOptions;
         this.options = baseOptions.toBuilder();
         options.seed(seed);
-        this.style = style(randomUpTo(9));
+        Style drawn = style(randomUpTo(9));
+        boolean onlyClients = keyedRandom.randomBetween(RandomDecisionKind.SWARM, 0, CLIENTS_STREAM, 0, 7) == 0;
+        this.style = onlyClients ? Style.CLIENTS : drawn;
         this.faultyMax = baseOptions.quorum().faulty();
         this.allowMoreThanFFaulty = allowMoreThanFFaulty;
         this.faultPeriodMicros = 300_000 + randomUpTo(1_200_000);
@@ -181,6 +187,9 @@ public final class SwarmGenerator {
     private SimOptions generate() {
         chooseWorkload();
         chooseParameters();
+        if (style == Style.CLIENTS) {
+            return generateByzantineClients();
+        }
         chooseLatency();
         if (style == Style.SWARM && chance(35)) {
             addScenario();
@@ -242,6 +251,20 @@ public final class SwarmGenerator {
         }
         addRequestBroadcast(style != Style.NETWORK && chance(40));
         addPreferredPrimary();
+        return options.build();
+    }
+
+    /** The cluster stays healthy, so no view change is justified. The run outlasts the fairness timeout. */
+    private SimOptions generateByzantineClients() {
+        options.clients++;
+        options.latencyMaxMicros = randomBetween(4_000, 1_000L * options.parameters.requestTimeoutMillis() / 12);
+        options.latencyMinMicros = randomBetween(200, options.latencyMaxMicros);
+        options.thinkTimeMicros = 2_500_000L * options.clients / Math.max(1, baseOptions.operationCount());
+        List<String> behaviours = BehaviourSpec.CLIENT_BEHAVIOURS;
+        for (long i = Math.min(options.clients - 1L, randomBetween(1, 3)); i > 0; i--) {
+            addClientBehaviour(behaviours.get((int) randomUpTo(behaviours.size() - 1L)));
+        }
+        addRequestBroadcast(chance(40));
         return options.build();
     }
 

@@ -1,6 +1,5 @@
 package io.pbft.simulator.check;
 
-import io.pbft.protocol.NodeId;
 import io.pbft.protocol.Statement;
 import io.pbft.protocol.message.Signed;
 import io.pbft.protocol.proof.Equivocation;
@@ -57,11 +56,6 @@ final class EvidenceCheck {
         Statement b = second.statement();
         String description = "replica " + replica + " stored " + ViolationText.of(a) + " and " + ViolationText.of(b)
                 + " as evidence";
-        if (faultyReplicas.contains(replica) && a.signer().equals(NodeId.replica(replica))) {
-            // A twin that outlives a proactive recovery signs with the retired key, and does not verify its own
-            // statements.
-            return;
-        }
         if (!Equivocation.conflicts(a, b)) {
             findings.report(Check.EVIDENCE, description + ", but they do not conflict");
         } else if (!isSigned.test(first) || !isSigned.test(second)) {

@@ -79,6 +79,7 @@ public final class ForkCheck {
                 // The replica has no head yet, or it lacks entries.
             }
         }
+        findings.markActiveIf(copies.size() > 1, Check.BLAME);
         for (int i = 0; i < copies.size(); i++) {
             Branch copy = copies.get(i);
             for (Branch other : copies.subList(0, i)) {

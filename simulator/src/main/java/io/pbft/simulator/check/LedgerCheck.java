@@ -71,6 +71,7 @@ final class LedgerCheck {
     }
 
     private void onSigned(Checkpoint vote) {
+        findings.markActive(Check.LEDGER);
         Optional<LedgerHead> expected = Optional.ofNullable(headsBySeq.get(nonNullSeqs.floor(vote.seq())));
         if (expected.isEmpty() || !vote.ledger().equals(expected)) {
             findings.report(Check.LEDGER, "the ledger head in " + ViolationText.of(vote) + " does not match the log");

@@ -5,7 +5,6 @@ import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Digest;
 import io.pbft.crypto.PublicKey;
 import io.pbft.protocol.Era;
-import io.pbft.protocol.Limits;
 import io.pbft.protocol.Link;
 import io.pbft.protocol.MalformedMessage;
 import io.pbft.protocol.MessageType;
@@ -25,8 +24,6 @@ import io.pbft.replica.core.CoreEvent;
 import io.pbft.replica.core.Effect;
 import io.pbft.replica.core.Input;
 import io.pbft.replica.core.ReplicaReport;
-import io.pbft.replica.core.replicated.ClientTable;
-import io.pbft.replica.core.state.RequestQueue;
 import io.pbft.simulator.NodeFault;
 import io.pbft.simulator.SimOptions;
 import io.pbft.simulator.model.ModelCheck;
@@ -38,22 +35,17 @@ import io.pbft.simulator.workload.Call;
 import io.pbft.simulator.workload.KeyModel;
 import io.pbft.simulator.workload.QuotaApplication;
 import io.pbft.simulator.workload.Specification;
-import io.pbft.simulator.world.Topology;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
+import java.util.Set;
 import java.util.TreeMap;
 import java.util.function.IntFunction;
 import java.util.stream.IntStream;
 
 /** Dispatches the observations of a run to all checkers. Not thread-safe. */
 public final class RunCheckers implements RunObserver {
-    /** The number of journal entries allowed per log slot and retained view. */
-    private static final int JOURNAL_ENTRIES_PER_SLOT = 5;
-
-    private static final int JOURNALED_VIEWS_MIN = 64;
-
     private final World world;
     private final SimOptions options;
     private final ViolationCollector findings;
@@ -93,7 +85,8 @@ public final class RunCheckers implements RunObserver {
     /** Present if the cluster has a ledger and correct replicas see the whole log. */
     private final Optional<LedgerCheck> ledgerCheck;
 
-    private final boolean faultFree;
+    private final ViewChangeCheck viewChangeCheck;
+    private final MemoryCheck memoryCheck;
     private final ProtocolParameters maxParameters;
 
     /** If so, f + 1 matching replies or CHECKPOINTs may be true although no correct replica has executed that far. */
@@ -166,7 +159,8 @@ public final class RunCheckers implements RunObserver {
                                 .filter(ReplicaNode::isCorrect)))
                 : Optional.empty();
         this.maxParameters = options.maxParameters();
-        this.faultFree = isFaultFree(options);
+        this.viewChangeCheck = new ViewChangeCheck(findings, options);
+        this.memoryCheck = new MemoryCheck(findings, options, maxParameters);
         markUndecidableChecks();
     }
 
@@ -184,58 +178,6 @@ public final class RunCheckers implements RunObserver {
         return options.faults().stream()
                 .anyMatch(fault -> fault.kind() == NodeFault.Kind.TRUST_REPLICA
                         && options.faultyReplicas().contains(fault.targetId()));
-    }
-
-    /**
-     * Returns whether the network, nodes and clocks are healthy, so that no view change is justified. A client that
-     * sends to only some replicas does not count as a fault.
-     */
-    static boolean isFaultFree(SimOptions options) {
-        SimOptions.Net net = options.net();
-        boolean calmNet = net.dropRate() == 0
-                && net.dropRateByType().isEmpty()
-                && net.tailLatencyRate() == 0
-                && net.reorderRate() == 0
-                && net.partitions().isEmpty()
-                && net.linkCuts().isEmpty()
-                && 8 * (net.latencyMaxMicros() + options.disk().latencyMaxMicros())
-                        < 1_000L * options.parameters().requestTimeoutMillis();
-        boolean calmClocks = options.clocks().driftPpm() < 10_000
-                && 4 * options.latencyMaxMicros()
-                        < 1_000L * options.parameters().clockSkewMillis()
-                && options.clocks().skewMillis().values().stream()
-                        .allMatch(skew -> Math.abs(skew) < options.parameters().clockSkewMillis() / 4);
-        return calmNet
-                && calmClocks
-                && options.byzantineReplicas().isEmpty()
-                && options.byzantineClients().values().stream()
-                        .flatMap(List::stream)
-                        .allMatch(behaviour -> behaviour.name().startsWith("partial-"))
-                && !options.hasFault(NodeFault.Kind.BREAK_IN)
-                && justifyNoViewChange(options.faults(), options.parameters())
-                && options.bitFlipRate() == 0
-                && (net.topology() == Topology.LAN || hasDefaultTimeouts(options.parameters()));
-    }
-
-    /** Shorter timeouts may expire between regions. */
-    private static boolean hasDefaultTimeouts(ProtocolParameters parameters) {
-        return parameters.requestTimeoutMillis() >= ProtocolParameters.DEFAULT.requestTimeoutMillis()
-                && parameters.fairnessTimeoutMillis() >= ProtocolParameters.DEFAULT.fairnessTimeoutMillis();
-    }
-
-    /** Administration is harmless, and so are stalls of backups that the write throttle must absorb (rule: write throttle). */
-    private static boolean justifyNoViewChange(List<NodeFault> faults, ProtocolParameters parameters) {
-        List<NodeFault> others = faults.stream()
-                .filter(fault -> !fault.kind().needsAdministrators() && fault.kind() != NodeFault.Kind.TRUST_REPLICA)
-                .toList();
-        long firstMicros = others.stream().mapToLong(NodeFault::atMicros).min().orElse(0);
-        long absorbedMicros = parameters.window() < 4 * parameters.checkpointInterval()
-                ? 0
-                : 1_000L * parameters.requestTimeoutMillis() * parameters.checkpointInterval() / 16;
-        return others.stream()
-                .allMatch(fault -> fault.kind() == NodeFault.Kind.STALL_STATE
-                        && fault.targetId() != 0
-                        && fault.untilMicros() - firstMicros <= absorbedMicros);
     }
 
     private CertificateCheck certificateCheck(
@@ -294,37 +236,43 @@ public final class RunCheckers implements RunObserver {
 
     /** Returns whether the replica has no work left on its ledger. A Byzantine primary may withhold the last checkpoint. */
     public boolean hasCompleteLedger(ReplicaNode replica) {
-        return ledgerCheck
-                .map(check ->
-                        check.isComplete(replica, options.byzantineReplicas().isEmpty()))
-                .orElse(true);
+        Set<Integer> byzantine = options.byzantineReplicas().keySet();
+        boolean hasCorrectPrimary = byzantine.isEmpty()
+                || replica.report().stream()
+                        .filter(report -> report.status() == ReplicaReport.Status.NORMAL)
+                        .map(report -> replica.config().era().members().primary(report.view()))
+                        .anyMatch(primary -> !byzantine.contains(primary));
+        return ledgerCheck.isEmpty() || ledgerCheck.get().isComplete(replica, hasCorrectPrimary);
     }
 
     /** Runs the checks that need the complete history. */
-    public void runFinalChecks(List<ReplicaNode> replicas, long quietMicros) {
+    public void runFinalChecks(List<ReplicaNode> replicas) {
         ledgerCheck.ifPresent(LedgerCheck::checkAllDurable);
         Optional<Specification> specification = world.application().specification();
         if (specification.isPresent()) {
             history.checkByCustomReplay(specification.get(), orderCheck.agreedLog());
             specification.get().describeIfAllFailed().ifPresent(reason -> findings.report(Check.SUCCESS, reason));
+            findings.markActiveIf(!(world.application() instanceof QuotaApplication), Check.SUCCESS);
         } else {
             linearizabilityDecided = history.checkLinearizable();
+            findings.markActiveIf(linearizabilityDecided && history.replyCount() > 0, Check.LINEARIZABILITY);
             history.checkByReplay(orderCheck.agreedLog());
             logReplayCheck.replayAndCompare(orderCheck.agreedLog(), checkpointCheck, boundaryCheck::isCheckpoint);
         }
         for (ReplicaNode replica : replicas) {
             if (replica.isCorrect()) {
-                replica.report().ifPresent(this::trackView);
-                replica.report()
-                        .ifPresent(report -> boundaryCheck.checkStoredProofs(replica.config(), report.lastExecuted()));
+                replica.report().ifPresent(report -> checkFinalReport(replica.config(), report));
             }
         }
-        int preferred = options.parameters().preferredPrimary();
-        if (faultFree && !hasEraChanges && highestView > (preferred < options.replicas() ? preferred : 0)) {
-            findings.report(
-                    Check.CALM,
-                    "the replicas reached view " + highestView + ", although no fault justified a view change");
-        }
+    }
+
+    private void checkFinalReport(Config config, ReplicaReport report) {
+        trackView(report);
+        boundaryCheck.checkStoredProofs(config, report.lastExecuted());
+        int primary = config.era().members().primary(report.view());
+        boolean isInView = report.status() == ReplicaReport.Status.NORMAL;
+        findings.markActiveIf(
+                isInView && viewChangeCheck.protects(primary, config.parameters(), world.now()), Check.CALM);
     }
 
     private void trackView(ReplicaReport report) {
@@ -334,6 +282,7 @@ public final class RunCheckers implements RunObserver {
     @Override
     public void onEraTransition(int replica, Config config, Link proof) {
         onSkipTo(proof.border().seq());
+        findings.markActive(Check.BORDERS);
         boundaryCheck.onEraTransition(
                 replica,
                 config,
@@ -367,6 +316,8 @@ public final class RunCheckers implements RunObserver {
             fastReadCheck.onExecutedByMember(batch.seq());
         }
         orderCheck.onExecuted(replica, batch);
+        findings.markActive(Check.AGREEMENT, Check.VALIDITY, Check.EXACTLY_ONCE);
+        findings.markActiveIf(world.hasReplicatedRegistry(), Check.ACCESS);
         history.checkPositions(orderCheck);
         runningBatches.put(replica, batch);
         long ahead = batch.timeMillis() - latestClockMillis() - maxParameters.clockSkewMillis();
@@ -418,6 +369,7 @@ public final class RunCheckers implements RunObserver {
             boundaryCheck.checkReadReply(replica, replicas.apply(replica).config(), query);
         }
         if (effect instanceof Effect.ReportClientConflict conflict) {
+            findings.markActive(Check.EVIDENCE);
             evidenceCheck.checkClientAccusation(replica, conflict.client());
         }
         if (effect instanceof Effect.SubmitRequest) {
@@ -429,6 +381,7 @@ public final class RunCheckers implements RunObserver {
         timerCheck.onEffect(replica, effect);
         omittedRequestCheck.onEffect(replica, effect);
         complaintCheck.onEffect(replica, effect);
+        viewChangeCheck.onEffect(replica, effect, () -> replicas.apply(replica).config(), world.now());
         if (effect instanceof Effect.ReportEvent note && HandoverCheck.isHandover(note)) {
             handoverCheck.onHandover(replica, replicas.apply(replica).config(), note.view(), world.now());
         }
@@ -471,16 +424,17 @@ public final class RunCheckers implements RunObserver {
     }
 
     /**
-     * Rejected requests are exempt, because a replica may forward a request to a peer that has a different key for the
-     * client, or none yet.
+     * If the clients can change, rejected requests are exempt, because a replica may forward a request to a peer that has a
+     * different key for the client, or none yet.
      */
     @Override
     public void onMessageRejected(int replica, NodeId from, Message message, VerifierResult.Rejected reason) {
+        boolean clientsCanChange = world.hasReplicatedRegistry() || options.hasFault(NodeFault.Kind.CONFIGURE);
         if (from.isReplica()
                 && !options.faultyReplicas().contains(from.index())
-                && message.type() != MessageType.REQUEST
+                && !(message.type() == MessageType.REQUEST && clientsCanChange)
                 && !(message.type() == MessageType.DECISION && options.isImpersonated(from.index()))
-                && reason.reason() != Rejection.OTHER_ERA
+                && !(reason.reason() == Rejection.OTHER_ERA && hasEraChanges)
                 && (!hasEraChanges || replicas.apply(replica).hasMember(from.index()))) {
             findings.report(
                     Check.ROBUSTNESS,
@@ -546,6 +500,8 @@ public final class RunCheckers implements RunObserver {
 
     @Override
     public void onJournalEntryDurable(int replica, JournalEntry entry) {
+        findings.markActive(Check.PROMISES, Check.PERSISTENCE);
+        findings.markActiveIf(entry.kind() == JournalEntry.Kind.PREPARED, Check.CERTIFICATES);
         try {
             promiseCheck.onDurable(replica, entry);
             durableStateCheck.onDurable(replica, entry);
@@ -559,11 +515,13 @@ public final class RunCheckers implements RunObserver {
 
     @Override
     public void onModelStep(ModelStep step) {
+        findings.markActiveIf(!moreThanFFaulty, Check.MODEL);
         modelCheck.apply(step).ifPresent(problem -> findings.report(Check.MODEL, problem));
     }
 
     @Override
     public void onCheckpoint(int replica, long seq, Digest state) {
+        findings.markActive(Check.CHECKPOINTS);
         checkpointCheck.onCheckpoint(replica, seq, state);
     }
 
@@ -586,40 +544,8 @@ public final class RunCheckers implements RunObserver {
     public void onStatusReport(int replica, ReplicaReport report, int journalEntries) {
         trackView(report);
         durableStateCheck.onReport(replica, report);
-        int window = maxParameters.window();
-        if (report.logSlots() > window) {
-            findings.report(
-                    Check.MEMORY,
-                    "replica " + replica + " has " + report.logSlots()
-                            + " sequence numbers in its log, but the window is " + window);
-        }
-        int clientsMax = options.clientsMax() + options.administratorCount();
-        int queueMax = clientsMax * RequestQueue.CLIENT_REQUESTS_MAX;
-        if (report.queuedRequests() > queueMax) {
-            findings.report(
-                    Check.MEMORY,
-                    "replica " + replica + " has " + report.queuedRequests() + " queued requests, but the limit is "
-                            + queueMax);
-        }
-        if (report.resultBytes() > maxParameters.resultBytesMax()) {
-            findings.report(
-                    Check.MEMORY,
-                    "replica " + replica + " caches " + report.resultBytes() + " bytes of results, but the limit is "
-                            + maxParameters.resultBytesMax());
-        }
-        int repliesMax = clientsMax
-                * (ClientTable.CACHED_WINDOWS_MAX * maxParameters.sessionWindow() + Limits.BATCH_OPERATIONS_MAX);
-        if (report.cachedReplies() > repliesMax) {
-            findings.report(
-                    Check.MEMORY,
-                    "replica " + replica + " caches " + report.cachedReplies() + " replies, but the limit is "
-                            + repliesMax);
-        }
-        if (journalEntries > JOURNAL_ENTRIES_PER_SLOT * Math.max(JOURNALED_VIEWS_MIN, highestView + 1) * window) {
-            findings.report(
-                    Check.MEMORY,
-                    "replica " + replica + " has not truncated its journal of " + journalEntries + " entries");
-        }
+        memoryCheck.check(replica, report, journalEntries, highestView);
+        findings.markActive(Check.MEMORY, Check.ROBUSTNESS);
     }
 
     @Override
@@ -635,7 +561,12 @@ public final class RunCheckers implements RunObserver {
 
     @Override
     public void onEvidenceStored(int replica, Signed<?> first, Signed<?> second) {
-        evidenceCheck.onAccusation(replica, first, second);
+        // A twin that outlives a change of its key signs with the retired key, and does not verify its own statements.
+        boolean mayUseRetiredKey = hasEraChanges && options.faultyReplicas().contains(replica);
+        if (!mayUseRetiredKey || !first.statement().signer().equals(NodeId.replica(replica))) {
+            findings.markActive(Check.EVIDENCE);
+            evidenceCheck.onAccusation(replica, first, second);
+        }
     }
 
     @Override
@@ -680,6 +611,8 @@ public final class RunCheckers implements RunObserver {
             world.hitProbe(CoverageProbes.QUOTA_EXCEEDED);
         }
         history.onReturned(call.number(), response, world.now(), seq, orderCheck.lastExecutedSeq());
+        findings.markActiveIf(seq > 0, Check.DURABILITY, Check.REPLAY);
+        findings.markActiveIf(seq > 0 && !options.hasFault(NodeFault.Kind.TRUST_REPLICA), Check.RECEIPTS);
         history.checkPositions(orderCheck);
     }
 

@@ -106,6 +106,7 @@ public final class SubscriptionCheck {
      * Checks the events delivered to a correct client that subscribes to {@code prefix} from position {@code after}.
      */
     public void onDelivered(int client, Bytes prefix, Place after, List<Emitted> delivered) {
+        findings.markActive(Check.FOLLOWERS);
         Place upTo = delivered.get(delivered.size() - 1).place();
         List<Event> found = delivered.stream()
                 .map(event -> new Event(event.place(), event.key(), event.body()))

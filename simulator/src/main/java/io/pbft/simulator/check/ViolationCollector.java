@@ -1,6 +1,7 @@
 package io.pbft.simulator.check;
 
 import java.util.ArrayList;
+import java.util.Collections;
 import java.util.EnumMap;
 import java.util.EnumSet;
 import java.util.List;
@@ -22,6 +23,7 @@ public final class ViolationCollector {
     private final List<Violation> violations = new ArrayList<>();
     private final Map<Check, Integer> counts = new EnumMap<>(Check.class);
     private final Set<Check> undecidable = EnumSet.noneOf(Check.class);
+    private final Set<Check> active = EnumSet.noneOf(Check.class);
 
     ViolationCollector(LongSupplier clock) {
         this(clock, violation -> {});
@@ -46,9 +48,25 @@ public final class ViolationCollector {
         return List.copyOf(undecidable);
     }
 
+    /** Records that these checks had something to verify in this run. */
+    void markActive(Check... checks) {
+        Collections.addAll(active, checks);
+    }
+
+    public void markActiveIf(boolean condition, Check... checks) {
+        if (condition) {
+            markActive(checks);
+        }
+    }
+
+    public List<Check> active() {
+        return active.stream().filter(this::isDecidable).toList();
+    }
+
     public void report(Check check, String text) {
         if (isDecidable(check) && counts.merge(check, 1, Integer::sum) <= VIOLATIONS_PER_CHECK_MAX) {
             Violation violation = new Violation(check, clock.getAsLong(), text);
+            active.add(check);
             violations.add(violation);
             listener.accept(violation);
         }

@@ -1,5 +1,6 @@
 package io.pbft.simulator.planted;
 
+import io.pbft.protocol.membership.FeatureLevel;
 import io.pbft.simulator.CharterScenario;
 import io.pbft.simulator.LedgerBudgetScenario;
 import io.pbft.simulator.RepairScenario;
@@ -58,6 +59,10 @@ public final class BugSearch implements LongFunction<String> {
         budget = words.remove("budget");
         timers = words.remove("timers");
         repair = words.remove("repair");
+        if ((rollout || timers) && !words.contains("--organizations")) {
+            // A campaign does not vary the level of a user's service either.
+            words.addAll(List.of("--feature-level", Integer.toString(FeatureLevel.NEWEST)));
+        }
         int attackIndex = words.indexOf("attack");
         attack = attackIndex < 0 ? null : AttackPlan.parse(words.get(attackIndex + 1));
         attackSeconds =

@@ -1,0 +1,39 @@
+package io.pbft.simulator.check;
+
+import io.pbft.protocol.Limits;
+import io.pbft.protocol.ProtocolParameters;
+import io.pbft.replica.core.ReplicaReport;
+import io.pbft.replica.core.replicated.ClientTable;
+import io.pbft.replica.core.state.RequestQueue;
+import io.pbft.simulator.SimOptions;
+
+/** Checks the sizes of a correct replica's log, queue, reply cache and journal. */
+record MemoryCheck(ViolationCollector findings, SimOptions options, ProtocolParameters maxParameters) {
+    /** The number of journal entries allowed per log slot and view. */
+    private static final int JOURNAL_ENTRIES_PER_SLOT = 5;
+
+    void check(int replica, ReplicaReport report, int journalEntries, long highestView) {
+        long window = maxParameters.window();
+        long clients = (long) options.clientsMax() + options.administratorCount();
+        long sessionWindow = maxParameters.sessionWindow();
+        // Only a Byzantine client can fill its quota, but a lagging replica may queue the whole workload.
+        long requests = (long) options.byzantineClients().size() * RequestQueue.CLIENT_REQUESTS_MAX
+                + options.operationCount()
+                + clients * sessionWindow;
+        long replies = ClientTable.CACHED_WINDOWS_MAX * sessionWindow + Limits.BATCH_OPERATIONS_MAX;
+        long queueMax = Math.min(requests, clients * RequestQueue.CLIENT_REQUESTS_MAX);
+        require(replica, report.logSlots(), "sequence numbers in its log", window);
+        require(replica, report.queuedRequests(), "queued requests", queueMax);
+        require(replica, report.resultBytes(), "bytes of cached results", maxParameters.resultBytesMax());
+        require(replica, report.cachedReplies(), "cached replies", clients * replies);
+        // Each view may order the whole window again, and the previous window may still await its truncation.
+        require(replica, journalEntries, "journal entries", JOURNAL_ENTRIES_PER_SLOT * (highestView + 2) * window);
+    }
+
+    private void require(int replica, long size, String unit, long limit) {
+        if (size > limit) {
+            findings.report(
+                    Check.MEMORY, "replica " + replica + " has " + size + " " + unit + ", but the limit is " + limit);
+        }
+    }
+}
