@@ -264,7 +264,9 @@ public final class SwarmGenerator {
         for (long i = Math.min(options.clients - 1L, randomBetween(1, 3)); i > 0; i--) {
             addClientBehaviour(behaviours.get((int) randomUpTo(behaviours.size() - 1L)));
         }
-        addRequestBroadcast(chance(40));
+        options.parameters =
+                ParameterFields.withOverrides(options.parameters, Map.of("sessionWindow", GREEDY_SESSION_WINDOW));
+        addRequestBroadcast(false);
         return options.build();
     }
 

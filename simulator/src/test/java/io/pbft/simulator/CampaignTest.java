@@ -3,6 +3,7 @@ package io.pbft.simulator;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.pbft.protocol.membership.FeatureLevel;
 import java.io.ByteArrayOutputStream;
 import java.io.PrintStream;
 import java.nio.charset.StandardCharsets;
@@ -39,7 +40,17 @@ class CampaignTest {
         assertThat(result.count("stalled")).isEqualTo(2);
         assertThat(progress.toString(StandardCharsets.UTF_8))
                 .containsOnlyOnce("never acted")
-                .contains("1=bad-boundary never acted");
+                .contains("1=bad-boundary never acted")
+                .contains("memory 2, robustness 2, liveness 0, calm 0");
+    }
+
+    @Test
+    void countsTheSeedsInWhichEachCheckWasActive() throws InterruptedException {
+        CampaignResult result = run("--seeds 1..2 --plain --ops 6 --byzantine-client 0=replay");
+        assertThat(List.of("active calm", "active model", "active liveness", "level " + FeatureLevel.NEWEST))
+                .allMatch(name -> result.count(name) == 2);
+        assertThat(List.of("active ledger", "active borders", "active access"))
+                .allMatch(name -> result.toJson().path("counts").path(name).asLong(-1) == 0);
     }
 
     @Test

@@ -2,9 +2,12 @@ package io.pbft.simulator;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.pbft.protocol.membership.FeatureLevel;
 import io.pbft.simulator.check.CoverageProbes;
+import io.pbft.simulator.node.World;
 import java.util.List;
 import java.util.Set;
+import java.util.function.LongFunction;
 import java.util.stream.LongStream;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
@@ -83,6 +86,22 @@ class FeatureCampaignTest {
             assertThat(SimOptions.parse(options.toArguments())).isEqualTo(options);
             assertThat(options.faultyReplicas()).hasSizeLessThanOrEqualTo(1);
         });
+    }
+
+    @Test
+    void campaignVariesTheLevelOnlyOfBuiltInWorkloadsWithoutAChosenLevel() {
+        assertThat(levelsOf(DEFAULT_CAMPAIGN::optionsForSeed)).isEqualTo(FeatureLevel.SUPPORTED);
+        assertThat(levelsOf(DEFAULT_CAMPAIGN::optionsForService)).containsExactly(FeatureLevel.NEWEST);
+        assertThat(levelsOf(CampaignOptions.parse(List.of("--feature-level", "4"))::optionsForSeed))
+                .containsExactly(4);
+    }
+
+    private static List<Integer> levelsOf(LongFunction<SimOptions> campaign) {
+        return seeds().limit(30)
+                .mapToObj(seed -> FeatureLevel.initial(new World(campaign.apply(seed), false).clusterId()))
+                .distinct()
+                .sorted()
+                .toList();
     }
 
     @Test

@@ -127,7 +127,7 @@ class RegressionSeedsTest {
     @ParameterizedTest
     @ValueSource(strings = {HIGH_LATENCY_TRANSFER, DIED_WHILE_FETCHING})
     void stateTransferRegressionsPass(String line) {
-        SimResult result = Simulation.run(SimOptions.parse(List.of(line.split(" "))), true);
+        SimResult result = Simulation.run(recorded(line), true);
         assertThat(result.verdict()).as(result.violations().toString()).isEqualTo(SimResult.Verdict.OK);
         assertThat(result.trace()).contains("STATE_TRANSFER_STARTED", "STATE_TRANSFER_FINISHED");
     }
@@ -143,7 +143,7 @@ class RegressionSeedsTest {
                 VOTES_OF_TWO_VIEWS_UNHEARD
             })
     void regressionsPassAllChecks(String line) {
-        SimResult result = Simulation.run(SimOptions.parse(List.of(line.split(" "))), false);
+        SimResult result = Simulation.run(recorded(line), false);
         assertThat(result.verdict()).as(result.violations().toString()).isEqualTo(SimResult.Verdict.OK);
     }
 
@@ -230,7 +230,7 @@ class RegressionSeedsTest {
     @ParameterizedTest
     @ValueSource(strings = {BEGAN_TWICE, PROOF_OF_A_BORDER_IS_LATE})
     void eraTransitionRegressionsPass(String line) {
-        SimResult result = Simulation.run(SimOptions.parse(List.of(line.split(" "))), true);
+        SimResult result = Simulation.run(recorded(line), true);
         assertThat(result.verdict()).as(result.violations().toString()).isEqualTo(SimResult.Verdict.OK);
         assertThat(result.trace()).contains("\"e\":\"cross\"");
     }
@@ -278,9 +278,14 @@ class RegressionSeedsTest {
                 LEFT_BEFORE_IT_BEGAN
             })
     void regressionsCompleteAllOperations(String line) {
-        SimResult result = Simulation.run(SimOptions.parse(List.of(line.split(" "))), false);
+        SimResult result = Simulation.run(recorded(line), false);
         assertThat(result.verdict()).as(result.violations().toString()).isEqualTo(SimResult.Verdict.OK);
         assertThat(result.replyCount()).isEqualTo(result.options().operationCount());
         assertThat(result.tooManyFaulty()).isFalse();
+    }
+
+    /** These runs were recorded at feature level 3, and a different level changes their timing. */
+    private static SimOptions recorded(String line) {
+        return SimOptions.parse(List.of(("--feature-level 3 " + line).split(" ")));
     }
 }

@@ -270,9 +270,8 @@ public final class RunCheckers implements RunObserver {
         trackView(report);
         boundaryCheck.checkStoredProofs(config, report.lastExecuted());
         int primary = config.era().members().primary(report.view());
-        boolean isInView = report.status() == ReplicaReport.Status.NORMAL;
-        findings.markActiveIf(
-                isInView && viewChangeCheck.protects(primary, config.parameters(), world.now()), Check.CALM);
+        boolean isProtected = viewChangeCheck.protects(report.view(), primary, config.parameters(), world.now());
+        findings.markActiveIf(isProtected && report.status() == ReplicaReport.Status.NORMAL, Check.CALM);
     }
 
     private void trackView(ReplicaReport report) {

@@ -52,7 +52,7 @@ final class ViewChangeCheck {
         requestedView = view + 1;
         // An impaired backup may leave alone, and the primary then resigns for it (rule: lone votes return).
         boolean mayResign = replica == primary && !impaired.isEmpty();
-        if (!mayResign && protects(primary, parameters, micros)) {
+        if (!mayResign && protects(view, primary, parameters, micros)) {
             findings.report(
                     Check.CALM,
                     "replica " + replica + " left view " + Era.text(view)
@@ -61,16 +61,19 @@ final class ViewChangeCheck {
     }
 
     /** Returns whether no fault up to this time justifies the replacement of {@code primary}. */
-    boolean protects(int primary, ProtocolParameters parameters, long micros) {
+    boolean protects(long view, int primary, ProtocolParameters parameters, long micros) {
         Set<Integer> impaired = impairedReplicas(primary, parameters, micros);
+        // A backup drops the proposals that precede its first tick or its entry into the view, until a STATUS reports the gap.
+        boolean mayMissProposals = view > 0 || micros < 2_000L * parameters.requestTimeoutMillis();
         return isTimely(parameters, micros)
+                && !(mayMissProposals && 2 * parameters.statusIntervalMillis() > parameters.requestTimeoutMillis())
                 && !impaired.contains(primary)
                 && impaired.size() <= options.quorum().faulty();
     }
 
     private boolean isTimely(ProtocolParameters parameters, long micros) {
         SimOptions.Net net = options.net();
-        long timeoutMillis = Math.min(parameters.requestTimeoutMillis(), 2 * parameters.viewChangeTimeoutMillis());
+        long timeoutMillis = Math.min(parameters.requestTimeoutMillis(), 2L * parameters.viewChangeTimeoutMillis());
         return net.dropRate() + net.tailLatencyRate() + net.reorderRate() + options.bitFlipRate() == 0
                 && net.dropRateByType().isEmpty()
                 && net.partitions().stream().allMatch(partition -> partition.fromMicros() > micros)

@@ -11,7 +11,6 @@ import io.pbft.replica.StateMachine;
 import io.pbft.replica.core.Effect;
 import io.pbft.replica.core.ReplicaReport;
 import io.pbft.replica.core.ResultBudget;
-import io.pbft.replica.core.state.RequestQueue;
 import io.pbft.simulator.SimOptions;
 import io.pbft.simulator.SimResult;
 import io.pbft.simulator.Simulation;
@@ -83,33 +82,58 @@ class RunChecksTest {
         found(checks, Check.MEMORY);
     }
 
-    @Test
-    void memoryFindsAQueueThatIsTooLong() {
-        RunCheckers checks = checks("--seed 1 --clients 1");
-        int max = RequestQueue.CLIENT_REQUESTS_MAX;
+    @ParameterizedTest
+    @CsvSource({
+        "--clients 1 --byzantine-client 0=greedy, 4096",
+        "--clients 3 --byzantine-client 0=greedy, 4336",
+        "--clients 3, 240"
+    })
+    void memoryFindsAQueueThatIsTooLong(String line, int max) {
+        RunCheckers checks = checks(line);
         checks.onStatusReport(1, report(0, 0, max), 0);
         assertThat(checks.findings().isEmpty()).isTrue();
         checks.onStatusReport(1, report(0, 0, max + 1), 0);
         found(checks, Check.MEMORY);
     }
 
-    @Test
-    void memoryFindsAJournalThatIsNeverTruncated() {
+    @ParameterizedTest
+    @CsvSource({"0, 320", "1, 480", "100, 16320"})
+    void memoryFindsAJournalThatIsNeverTruncated(long view, int max) {
         RunCheckers checks = checks("--seed 1");
-        checks.onStatusReport(1, report(0, 0, 0), 1_000_000);
+        checks.onStatusReport(1, report(view, 0, 0), max);
+        assertThat(checks.findings().isEmpty()).isTrue();
+        checks.onStatusReport(1, report(view, 0, 0), max + 1);
         found(checks, Check.MEMORY);
     }
 
-    @Test
-    void calmFindsAViewChangeWithoutACause() {
-        RunCheckers quiet = checks("--seed 1");
-        quiet.onStatusReport(1, report(1, 0, 0), 0);
-        quiet.runFinalChecks(List.of(), 0);
-        found(quiet, Check.CALM);
-        RunCheckers crashed = checks("--seed 1 --crash 0@100");
-        crashed.onStatusReport(1, report(1, 0, 0), 0);
-        crashed.runFinalChecks(List.of(), 0);
-        assertThat(crashed.findings().isEmpty()).isTrue();
+    /** The given replica leaves the given view after one second. */
+    @ParameterizedTest
+    @CsvSource({
+        "--seed 1, 2, 0, 1",
+        "--byzantine-client 0=greedy, 2, 0, 1",
+        "--byzantine-client 0=greedy, 0, 0, 1",
+        "--restart-client 0@100, 2, 0, 1",
+        "--byzantine 3=view-change-spam, 2, 0, 1",
+        "--byzantine 3=view-change-spam, 0, 0, 0",
+        "--slow-disk 3@0..2s, 2, 0, 1",
+        "--slow-disk 3@0..2s, 3, 0, 0",
+        "--clock-skew 3=5000, 2, 0, 1",
+        "--clock-skew 0=5000, 2, 0, 0",
+        "--crash 0@2s, 2, 0, 1",
+        "--crash 0@100, 2, 0, 0",
+        "--crash 0@100, 2, 1, 1",
+        "--crash 0@100 --parameters statusIntervalMillis=200, 2, 1, 0",
+        "--crash 1@100 --crash 3@100, 2, 0, 0",
+        "--cut 2s..3s:0>2, 2, 0, 1",
+        "--cut 0..3s:0>2, 2, 0, 0",
+        "--drop 0.1, 2, 0, 0"
+    })
+    void calmFindsAViewChangeWithoutACause(String line, int replica, int view, int violations) {
+        SimOptions options = options(line);
+        ViolationCollector findings = new ViolationCollector(() -> 0);
+        new ViewChangeCheck(findings, options)
+                .onLeaving(replica, view, /* primary= */ view, options.parameters(), 1_000_000);
+        assertThat(findings.count(Check.CALM)).isEqualTo(violations);
     }
 
     @Test
@@ -152,7 +176,7 @@ class RunChecksTest {
                     seq == executedAt ? List.of(new Effect.OperationCall(0, put.encode())) : List.of();
             checks.onExecuted(2, new Effect.Execute(seq, 1, Digest.ZERO, calls, ResultBudget.UNBOUNDED));
         }
-        checks.runFinalChecks(List.of(), 0);
+        checks.runFinalChecks(List.of());
         assertThat(
                         expected == null
                                 ? checks.findings().isEmpty()
