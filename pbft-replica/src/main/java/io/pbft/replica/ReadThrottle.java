@@ -40,6 +40,15 @@ final class ReadThrottle {
     /** The number of ticks over which the count of active clients is averaged. */
     private static final int SMOOTHING_TICKS = 16;
 
+    /** A query with up to this many steps is too short to make a primary miss a deadline. */
+    static final long SHORT_QUERY_STEPS = 2_000_000;
+
+    /** A primary drops a client's reads while the steps of its longer queries add up to more than this. */
+    private static final long LONG_QUERY_STEPS_MAX = 30_000_000;
+
+    /** One default work limit in 100 s, which is slower than the refill of the primary's delay budget. */
+    private static final int LONG_QUERY_STEPS_PER_MILLI = 100;
+
     /** A queued read and the tick in which it arrived. */
     private record QueuedRead(Effect.RunQuery query, long arrivalTick) {
         int bytes() {
@@ -56,6 +65,8 @@ final class ReadThrottle {
 
         /** The number of recently dropped reads. */
         int droppedCount;
+
+        long longQuerySteps;
     }
 
     /** The clients that have read recently. */
@@ -64,6 +75,7 @@ final class ReadThrottle {
     private final long bytesPerTickMax;
     private final long shareBytesMin;
     private final long timeoutTicks;
+    private final long longQueryStepsPerTick;
     private long chargedBytes;
     private long queuedBytes;
     private long tick;
@@ -85,6 +97,7 @@ final class ReadThrottle {
     /** Clients order a read after a quarter of the request timeout. Half of that time is left for the network. */
     ReadThrottle(ProtocolParameters parameters, long bytesPerTickMax) {
         this.bytesPerTickMax = bytesPerTickMax;
+        this.longQueryStepsPerTick = (long) LONG_QUERY_STEPS_PER_MILLI * parameters.tickMillis();
         this.shareBytesMin = Math.min(SHARE_BYTES_MIN, bytesPerTickMax);
         this.timeoutTicks = Math.max(1, parameters.requestTimeoutMillis() / 8 / parameters.tickMillis());
     }
@@ -127,7 +140,15 @@ final class ReadThrottle {
     }
 
     private boolean hasBudget(ClientQueue lane) {
-        return chargedBytes < bytesPerTickMax && lane.chargedBytes < shareBytes();
+        return chargedBytes < bytesPerTickMax
+                && lane.chargedBytes < shareBytes()
+                && lane.longQuerySteps <= LONG_QUERY_STEPS_MAX;
+    }
+
+    /** Charges a long query on the primary. The backups cannot see that work, so they would blame the primary for the delay. */
+    void chargeLongQuery(int client, long steps) {
+        ClientQueue lane = clientQueues.computeIfAbsent(client, other -> new ClientQueue());
+        lane.longQuerySteps += Math.min(steps - SHORT_QUERY_STEPS, LONG_QUERY_STEPS_MAX);
     }
 
     private long shareBytes() {
@@ -166,7 +187,8 @@ final class ReadThrottle {
                 lane.droppedCount++;
             }
             lane.droppedCount = Math.max(0, lane.droppedCount - forgotten);
-            return lane.chargedBytes == 0 && lane.droppedCount == 0 && lane.reads.isEmpty();
+            lane.longQuerySteps = Math.max(0, lane.longQuerySteps - longQueryStepsPerTick);
+            return lane.chargedBytes == 0 && lane.longQuerySteps == 0 && lane.droppedCount == 0 && lane.reads.isEmpty();
         });
         List<Integer> clientOrder =
                 new ArrayList<>(clientQueues.tailMap(roundRobinStart).keySet());

@@ -36,6 +36,7 @@ import io.pbft.replica.core.Reservation;
 import io.pbft.replica.core.replicated.SystemEntry;
 import io.pbft.replica.journal.PromiseSealer;
 import io.pbft.replica.journal.ReservedVotes;
+import io.pbft.replica.limits.CallWork;
 import io.pbft.replica.service.MissingJarError;
 import io.pbft.replica.transfer.StateRepair;
 import io.pbft.replica.transfer.StateServer;
@@ -606,6 +607,10 @@ public final class ReplicaDriver {
         } catch (MissingJarError e) {
             // The replica does not halt, because a state transfer may take it past the version that it lacks.
             return MISSING_JAR_COST_BYTES;
+        }
+        long steps = CallWork.ofThisThread().meteredSteps();
+        if (steps > ReadThrottle.SHORT_QUERY_STEPS && core.report().primary()) {
+            readThrottle.chargeLongQuery(query.client(), steps);
         }
         Digest digest = Digest.of(result.content());
         Optional<Bytes> content = query.fullResult() ? Optional.of(result.content()) : Optional.empty();

@@ -219,6 +219,8 @@ public final class Replica implements Core {
             state.setWallClock(clock.wallMillis());
         } else if (input instanceof Input.Burst burst) {
             inBurst = burst.active();
+        } else if (input instanceof Input.WorkMeasured measured) {
+            measured.stepsByClient().forEach(state.pacing::onWork);
         } else if (input instanceof Input.Executed executed) {
             execution.onExecuted(executed, out);
         } else if (input instanceof Input.SnapshotTaken taken) {
@@ -261,6 +263,7 @@ public final class Replica implements Core {
     private void onTick(Input.Tick tick, Effects out) {
         state.advanceTick();
         state.setWallClock(tick.wallMillis());
+        state.pacing.tick(state.currentTick(), tick.wallMillis());
         viewChanger.tick(out);
         checkpoints.tick(out);
         catchUp.tick(out);

@@ -37,6 +37,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.OptionalLong;
+import java.util.Set;
 import java.util.TreeSet;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
@@ -70,6 +71,9 @@ public final class Execution {
 
     /** The positions of the running batch's operations that the application executes. The registry executes the rest. */
     private final BitSet runByStateMachine = new BitSet();
+
+    /** The requests of the running batch that must be ordered again (rule: batch budget). */
+    private final Set<Digest> deferredRequests = new TreeSet<>();
 
     private int quotaCallCount;
     private long executedOperations;
@@ -188,6 +192,7 @@ public final class Execution {
         List<Request> requests = new ArrayList<>(batch.requests().size());
         List<ClientTable.PlannedOperation> planned = new ArrayList<>();
         TreeSet<Integer> clients = new TreeSet<>();
+        deferredRequests.clear();
         for (int i = 0; i < batch.requests().size(); i++) {
             Request request = batch.requests().get(i).statement();
             if (!state.registry.isSignedWithCurrentKey(seq, batch, i)) {
@@ -196,9 +201,16 @@ public final class Execution {
                 continue;
             }
             requests.add(request);
+            if (!state.pacing.isPaced(request.client()) || !state.clientTable.isSettled(request)) {
+                state.pacing.onTurn(request.client());
+            }
             if (filter.admit(i)) {
                 clients.add(request.client());
-                planned.addAll(state.clientTable.planOperations(seq, timeMillis, request));
+                if (state.clientTable.tryDeferBehindEarlier(request)) {
+                    deferredRequests.add(request.digest());
+                } else {
+                    planned.addAll(state.clientTable.planOperations(seq, timeMillis, request));
+                }
             }
         }
         Optional<Batch> reduced = filter.reducedBatch();
@@ -291,6 +303,7 @@ public final class Execution {
                 executed.results().subList(quotaCallCount, executed.results().size());
         int next = 0;
         int position = 0;
+        int call = quotaCallCount;
         int served = -1;
         List<ClientTable.PlannedOperation> administrators = new ArrayList<>();
         for (ClientTable.PlannedOperation planned : done.operations()) {
@@ -307,6 +320,12 @@ public final class Execution {
             }
             if (!hasResult) {
                 administrators.add(planned);
+                continue;
+            }
+            if (!executed.deferredCalls().isEmpty()
+                    && Collections.binarySearch(executed.deferredCalls(), call++) >= 0) {
+                state.clientTable.defer(planned);
+                deferredRequests.add(planned.request().digest());
                 continue;
             }
             Input.Result result = results.get(next++);
@@ -327,23 +346,36 @@ public final class Execution {
         // A null request is not progress. Neither is an already settled request, unless it was in the local queue.
         // Otherwise a primary could replay old requests forever and never be replaced.
         boolean progress = next > 0 || !administrators.isEmpty();
-        for (Request request : done.requests()) {
-            if (state.queue.conflictsWithQueued(request)) {
-                state.reportConflictingRequest(request, out);
-            }
-            progress |= state.queue.onExecuted(request, state.currentTick());
-        }
+        progress |= updateQueue(done, out);
         if (state.clientTable.setFeatureLevel(executed.featureLevel())) {
             state.queue.dropSettled(state.clientTable);
         }
         // Timers are no progress while a request waits, or a primary could hide behind a periodic timer.
-        progress |= !timerOutcomes.isEmpty() && state.queue.isEmpty();
+        progress |= !timerOutcomes.isEmpty() && !state.queue.hasDueRequest(state.currentTick());
         state.markExecuted(done.seq());
         if (progress || isNullRequestProgress(done.seq(), done.batch())) {
             state.progress.recordProgress();
         }
         publishOutcomes(done, timerOutcomes, unsignedReplies, out);
         takeSnapshotIfDue(done, out);
+    }
+
+    /** Removes the batch's requests from the queue unless they were deferred, and returns whether it removed any. */
+    private boolean updateQueue(RunningBatch done, Effects out) {
+        boolean hasRemoved = false;
+        for (Request request : done.requests()) {
+            if (state.queue.conflictsWithQueued(request)) {
+                state.reportConflictingRequest(request, out);
+            }
+            if (!deferredRequests.isEmpty() && deferredRequests.contains(request.digest())) {
+                state.pacing.onWork(request.client(), 0);
+                if (state.queue.tryDefer(request)) {
+                    continue;
+                }
+            }
+            hasRemoved |= state.queue.onExecuted(request, state.currentTick());
+        }
+        return hasRemoved;
     }
 
     private void takeSnapshotIfDue(RunningBatch done, Effects out) {

@@ -60,6 +60,8 @@ final class ForwardedRequests {
             this.startTick = state.currentTick();
             this.reportedMicrosAtStart = reportedMicros;
             this.roundStart = nextProposal;
+            this.extensionMicros =
+                    Math.max(0, state.pacing.excusedUntilTick(request.client()) - startTick) * allowance.tickMicros();
             // Any number of requests can overtake a large one while the primary fetches it.
             this.ownTurnsLeft = state.isLargeMessage(request.operationBytes())
                     ? NEVER
@@ -106,12 +108,20 @@ final class ForwardedRequests {
 
     /** The primary may have queued a shorter request with the same number instead, which it drops once that is settled. */
     private boolean isNumberSettled(Request request) {
+        if (state.queue.isDeferred(request)) {
+            return state.clientTable.isSettled(request);
+        }
         return state.clientTable.isSettled(
                 new Request(request.client(), request.epoch(), 1, request.firstNumber(), -1, List.of(Bytes.EMPTY)));
     }
 
     /** Extends the deadlines for an accepted proposal. {@code requests} omits settled and repeated requests. */
     void onProposed(long seq, Batch batch, List<Request> requests) {
+        for (Request request : requests) {
+            if (state.queue.isDeferred(request)) {
+                add(request);
+            }
+        }
         if (waitsByClient.isEmpty()) {
             turnsByClient.clear();
             return;
@@ -178,9 +188,19 @@ final class ForwardedRequests {
         long before = reportedMicros;
         waitsByClient.values().removeIf(waits -> {
             waits.removeIf(wait -> advance(wait, excusedMicros));
+            waits.replaceAll(this::restartAfterTurn);
             return waits.isEmpty();
         });
         return reportedMicros - before;
+    }
+
+    /** Gives each turn of a paced client its own deadline (rule: paced clients). */
+    private Wait restartAfterTurn(Wait wait) {
+        if (state.pacing.turnTick(wait.request.client()) < wait.startTick) {
+            return wait;
+        }
+        report(wait);
+        return new Wait(wait.request);
     }
 
     /** Returns whether the wait has ended. */

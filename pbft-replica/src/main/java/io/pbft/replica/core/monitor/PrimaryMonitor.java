@@ -194,7 +194,7 @@ public final class PrimaryMonitor {
 
     /** Returns whether this replica knows of work that should be executed in this view. */
     private boolean hasPendingWork() {
-        if (state.needsNullRequests() || !state.queue.isEmpty()) {
+        if (state.needsNullRequests() || state.queue.hasDueRequest(state.currentTick())) {
             // A pending era boundary or registry activation counts as work. Once the era has ended, the primary is not
             // responsible for the requests that remain queued.
             return !state.isAtEraBoundary();

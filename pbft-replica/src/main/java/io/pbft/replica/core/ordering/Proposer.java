@@ -1,5 +1,6 @@
 package io.pbft.replica.core.ordering;
 
+import io.pbft.protocol.ledger.FiredTimer;
 import io.pbft.protocol.message.Batch;
 import io.pbft.protocol.message.Signed;
 import io.pbft.protocol.message.client.Request;
@@ -53,7 +54,9 @@ public final class Proposer {
         pipeline.onExecuted(state.lastExecuted(), state.currentTick());
         pipeline.setDistanceTicks(state.connections.distanceTicks());
         proposeBatches(out);
-        proposeTimerBatch(out);
+        if (!state.pacing.isPaused(FiredTimer.CLIENT)) {
+            proposeTimerBatch(out);
+        }
         proposeNullRequests(out);
     }
 
@@ -134,7 +137,9 @@ public final class Proposer {
             // to batch in the meantime.
             return mayPropose() && nextSeq <= state.eraBoundary();
         }
-        return state.needsNullRequests() && mayProposeInWindow() && !state.queue.hasUnproposed();
+        return state.needsNullRequests()
+                && mayProposeInWindow()
+                && !(state.queue.hasUnproposed() && state.queue.hasDueRequest(state.currentTick()));
     }
 
     private boolean mayProposeInWindow() {

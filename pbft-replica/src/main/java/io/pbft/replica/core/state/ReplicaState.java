@@ -61,7 +61,8 @@ public final class ReplicaState {
     public final Registry registry;
     public final ClientTable clientTable;
     public final EventLog eventLog;
-    public final RequestQueue queue = new RequestQueue();
+    public final RequestQueue queue;
+    public final ClientPacing pacing;
     public final BroadcastRequests broadcastRequests = new BroadcastRequests(this);
     public final BroadcastAcks broadcastAcks = new BroadcastAcks();
     public final MessageLog log;
@@ -108,6 +109,8 @@ public final class ReplicaState {
         InvariantViolation.check(
                 config.era().members().has(config.self()), "the replica is not a member of the era that it started in");
         this.config = config;
+        this.pacing = new ClientPacing(config.parameters().tickMillis());
+        this.queue = new RequestQueue(pacing);
         this.self = config.self();
         this.quorum = config.quorum();
         this.members = config.era().members();

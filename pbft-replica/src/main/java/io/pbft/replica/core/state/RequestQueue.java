@@ -112,6 +112,12 @@ public final class RequestQueue {
     static final class ClientQueue {
         final TreeMap<Key, QueuedRequest> byKey = new TreeMap<>();
         final TreeMap<Long, QueuedRequest> byArrival = new TreeMap<>();
+        /** The requests that execution has deferred. They go first, one at a time (rule: batch budget). */
+        private final List<QueuedRequest> deferred = new ArrayList<>();
+
+        /** The value of {@link #batchCount} at the client's last turn. */
+        private long lastBatch;
+
         /** The sources in the order of their next turns. */
         private final Deque<Source> sources = new ArrayDeque<>(4);
 
@@ -160,6 +166,17 @@ public final class RequestQueue {
     private long otherClientArrivalTick = Long.MIN_VALUE / 2;
 
     private final StarvationChecks starvation = new StarvationChecks(clientQueues);
+    private final ClientPacing pacing;
+    private long batchCount;
+
+    /** Creates a queue that paces no client. */
+    public RequestQueue() {
+        this(new ClientPacing(1));
+    }
+
+    RequestQueue(ClientPacing pacing) {
+        this.pacing = pacing;
+    }
 
     /**
      * Offers a request from a batch that a view change dropped. It has bypassed the limits on approvals, so the next primary
@@ -262,6 +279,13 @@ public final class RequestQueue {
 
     /** Returns how many more requests of {@code client} may be proposed now. */
     private int inFlightCapacity(int client, ClientQueue queue) {
+        if (pacing.isPaused(client)
+                || (pacing.isLimitedToOneBatch(client) && queue.inFlightCount > 0 && queue.lastBatch != batchCount)) {
+            return 0;
+        }
+        if (!queue.deferred.isEmpty() || pacing.isLimitedToOneRequest(client)) {
+            return Math.max(0, 1 - queue.inFlightCount);
+        }
         return hasOtherActiveClients(client)
                 ? Math.max(0, CLIENT_IN_FLIGHT_MAX - queue.inFlightCount)
                 : Integer.MAX_VALUE;
@@ -321,6 +345,15 @@ public final class RequestQueue {
         return requestCount == 0;
     }
 
+    /** Returns whether a request is waiting that no correct primary would pause (rule: paced clients). */
+    public boolean hasDueRequest(long tick) {
+        int client = clientQueues.ceilingId(0);
+        while (client != ClientMap.NONE && tick < pacing.excusedUntilTick(client)) {
+            client = clientQueues.ceilingId(client + 1);
+        }
+        return client != ClientMap.NONE;
+    }
+
     public int size() {
         return requestCount;
     }
@@ -367,13 +400,14 @@ public final class RequestQueue {
 
     /**
      * Selects the requests for the next batch round-robin and marks them as proposed. The result is never empty if an
-     * unsettled, unproposed request exists and nothing is in flight.
+     * unsettled, unproposed request exists, its client is not paused, and nothing is in flight.
      */
     public List<Signed<Request>> takeBatch(int operationsMax, int bytesMax, ClientTable table) {
         List<Signed<Request>> taken = new ArrayList<>();
         long operations = 0;
         long size = 0;
         int checks = 0;
+        batchCount++;
         while (unproposedCount > 0 && taken.size() < Limits.BATCH_REQUESTS_MAX) {
             Turn turn = nextTurn(roundRobinClient);
             if (turn == null) {
@@ -393,6 +427,7 @@ public final class RequestQueue {
                 break;
             }
             markProposed(next);
+            turn.queue().lastBatch = batchCount;
             turn.queue().sources.remove(turn.source());
             turn.queue().sources.addLast(turn.source());
             roundRobinClient = next.request.statement().client() + 1;
@@ -412,6 +447,9 @@ public final class RequestQueue {
             ClientQueue queue = clientQueue(client);
             if (queue.unproposedBytes == 0 || inFlightCapacity(client, queue) == 0) {
                 continue;
+            }
+            if (!queue.deferred.isEmpty()) {
+                return new Turn(queue, queue.sources.getLast(), queue.deferred.get(0));
             }
             for (Source source : queue.sources) {
                 QueuedRequest first = firstUnproposed(source.requests.iterator());
@@ -522,6 +560,36 @@ public final class RequestQueue {
         return true;
     }
 
+    /** Makes a request that execution has deferred eligible again. Returns false if it is not queued. */
+    public boolean tryDefer(Request request) {
+        QueuedRequest pending = withSameNumber(request);
+        if (pending == null || !pending.matches(request)) {
+            return false;
+        }
+        // Each turn counts as a new arrival, so that a primary cannot hide behind one long request.
+        starvation.onExecuted(nextArrivalNumber);
+        markUnproposed(pending);
+        if (!isDeferred(request)) {
+            clientQueue(request.client()).deferred.add(pending);
+        }
+        clientsToRecheck.add(request.client());
+        return true;
+    }
+
+    public boolean isDeferred(Request request) {
+        QueuedRequest pending = withSameNumber(request);
+        return pending != null && clientQueue(request.client()).deferred.contains(pending);
+    }
+
+    private void markUnproposed(QueuedRequest pending) {
+        if (pending.proposed) {
+            ClientQueue queue = clientQueue(pending.request.statement().client());
+            pending.proposed = false;
+            queue.inFlightCount--;
+            adjustUnproposedTotals(pending, queue, 1);
+        }
+    }
+
     private void remove(Request request) {
         ClientQueue queue = clientQueues.get(request.client());
         QueuedRequest pending = queue == null ? null : queue.byKey.remove(Key.of(request));
@@ -536,6 +604,7 @@ public final class RequestQueue {
         }
         bytes -= pending.bytes;
         queue.byArrival.remove(pending.arrivalNumber);
+        queue.deferred.remove(pending);
         queue.sources.forEach(source -> source.remove(pending));
         if (queue.byArrival.size() <= CLIENT_IN_FLIGHT_MAX) {
             backloggedClients.remove(request.client());
@@ -559,13 +628,9 @@ public final class RequestQueue {
     /** Marks all requests as unproposed and restarts their waiting times for a new view. */
     public void onViewStarted(long tick) {
         starvation.onViewStarted();
+        pacing.onViewStarted();
         for (QueuedRequest pending : inArrivalOrder()) {
-            if (pending.proposed) {
-                ClientQueue queue = clientQueue(pending.request.statement().client());
-                pending.proposed = false;
-                queue.inFlightCount--;
-                adjustUnproposedTotals(pending, queue, 1);
-            }
+            markUnproposed(pending);
             pending.waitStartTick = tick;
         }
     }
@@ -597,7 +662,7 @@ public final class RequestQueue {
 
     /** See {@link StarvationChecks#hasStarvedClient}. */
     public boolean hasStarvedClient(long tick, long ticksMax) {
-        return starvation.hasStarvedClient(tick, ticksMax);
+        return starvation.hasStarvedClient(tick, ticksMax, pacing);
     }
 
     /** See {@link StarvationChecks#overdueRequests}. */

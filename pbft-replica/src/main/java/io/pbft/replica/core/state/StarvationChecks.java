@@ -35,10 +35,11 @@ final class StarvationChecks {
      * starved if it has waited {@code ticksMax} without being served, although a request that arrived after its oldest
      * one was executed. The caller must first run {@link RequestQueue#dropLeadingSettled}.
      */
-    boolean hasStarvedClient(long tick, long ticksMax) {
+    boolean hasStarvedClient(long tick, long ticksMax, ClientPacing pacing) {
         for (ClientQueue queue : clientQueues.values()) {
             QueuedRequest first = queue.byArrival.firstEntry().getValue();
             long since = Math.max(first.waitStartTick, queue.servedTick);
+            since = Math.max(since, pacing.excusedUntilTick(first.request.statement().client()));
             if (tick - since >= ticksMax && first.arrivalNumber < highestExecutedArrival) {
                 return true;
             }
