@@ -46,6 +46,26 @@ class ReadThrottleTest {
         return resultBytes;
     }
 
+    @Test
+    void longQueriesOnThePrimaryBlockOnlyTheirClientForALimitedTime() {
+        room.chargeLongQuery(1, 10_000_000);
+        assertThat(isAdmitted(1)).isTrue();
+        room.chargeLongQuery(1, 10_000_000_000L);
+        for (int tick = 0; tick < TICKS; tick++) {
+            room.tick(query -> 0);
+        }
+        assertThat(isAdmitted(1)).isFalse();
+        assertThat(isAdmitted(2)).isTrue();
+        for (int tick = 0; tick < 10 * TICKS; tick++) {
+            room.tick(query -> 0);
+        }
+        assertThat(isAdmitted(1)).isTrue();
+    }
+
+    private boolean isAdmitted(int client) {
+        return room.admitOrQueue(new Effect.RunQuery(client, nonce++, 1, 1, true, KEY));
+    }
+
     private void ask(int client, int tick, Bytes operation) {
         Effect.RunQuery query = new Effect.RunQuery(client, nonce++, 1, 1, true, operation);
         inFlight.put(query.nonce(), new PendingRead(client, tick));

@@ -122,6 +122,9 @@ public final class CoreHarness {
         final List<io.pbft.protocol.Link> links = new ArrayList<>();
         public boolean up = true;
 
+        /** The local steps of an operation that starts with "heavy ". It also uses up its client's share of the batch. */
+        public long heavySteps = 10_000_000;
+
         /** Whether the replica was started in rejoin mode. */
         boolean rejoins;
 
@@ -572,7 +575,16 @@ public final class CoreHarness {
 
     private void execute(Node node, Effect.Execute execute) {
         List<Input.Result> results = new ArrayList<>();
+        List<Integer> deferred = new ArrayList<>();
+        Map<Integer, Long> heavySteps = new TreeMap<>();
         for (Effect.OperationCall call : execute.calls()) {
+            if (heavySteps.containsKey(call.client())) {
+                deferred.add(results.size() + deferred.size());
+                continue;
+            }
+            if (call.operation().startsWith(Bytes.utf8("heavy "))) {
+                heavySteps.put(call.client(), node.heavySteps);
+            }
             node.executed.add(call.operation().toUtf8() + node.version);
             Bytes operation = call.operation();
             boolean tells = operation.startsWith(EMIT_PREFIX);
@@ -586,7 +598,11 @@ public final class CoreHarness {
             node.system.put(
                     StoredSettings.KEY, settings.withLevelAtLeast(featureLevel).encode());
         }
-        node.inputs.add(new Input.Executed(execute.seq(), results, featureLevel, List.of(), Input.Executed.NO_TIMER));
+        if (!heavySteps.isEmpty()) {
+            node.inputs.add(new Input.WorkMeasured(heavySteps));
+        }
+        node.inputs.add(
+                new Input.Executed(execute.seq(), results, featureLevel, List.of(), Input.Executed.NO_TIMER, deferred));
     }
 
     private static Input.Event event(Bytes operation) {

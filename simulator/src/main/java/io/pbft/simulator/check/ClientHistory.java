@@ -208,7 +208,7 @@ public final class ClientHistory {
     }
 
     /** Like {@link #checkByReplay}, but for a custom application. */
-    void checkByCustomReplay(Specification specification, List<Effect.Execute> agreed) {
+    void checkByCustomReplay(Specification specification, List<Effect.Execute> agreed, BudgetCheck budgets) {
         Map<Long, Long> places = new HashMap<>();
         Map<Long, KeyModel.Response> replies = new HashMap<>();
         List<Invocation> reads = new ArrayList<>(invocations.values());
@@ -216,7 +216,7 @@ public final class ClientHistory {
         removeMatchingReads(specification, 0, reads);
         for (Effect.Execute batch : agreed) {
             ResultBudget.Meter meter = batch.budget().newMeter();
-            specification.startBatch(batch);
+            specification.startBatch(batch, budgets.timerCount(batch.seq()));
             for (Effect.OperationCall call : batch.calls()) {
                 Optional<KeyModel.Response> reply = specification.apply(batch, call, meter);
                 Optional<Call> decoded = Call.decode(call.operation());

@@ -56,6 +56,7 @@ public final class RunCheckers implements RunObserver {
     private final FastReadCheck fastReadCheck;
     private final FairnessCheck fairnessCheck;
     private final TimerCheck timerCheck;
+    private final BudgetCheck budgetCheck;
     private final Map<Integer, Effect.Execute> runningBatches = new TreeMap<>();
     private final OmittedRequestCheck omittedRequestCheck;
     private final ComplaintCheck complaintCheck;
@@ -116,6 +117,7 @@ public final class RunCheckers implements RunObserver {
         this.fastReadCheck = new FastReadCheck(findings);
         this.fairnessCheck = new FairnessCheck(findings);
         this.timerCheck = new TimerCheck(findings);
+        this.budgetCheck = new BudgetCheck(findings);
         this.omittedRequestCheck = new OmittedRequestCheck(findings, options.faultyReplicas());
         this.complaintCheck = new ComplaintCheck(
                 findings,
@@ -250,7 +252,7 @@ public final class RunCheckers implements RunObserver {
         ledgerCheck.ifPresent(LedgerCheck::checkAllDurable);
         Optional<Specification> specification = world.application().specification();
         if (specification.isPresent()) {
-            history.checkByCustomReplay(specification.get(), orderCheck.agreedLog());
+            history.checkByCustomReplay(specification.get(), orderCheck.agreedLog(), budgetCheck);
             specification.get().describeIfAllFailed().ifPresent(reason -> findings.report(Check.SUCCESS, reason));
             findings.markActiveIf(!(world.application() instanceof QuotaApplication), Check.SUCCESS);
         } else {
@@ -314,10 +316,8 @@ public final class RunCheckers implements RunObserver {
         if (!hasEraChanges || replicas.apply(replica).hasMember(replica)) {
             fastReadCheck.onExecutedByMember(batch.seq());
         }
-        orderCheck.onExecuted(replica, batch);
         findings.markActive(Check.AGREEMENT, Check.VALIDITY, Check.EXACTLY_ONCE);
         findings.markActiveIf(world.hasReplicatedRegistry(), Check.ACCESS);
-        history.checkPositions(orderCheck);
         runningBatches.put(replica, batch);
         long ahead = batch.timeMillis() - latestClockMillis() - maxParameters.clockSkewMillis();
         if (ahead > 0) {
@@ -330,8 +330,11 @@ public final class RunCheckers implements RunObserver {
 
     @Override
     public void onResults(int replica, Input.Executed executed) {
+        Effect.Execute batch = Objects.requireNonNull(runningBatches.get(replica));
+        orderCheck.onExecuted(replica, budgetCheck.onExecuted(replica, batch, executed));
+        history.checkPositions(orderCheck);
         subscriptionCheck.onExecuted(executed);
-        timerCheck.onExecuted(Objects.requireNonNull(runningBatches.get(replica)), executed);
+        timerCheck.onExecuted(batch, executed);
     }
 
     /** Returns whether a timer with a deadline up to {@code millis} is still waiting. */

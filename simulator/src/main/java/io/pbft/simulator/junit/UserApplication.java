@@ -18,6 +18,7 @@ import io.pbft.replica.core.ResultBudget;
 import io.pbft.replica.service.PinnedServices;
 import io.pbft.replica.service.ServiceProvider;
 import io.pbft.replica.timer.DueTimers;
+import io.pbft.replica.timer.ScheduledTimer;
 import io.pbft.replica.timer.StateWithTimers;
 import io.pbft.replica.timer.TimerSchedule;
 import io.pbft.simulator.workload.Application;
@@ -32,6 +33,7 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.SplittableRandom;
 import java.util.TreeMap;
+import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.Function;
 import java.util.function.Supplier;
 import java.util.random.RandomGenerator;
@@ -284,7 +286,7 @@ final class UserApplication implements Application {
         }
 
         @Override
-        public void startBatch(Effect.Execute batch) {
+        public void startBatch(Effect.Execute batch, int timerCount) {
             if (batch.isNull()) {
                 return;
             }
@@ -294,8 +296,11 @@ final class UserApplication implements Application {
             Operation context = newOperation(
                     batch, new Effect.OperationCall(FiredTimer.CLIENT, Bytes.EMPTY), Limits.RESULT_BYTES_MAX);
             TimerSchedule schedule = new TimerSchedule(wholeState);
+            AtomicInteger left = new AtomicInteger(timerCount);
+            Supplier<Optional<ScheduledTimer>> next =
+                    () -> schedule.earliest(service -> false).filter(timer -> left.getAndDecrement() > 0);
             try {
-                DueTimers.fire(context, () -> schedule.earliest(service -> false), this::fire, (index, timer, work) -> {
+                DueTimers.fire(context, null, next, this::fire, (index, timer, work) -> {
                     Outcome outcome = Outcome.of(context, wholeState, work);
                     outcome.applyWritesTo(wholeState);
                     return outcome.failure()

@@ -12,8 +12,8 @@ public interface Specification {
      */
     Optional<KeyModel.Response> apply(Effect.Execute batch, Effect.OperationCall call, ResultBudget.Meter meter);
 
-    /** Starts the next batch, and fires its timers. */
-    default void startBatch(Effect.Execute batch) {}
+    /** Starts the next batch, and fires as many of its due timers as the replicas did. */
+    default void startBatch(Effect.Execute batch, int timerCount) {}
 
     /** Executes a read on the current state. */
     KeyModel.Response query(int client, Call call);

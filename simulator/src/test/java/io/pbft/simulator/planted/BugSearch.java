@@ -1,6 +1,7 @@
 package io.pbft.simulator.planted;
 
 import io.pbft.protocol.membership.FeatureLevel;
+import io.pbft.simulator.BatchBudgetScenario;
 import io.pbft.simulator.CharterScenario;
 import io.pbft.simulator.LedgerBudgetScenario;
 import io.pbft.simulator.RepairScenario;
@@ -34,6 +35,7 @@ public final class BugSearch implements LongFunction<String> {
     private final boolean rollout;
     private final boolean budget;
     private final boolean timers;
+    private final boolean work;
     private final boolean repair;
     private final AttackPlan attack;
     private final int attackSeconds;
@@ -46,7 +48,7 @@ public final class BugSearch implements LongFunction<String> {
      *     no faults or parameters are generated. The word {@code charter} selects {@link CharterScenario}, {@code rollout}
      *     selects the service of {@link RolloutScenario}, {@code budget} selects {@link LedgerBudgetScenario},
      *     {@code timers} selects the service of {@link TimerScenario},
-     *     {@code repair} selects {@link RepairScenario}, and
+     *     {@code work} selects {@link BatchBudgetScenario}, {@code repair} selects {@link RepairScenario}, and
      *     {@code attack} runs the {@link AttackPlan} after it, for the seconds after that or ten minutes
      * @param aim a regular expression; runs whose command line does not match it are skipped
      */
@@ -58,6 +60,7 @@ public final class BugSearch implements LongFunction<String> {
         rollout = words.remove("rollout");
         budget = words.remove("budget");
         timers = words.remove("timers");
+        work = words.remove("work");
         repair = words.remove("repair");
         if ((rollout || timers) && !words.contains("--organizations")) {
             // A campaign does not vary the level of a user's service either.
@@ -84,6 +87,9 @@ public final class BugSearch implements LongFunction<String> {
         }
         if (budget) {
             return LedgerBudgetScenario.firstViolation(seed);
+        }
+        if (work) {
+            return BatchBudgetScenario.firstViolation(seed);
         }
         if (repair) {
             return RepairScenario.firstViolation(seed);

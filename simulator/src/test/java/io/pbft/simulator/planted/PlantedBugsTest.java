@@ -48,6 +48,8 @@ class PlantedBugsTest {
         "recovery-key-changes-parameters, access",
         "ledger-after-checkpoint, ledger",
         "repair-hides-votes, repair",
+        "local-steps-defer-calls, agreement",
+        "batch-budget-without-shares, liveness",
         "immediate-query-with-quorum, linearizability",
     })
     @Tag("long")

@@ -5,6 +5,7 @@ import io.pbft.benchmarks.compare.LedgerAuditCommand;
 import io.pbft.benchmarks.compare.LedgerCostCommand;
 import io.pbft.benchmarks.compare.LoadCommand;
 import io.pbft.benchmarks.compare.Subprocess;
+import io.pbft.benchmarks.fairness.FairnessCommand;
 import io.pbft.benchmarks.pair.PairCommand;
 import io.pbft.benchmarks.registry.RegistryCommand;
 import picocli.CommandLine;
@@ -19,6 +20,7 @@ import picocli.CommandLine.Command;
             CompareCommand.class,
             PairCommand.class,
             RegistryCommand.class,
+            FairnessCommand.class,
             LedgerAuditCommand.class,
             LedgerCostCommand.class,
             LoadCommand.class

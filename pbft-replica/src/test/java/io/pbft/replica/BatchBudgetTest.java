@@ -1,0 +1,170 @@
+package io.pbft.replica;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.pbft.checkpoint.State;
+import io.pbft.checkpoint.StateView;
+import io.pbft.checkpoint.store.MemoryStateStore;
+import io.pbft.crypto.Bytes;
+import io.pbft.crypto.Digest;
+import io.pbft.protocol.Administrators;
+import io.pbft.protocol.Outcome;
+import io.pbft.protocol.governance.Action;
+import io.pbft.protocol.kv.KvOperation;
+import io.pbft.protocol.membership.AdminOperation;
+import io.pbft.protocol.membership.FeatureLevel;
+import io.pbft.protocol.membership.JarChange;
+import io.pbft.protocol.membership.ServiceChange;
+import io.pbft.protocol.service.Service;
+import io.pbft.replica.core.Effect;
+import io.pbft.replica.core.Input;
+import io.pbft.replica.core.ResultBudget;
+import io.pbft.replica.kv.KvStateMachine;
+import io.pbft.replica.service.JarStore;
+import io.pbft.replica.service.PinnedJar;
+import io.pbft.replica.service.ServiceProvider;
+import io.pbft.replica.service.Services;
+import java.util.Collections;
+import java.util.List;
+import java.util.Optional;
+import java.util.stream.IntStream;
+import org.junit.jupiter.api.Test;
+
+/** Tests which work uses up the budget of a batch. The numbers of calls are replicated, so they must never change. */
+class BatchBudgetTest {
+    private final PinnedJar jar = PinnedJar.ofClass("work", 1, Worker.class);
+    private final MemoryStateStore store = new MemoryStateStore(new MemoryStateStore.Disk());
+    private final ActiveSettings settings = new ActiveSettings(store, Digest.ZERO);
+    private final StateMachine machine =
+            Services.of(new KvStateMachine()).withJars(JarStore.of().add(jar));
+    private final OperationRunner runner = new OperationRunner(machine, store, settings, failure -> {});
+    private long seq;
+
+    public static final class Worker implements ServiceProvider, StateMachine {
+        @Override
+        public String name() {
+            return "work";
+        }
+
+        @Override
+        public StateMachine create() {
+            return this;
+        }
+
+        @Override
+        public Bytes apply(Operation operation, State state) {
+            switch (operation.payload().toUtf8()) {
+                case "read" -> read(state, 1_000);
+                case "endless" -> read(state, Integer.MAX_VALUE);
+                case "callback" -> IntStream.of(1_000).forEach(count -> read(state, count));
+                case "write" -> state.put(Bytes.utf8("large"), Bytes.wrap(new byte[100_000]));
+                default ->
+                    IntStream.range(0, 100).forEach(i -> state.timers().set("t" + i, 0, Bytes.utf8("read")));
+            }
+            return Bytes.EMPTY;
+        }
+
+        @Override
+        public Bytes query(Operation operation, StateView state) {
+            read(state, 1_000);
+            return Bytes.EMPTY;
+        }
+
+        private static void read(StateView state, int count) {
+            Bytes key = Bytes.utf8("k");
+            for (int i = 0; i < count; i++) {
+                state.get(key);
+            }
+        }
+    }
+
+    private Input.Executed execute(List<Effect.OperationCall> calls) {
+        seq++;
+        return runner.execute(new Effect.Execute(seq, seq, Digest.ZERO, calls, ResultBudget.UNBOUNDED));
+    }
+
+    private void administer(AdminOperation operation) {
+        Effect.OperationCall call = new Effect.OperationCall(Administrators.FIRST_ID, operation.encode());
+        assertThat(execute(List.of(call)).results().get(0).outcome()).isEqualTo(Outcome.EXECUTED);
+    }
+
+    private void raiseLevel(int level) {
+        ServiceChange change = new ServiceChange(FeatureLevel.SERVICE, settings.featureLevel(), level, 0);
+        administer(new AdminOperation.ActivateService(new ServiceChange.Approved(change, List.of())));
+    }
+
+    private void activateJarAt(int level) {
+        raiseLevel(level);
+        JarChange change = new JarChange(new Action.ChangeJar(jar.version(), Digest.ZERO), 0);
+        administer(new AdminOperation.ChangeJar(new JarChange.Approved(change, List.of())));
+    }
+
+    private static Effect.OperationCall call(int client, String verb) {
+        return new Effect.OperationCall(client, Service.prefix("work").concat(Bytes.utf8(verb)));
+    }
+
+    private int executedOf(int count, Effect.OperationCall call) {
+        return execute(Collections.nCopies(count, call)).results().size();
+    }
+
+    @Test
+    void eachClientKeepsItsShareBehindAnExpensiveOne() {
+        activateJarAt(5);
+        Input.Executed executed = execute(
+                List.of(call(0, "endless"), call(0, "read"), call(1, "read"), call(1, "read"), call(0, "write")));
+        assertThat(executed.deferredCalls()).containsExactly(1, 4);
+        assertThat(executedOf(50, call(0, "read"))).isEqualTo(32);
+    }
+
+    @Test
+    void callbacksAreMeasuredButDeferNothing() {
+        activateJarAt(5);
+        assertThat(executedOf(50, call(0, "callback"))).isEqualTo(50);
+        assertThat(runner.measuredWork().orElseThrow().stepsByClient().get(0)).isGreaterThan(10_000_000);
+    }
+
+    @Test
+    void earlierJarIsChargedOnlyForItsOutcomesAndOnlyFromLevelFive() {
+        activateJarAt(4);
+        assertThat(executedOf(2, call(0, "endless"))).isEqualTo(2);
+        assertThat(runner.measuredWork()).isEmpty();
+        raiseLevel(5);
+        assertThat(executedOf(2, call(0, "endless"))).isEqualTo(1);
+        assertThat(executedOf(50, call(0, "write"))).isEqualTo(32);
+        assertThat(executedOf(50, call(0, "read"))).isEqualTo(50);
+    }
+
+    @Test
+    void operationsRunBetweenExpensiveTimers() {
+        activateJarAt(5);
+        execute(List.of(call(0, "arm")));
+        for (int timers : List.of(32, 32, 32, 4)) {
+            Input.Executed executed = execute(List.of(call(1, "write")));
+            assertThat(executed.timers()).hasSize(timers);
+            assertThat(executed.deferredCalls()).isEmpty();
+        }
+    }
+
+    @Test
+    void keyValueScansAreDeferredButPutsAreNot() {
+        raiseLevel(5);
+        List<Effect.OperationCall> puts = IntStream.range(0, 4_096)
+                .mapToObj(i -> new KvOperation.Put(Bytes.utf8("k" + i), Bytes.EMPTY))
+                .map(put -> new Effect.OperationCall(0, put.encode()))
+                .toList();
+        assertThat(execute(puts).deferredCalls()).isEmpty();
+        Bytes scan = new KvOperation.Scan(Bytes.EMPTY, Optional.empty(), 1_000).encode();
+        assertThat(executedOf(50, new Effect.OperationCall(0, scan))).isEqualTo(32);
+    }
+
+    @Test
+    void unorderedReadCostsItsSteps() {
+        activateJarAt(4);
+        QueryMeter meter = new QueryMeter(machine);
+        OperationRunner queries = new OperationRunner(meter, store, settings, failure -> {});
+        for (int nonce = 0; nonce < 2; nonce++) {
+            queries.query(new Effect.RunQuery(0, nonce, seq, seq, true, call(0, "read").operation()));
+            assertThat(meter.costBytes()).isBetween(200_000, 300_000);
+        }
+    }
+}

@@ -1,0 +1,118 @@
+package io.pbft.replica.core;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.pbft.protocol.NodeId;
+import io.pbft.protocol.message.Signed;
+import io.pbft.protocol.message.client.Request;
+import java.util.List;
+import java.util.stream.IntStream;
+import org.junit.jupiter.api.Test;
+
+/** Tests how cores order deferred requests and pace their clients. Each request has its own batch. */
+class DeferredRequestsTest {
+    private final CoreHarness world = new CoreHarness(4, CoreHarness.unbatchedParameters());
+
+    private static List<String> heavy(int first, int count) {
+        return IntStream.range(first, first + count).mapToObj(i -> "heavy " + i).toList();
+    }
+
+    private void burst(int first, int count, int... replicas) {
+        Signed<Request> request = world.request(0, first, heavy(first, count).toArray(String[]::new));
+        for (int replica : replicas) {
+            world.inFlight.add(new CoreHarness.Envelope(NodeId.client(0), replica, request));
+        }
+    }
+
+    private void write(long number) {
+        world.submit(1, number, "put", world.all());
+        world.deliver();
+    }
+
+    private void assertFirstView() {
+        assertThat(world.nodes).allMatch(node -> node.report().view() == 0);
+    }
+
+    @Test
+    void requestsInFlightDoNotOvertakeDeferredOperations() {
+        for (int first = 1; first < 18; first += 3) {
+            burst(first, 3, 0);
+        }
+        world.deliver();
+        assertThat(world.nodes).allSatisfy(node -> assertThat(node.executed).isEqualTo(heavy(1, 18)));
+    }
+
+    @Test
+    void restartedReplicaDefersTheSameRequests() {
+        IntStream.rangeClosed(1, 3).forEach(this::write);
+        // The first request is cut at a checkpoint, and the second one follows it.
+        burst(1, 2, 0);
+        burst(3, 1, 0);
+        world.deliver();
+        world.crash(3);
+        world.restart(3);
+        world.tick(100);
+        assertThat(world.node(3).executed).endsWith("heavy 1", "heavy 2", "heavy 3");
+    }
+
+    @Test
+    void writesPassALongBurstWithoutAViewChange() {
+        write(1);
+        burst(1, 30, world.all());
+        burst(31, 30, world.all());
+        for (int number = 2; number < 60; number++) {
+            int before = world.node(0).executed.size();
+            write(number);
+            assertThat(world.node(0).executed).endsWith("put").hasSizeLessThanOrEqualTo(before + 2);
+            world.tick(3);
+        }
+        world.tick(100);
+        assertThat(world.node(1).executed).containsSubsequence(heavy(1, 60));
+        assertFirstView();
+    }
+
+    @Test
+    void backupsThatMeasureHalfTheWorkExcuseALongPause() {
+        world.nodes.forEach(node -> node.heavySteps = node.id == 0 ? 400_000_000 : 200_000_000);
+        write(1);
+        burst(1, 2, world.all());
+        world.deliver();
+        world.wallMillis += 3_000;
+        write(2);
+        world.tick(250);
+        write(3);
+        assertThat(world.node(0).executed).containsExactly("put", "heavy 1", "put", "put");
+        world.tick(100);
+        assertThat(world.node(0).executed).endsWith("heavy 2");
+        assertFirstView();
+    }
+
+    @Test
+    void primaryThatWithholdsADeferredRequestIsReplaced() {
+        world.node(0).heavySteps = Long.MAX_VALUE / 4;
+        write(1);
+        burst(1, 3, world.all());
+        world.deliver();
+        world.wallMillis += 60_000;
+        for (int number = 2; number < 30; number++) {
+            world.tick(10);
+            write(number);
+        }
+        assertThat(world.node(1).executed).containsSubsequence(heavy(1, 3));
+    }
+
+    @Test
+    void primaryThatDelaysEachTurnIsReplaced() {
+        // Each pause takes 300 ms, which is below the request timeout.
+        world.node(0).heavySteps = 47_000_000;
+        write(1);
+        burst(1, 60, world.all());
+        world.deliver();
+        for (int turn = 0; turn < 20; turn++) {
+            // Only the primary's clock shows a long turn.
+            world.step(0, new Input.Tick(world.wallMillis + 1_000));
+            world.tick(29);
+        }
+        assertThat(world.node(1).report().view()).isEqualTo(1);
+    }
+}

@@ -1,0 +1,2 @@
+/** Measures a writer beside a client that sends expensive calls. */
+package io.pbft.benchmarks.fairness;
