@@ -17,7 +17,7 @@ import org.jetbrains.annotations.ApiStatus;
  * failed} until the service sets or cancels it.
  *
  * <p>One batch fires at most {@value #FIRED_PER_BATCH_MAX} timers, earliest first, or fewer if they emit 2 MiB of events
- * or one of them exceeds its work limit. The remaining timers fire in the following batches, so an operation can then precede a
+ * or use up the batch's budget of work. The remaining timers fire in the following batches, so an operation can then precede a
  * timer that is already due.
  */
 public interface ServiceTimers {

@@ -9,8 +9,8 @@ import io.pbft.replica.StateMachine;
 import io.pbft.replica.VersionedService;
 import io.pbft.replica.limits.CallWork;
 import io.pbft.replica.limits.WorkBudget;
+import io.pbft.simulator.node.World;
 import io.pbft.simulator.workload.Application;
-import io.pbft.simulator.workload.BuiltInApplication;
 import io.pbft.simulator.workload.Call;
 import io.pbft.simulator.workload.Specification;
 import java.util.List;
@@ -22,10 +22,8 @@ public record BatchBudgetScenario(Application inner) implements Application {
     public static String firstViolation(long seed) {
         SimOptions base = SimOptions.parse(List.of("--feature-level", Integer.toString(FeatureLevel.NEWEST)));
         SimOptions options = SwarmGenerator.generateMoreThanF(seed, base);
-        SimResult result = Simulation.run(
-                options,
-                false,
-                random -> new BatchBudgetScenario(APP));
+        Application builtIn = new World(options, false).application();
+        SimResult result = Simulation.run(options, false, random -> new BatchBudgetScenario(builtIn));
         return result.violations().stream()
                 .map(first -> first.check().label() + ": " + first.text())
                 .findFirst()
