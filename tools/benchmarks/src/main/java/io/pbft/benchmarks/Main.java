@@ -5,6 +5,7 @@ import io.pbft.benchmarks.compare.LedgerAuditCommand;
 import io.pbft.benchmarks.compare.LedgerCostCommand;
 import io.pbft.benchmarks.compare.LoadCommand;
 import io.pbft.benchmarks.compare.Subprocess;
+import io.pbft.benchmarks.fairness.FairnessCommand;
 import io.pbft.benchmarks.pair.PairCommand;
 import io.pbft.benchmarks.registry.RegistryCommand;
 import io.pbft.benchmarks.steps.StepsCommand;
@@ -21,6 +22,7 @@ import picocli.CommandLine.Command;
             PairCommand.class,
             RegistryCommand.class,
             StepsCommand.class,
+            FairnessCommand.class,
             LedgerAuditCommand.class,
             LedgerCostCommand.class,
             LoadCommand.class
