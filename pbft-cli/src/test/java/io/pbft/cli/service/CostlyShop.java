@@ -65,6 +65,10 @@ public final class CostlyShop extends TypedService {
             case "timer" -> tx.setTimer("name", tx.now(), large);
             case "older" -> Format.canonicalJson(Row.class).encode(large);
             case "read" -> texts.forEach(text -> ROWS.require(tx, 0));
+            case "announce" -> {
+                texts.forEach(text -> ROWS.get(tx, 0));
+                tx.emit("key", new Changed(Kind.ADDED));
+            }
             default -> {
                 return texts;
             }

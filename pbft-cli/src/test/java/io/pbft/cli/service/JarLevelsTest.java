@@ -4,7 +4,9 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.pbft.checkpoint.store.MemoryStateStore;
 import io.pbft.cli.service.CostlyShop.Add;
+import io.pbft.cli.service.CostlyShop.Cell;
 import io.pbft.cli.service.CostlyShop.Decode;
+import io.pbft.cli.service.CostlyShop.Distinct;
 import io.pbft.cli.service.CostlyShop.Row;
 import io.pbft.cli.service.CostlyShop.Run;
 import io.pbft.crypto.Bytes;
@@ -13,7 +15,6 @@ import io.pbft.protocol.service.BoundedEncoding;
 import io.pbft.protocol.service.Format;
 import io.pbft.protocol.service.Service;
 import io.pbft.protocol.service.TypedOperations;
-import io.pbft.protocol.service.WorkLimits;
 import io.pbft.replica.ActivationTrial;
 import io.pbft.replica.ActivationTrial.Call;
 import io.pbft.replica.kv.KvStateMachine;
@@ -21,12 +22,14 @@ import io.pbft.replica.service.JarStore;
 import io.pbft.replica.service.PinnedJar;
 import io.pbft.replica.service.Services;
 import java.io.IOException;
+import java.math.BigDecimal;
 import java.nio.file.Path;
 import java.time.Instant;
 import java.util.Collections;
 import java.util.List;
 import java.util.Optional;
 import java.util.stream.IntStream;
+import java.util.stream.LongStream;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -39,15 +42,15 @@ class JarLevelsTest {
 
     private static PinnedJar jar;
 
-    private final ActivationTrial released = activatedAt(4, Optional.empty());
-    private final ActivationTrial current = activatedAt(5, Optional.empty());
+    private final ActivationTrial released = activatedAt(4);
+    private final ActivationTrial current = activatedAt(5);
 
     @BeforeAll
     static void writeJar(@TempDir Path temp) throws IOException {
         jar = PinnedJar.read(TestJars.withNestedClasses(temp, CostlyShop.class, "shop", 1));
     }
 
-    private static ActivationTrial activatedAt(int level, Optional<WorkLimits> limits) {
+    private static ActivationTrial activatedAt(int level) {
         ActivationTrial replica = new ActivationTrial(
                 Digest.ZERO,
                 List.of(),
@@ -55,7 +58,7 @@ class JarLevelsTest {
                 new MemoryStateStore(new MemoryStateStore.Disk()),
                 Services.of(new KvStateMachine()).withJars(JarStore.of().add(jar)));
         replica.activate("pbft-features", 3, level);
-        assertThat(replica.activate(jar.version(), limits).failure()).isEmpty();
+        assertThat(replica.activate(jar.version(), Optional.empty()).failure()).isEmpty();
         replica.activate("pbft-features", level, 5);
         return replica;
     }
@@ -100,6 +103,32 @@ class JarLevelsTest {
         assertThat(call(released, new Run("read", 60)).usage().steps()).isEqualTo(260_117);
         assertThat(text(current, new Run("read", 30))).isEqualTo("[]");
         assertThat(text(current, new Run("read", 60))).startsWith(EXCEEDED);
+    }
+
+    @Test
+    void firstUseOfAnEnumDoesNotChangeTheCountThatDecides() {
+        Run run = new Run("announce", 1_000);
+        long cold = call(current, run).usage().steps();
+        assertThat(call(current, run).usage().steps()).isEqualTo(cold);
+        cold = call(released, run).usage().steps();
+        assertThat(call(released, run).usage().steps()).isLessThan(cold);
+    }
+
+    @Test
+    void collidingRecordsHaveTheSameCountInEveryExecution() {
+        Distinct query = new Distinct(
+                IntStream.range(0, 200).mapToObj(i -> new Cell(i, -31 * i)).toList());
+        assertThat(LongStream.range(0, 5).map(i -> call(current, query).usage().steps()))
+                .containsOnly(call(current, query).usage().steps())
+                .allMatch(steps -> steps > call(released, query).usage().steps());
+    }
+
+    @Test
+    void costlyRowsShortenAPageInsteadOfFailingIt() {
+        for (int id = 0; id < 100; id++) {
+            call(current, new Add(new Row(id, List.of(), List.of(), List.of(new BigDecimal("1e999")))));
+        }
+        assertThat(text(current, new CostlyShop.Rows())).contains("1E+999", "next");
     }
 
     @Test

@@ -16,6 +16,9 @@ import org.jspecify.annotations.Nullable;
  * between replicas: callbacks from a library, methods that fill a cache or test a log level, and the sizes of strings and arrays.
  * The <i>exact</i> count receives the rest. If JDKs call a comparator a different number of times, the operation
  * therefore has the same outcome, unless the variable work reaches the limit by itself.
+ *
+ * <p>From feature level 5 on, each count has a second one for <i>data</i>: the state, formats and tables. Ordinary code reaches the
+ * limit through its data, and the steps of a hash table or of a first use then cannot change the outcome.
  */
 public final class WorkMeter {
     /** A migration runs only once, and has to visit all data. */
@@ -41,6 +44,8 @@ public final class WorkMeter {
 
     private long exactSteps;
     private long variableSteps;
+    private long exactDataSteps;
+    private long variableDataSteps;
     private long writtenBytes;
     private int deepest;
 
@@ -55,7 +60,7 @@ public final class WorkMeter {
     boolean isVariable;
     int callee = MeteredFrame.LAYER;
 
-    /** The larger of a call's two counts, and its greatest depth. */
+    /** The largest of a call's counts, and its greatest depth. */
     public record Usage(long steps, int depth) {
         public static final Usage NONE = new Usage(0, 0);
 
@@ -163,9 +168,13 @@ public final class WorkMeter {
     private void continueFrom(WorkMeter other) {
         exactSteps = other.exactSteps;
         variableSteps = other.variableSteps;
+        exactDataSteps = other.exactDataSteps;
+        variableDataSteps = other.variableDataSteps;
     }
 
     private <T> T runAlone(Supplier<T> code) {
+        long exactBefore = exactSteps + exactDataSteps;
+        long variableBefore = variableSteps + variableDataSteps;
         WorkMeter enclosing = open();
         try {
             T result = code.get();
@@ -180,8 +189,13 @@ public final class WorkMeter {
             throw new LimitExceededException(cause);
         } finally {
             enclosing.makeCurrent();
-            Usage own = isLimited() ? new Usage(Math.max(exactSteps, variableSteps), deepest) : Usage.NONE;
-            enclosing.peak = enclosing.peak.max(peak).max(own);
+            enclosing.peak = enclosing.peak.max(peak);
+            if (isLimited()) {
+                enclosing.peak = enclosing.peak.max(new Usage(largestCount(), deepest));
+                long exact = exactSteps + exactDataSteps - exactBefore;
+                long variable = variableSteps + variableDataSteps - variableBefore;
+                CallWork.ofThisThread().addMetered(exact, variable, exceeded != null, isRevised);
+            }
         }
     }
 
@@ -230,7 +244,24 @@ public final class WorkMeter {
 
     /** Charges for an access to the state, or for the work of a format or table. */
     void chargeData(long steps) {
-        charge(steps, isVariable);
+        if (!isRevised) {
+            add(steps, isVariable);
+        } else if (isVariable) {
+            variableDataSteps += steps;
+        } else {
+            exactDataSteps += steps;
+        }
+        requireWithinLimits();
+    }
+
+    /** Returns the steps of the current call for data, which are 0 below feature level 5. */
+    public static long dataSteps() {
+        WorkMeter meter = current();
+        return meter.exactDataSteps + meter.variableDataSteps;
+    }
+
+    private long largestCount() {
+        return Math.max(Math.max(exactSteps, variableSteps), Math.max(exactDataSteps, variableDataSteps));
     }
 
     void addWrittenBytes(long bytes) {
@@ -250,8 +281,7 @@ public final class WorkMeter {
 
     private @Nullable Error findExcess() {
         if (exceeded == null
-                && (exactSteps > stepsMax
-                        || variableSteps > stepsMax
+                && (largestCount() > stepsMax
                         || deepest > depthMax
                         || (isMigration && writtenBytes > migratedBytesMax()))) {
             exceeded = new Error(LimitExceededException.TEXT_START + describeLimits());

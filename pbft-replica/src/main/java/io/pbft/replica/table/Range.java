@@ -5,6 +5,7 @@ import io.pbft.checkpoint.StateView.Entry;
 import io.pbft.crypto.Bytes;
 import io.pbft.protocol.service.FormatMeter;
 import io.pbft.protocol.service.Page;
+import io.pbft.replica.limits.WorkMeter;
 import java.util.ArrayList;
 import java.util.Base64;
 import java.util.List;
@@ -20,6 +21,9 @@ import org.jspecify.annotations.Nullable;
 public final class Range<V> {
     /** Greater than every byte of UTF-8 text. */
     private static final Bytes HIGHEST = Bytes.fromHex("ff");
+
+    /** Ends a page early, so that one client's costly rows cannot make it fail for all readers. */
+    private static final long PAGE_STEPS_MAX = 600_000;
 
     private final Table<?, V> table;
     private final @Nullable Index<V> index;
@@ -68,12 +72,12 @@ public final class Range<V> {
 
     /** Returns all rows of a range that is known to be small. The caller may change the table while it uses the list. */
     public List<V> list(StateView view) {
-        return read(view, start, Integer.MAX_VALUE, Long.MAX_VALUE).rows();
+        return read(view, start, Integer.MAX_VALUE, Long.MAX_VALUE, Long.MAX_VALUE).rows();
     }
 
     /**
-     * Returns up to {@code limit} rows, or fewer if they would exceed {@link Table#ROW_BYTES_MAX}. Both arguments may come from
-     * a client, because no cursor leads outside this range. A cursor stays valid when rows change.
+     * Returns up to {@code limit} rows, or fewer if they would exceed {@link Table#ROW_BYTES_MAX} or are costly to decode. Both
+     * arguments may come from a client, because no cursor leads outside this range. A cursor stays valid when rows change.
      *
      * @param cursor the {@link Page#next} of the previous page, or empty for the first page
      */
@@ -84,7 +88,7 @@ public final class Range<V> {
         Bytes first = cursor.map(Range::decodeCursor)
                 .filter(position -> position.compareTo(start) > 0)
                 .orElse(start);
-        return read(view, first, limit, Table.ROW_BYTES_MAX);
+        return read(view, first, limit, Table.ROW_BYTES_MAX, PAGE_STEPS_MAX);
     }
 
     private static Bytes decodeCursor(String cursor) {
@@ -97,7 +101,7 @@ public final class Range<V> {
         }
     }
 
-    private Page<V> read(StateView view, Bytes first, int limit, long bytesMax) {
+    private Page<V> read(StateView view, Bytes first, int limit, long bytesMax, long stepsMax) {
         if (index == null) {
             table.layout.check(view);
         } else {
@@ -105,6 +109,7 @@ public final class Range<V> {
         }
         List<V> rows = new ArrayList<>();
         long bytes = 0;
+        long steps = 0;
         // The cursor derives from the last returned row, so that it reveals no key that the client may not read.
         Bytes position = first;
         for (Scan scan = new Scan(view, prefix, prefix.concat(first)); scan.hasNext(); ) {
@@ -113,12 +118,14 @@ public final class Range<V> {
             if (suffix.compareTo(end) >= 0) {
                 break;
             }
-            Entry stored = rows.size() < limit ? rowOf(view, entry) : null;
+            Entry stored = rows.size() < limit && steps < stepsMax ? rowOf(view, entry) : null;
             if (stored == null || (bytes + stored.value().size() > bytesMax && !rows.isEmpty())) {
                 String next = Base64.getUrlEncoder().withoutPadding().encodeToString(position.toByteArray());
                 return new Page<>(rows, Optional.of(next));
             }
+            long before = WorkMeter.dataSteps();
             V row = table.decode(stored.key(), stored.value());
+            steps += WorkMeter.dataSteps() - before;
             if (index != null && !table.entry(index, stored.key(), row).equals(Optional.of(entry.key()))) {
                 throw outdated(index);
             }
