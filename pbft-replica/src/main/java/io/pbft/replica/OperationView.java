@@ -5,6 +5,7 @@ import io.pbft.checkpoint.State;
 import io.pbft.checkpoint.store.StateStore;
 import io.pbft.crypto.Bytes;
 import io.pbft.protocol.Limits;
+import io.pbft.protocol.service.BoundedEncoding;
 import io.pbft.replica.core.Input;
 import io.pbft.replica.limits.CallWork;
 import java.util.ArrayList;
@@ -227,7 +228,7 @@ public final class OperationView implements State {
     public static Bytes requireResultWithinLimit(Bytes result) {
         if (result.size() > Limits.RESULT_BYTES_MAX) {
             throw new IllegalStateException("a result has at most " + Limits.RESULT_BYTES_MAX
-                    + " bytes, this operation's has " + result.size());
+                    + " bytes, this operation's has " + BoundedEncoding.sizeOf(result));
         }
         return result;
     }

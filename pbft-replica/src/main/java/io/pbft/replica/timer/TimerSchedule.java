@@ -5,6 +5,7 @@ import io.pbft.checkpoint.SizeLimit;
 import io.pbft.checkpoint.State;
 import io.pbft.checkpoint.StateView;
 import io.pbft.crypto.Bytes;
+import io.pbft.protocol.service.BoundedEncoding;
 import io.pbft.protocol.service.Service;
 import io.pbft.protocol.service.Timer;
 import io.pbft.protocol.wire.WireWriter;
@@ -59,8 +60,8 @@ public record TimerSchedule(
     @Override
     public void set(String name, long timeMillis, Bytes payload) {
         if (payload.size() > PAYLOAD_BYTES_MAX) {
-            throw new IllegalArgumentException(
-                    "a timer's payload has at most " + PAYLOAD_BYTES_MAX + " bytes, not " + payload.size());
+            throw new IllegalArgumentException("a timer's payload has at most " + PAYLOAD_BYTES_MAX + " bytes, not "
+                    + BoundedEncoding.sizeOf(payload));
         }
         cancel(name);
         put(new ScheduledTimer(route, name, Math.max(timeMillis, earliestMillis), payer, false, payload));
