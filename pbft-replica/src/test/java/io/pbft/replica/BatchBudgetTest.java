@@ -57,6 +57,7 @@ class BatchBudgetTest {
                 case "read" -> read(state, 1_000);
                 case "endless" -> read(state, Integer.MAX_VALUE);
                 case "callback" -> IntStream.of(1_000).forEach(count -> read(state, count));
+                case "compute" -> compute();
                 case "write" -> state.put(Bytes.utf8("large"), Bytes.wrap(new byte[100_000]));
                 default ->
                     IntStream.range(0, 100).forEach(i -> state.timers().set("t" + i, 0, Bytes.utf8("read")));
@@ -68,6 +69,13 @@ class BatchBudgetTest {
         public Bytes query(Operation operation, StateView state) {
             read(state, 1_000);
             return Bytes.EMPTY;
+        }
+
+        private static void compute() {
+            long left = 50_000;
+            while (left > 0) {
+                left--;
+            }
         }
 
         private static void read(StateView state, int count) {
@@ -117,8 +125,10 @@ class BatchBudgetTest {
     }
 
     @Test
-    void callbacksAreMeasuredButDeferNothing() {
+    void codeAndCallbacksAreMeasuredButDeferNothing() {
         activateJarAt(5);
+        assertThat(executedOf(150, call(0, "compute"))).isEqualTo(150);
+        assertThat(runner.measuredWork()).isPresent();
         assertThat(executedOf(50, call(0, "callback"))).isEqualTo(50);
         assertThat(runner.measuredWork().orElseThrow().stepsByClient().get(0)).isGreaterThan(10_000_000);
     }

@@ -3,7 +3,6 @@ package io.pbft.simulator;
 import io.pbft.checkpoint.State;
 import io.pbft.checkpoint.StateView;
 import io.pbft.crypto.Bytes;
-import io.pbft.protocol.membership.FeatureLevel;
 import io.pbft.replica.Operation;
 import io.pbft.replica.StateMachine;
 import io.pbft.replica.VersionedService;
@@ -20,7 +19,7 @@ import java.util.Optional;
 public record BatchBudgetScenario(Application inner) implements Application {
     /** Runs a seed with generated faults, and returns its first violation or an empty string. */
     public static String firstViolation(long seed) {
-        SimOptions base = SimOptions.parse(List.of("--feature-level", Integer.toString(FeatureLevel.NEWEST)));
+        SimOptions base = SimOptions.parse(List.of("--feature-level", "5", "--think", "0"));
         SimOptions options = SwarmGenerator.generateMoreThanF(seed, base);
         Application builtIn = new World(options, false).application();
         SimResult result = Simulation.run(options, false, random -> new BatchBudgetScenario(builtIn));
@@ -33,7 +32,7 @@ public record BatchBudgetScenario(Application inner) implements Application {
     private record Expensive(StateMachine inner, long localSteps) implements StateMachine {
         @Override
         public Bytes apply(Operation operation, State state) {
-            CallWork.ofThisThread().addAgreed(operation.payload().size() % 3 * WorkBudget.STEPS / 4);
+            CallWork.ofThisThread().addAgreed(operation.payload().size() % 3 * WorkBudget.STEPS);
             CallWork.ofThisThread().addAccess(8 * localSteps);
             return inner.apply(operation, state);
         }
@@ -51,7 +50,7 @@ public record BatchBudgetScenario(Application inner) implements Application {
 
     @Override
     public StateMachine newMachine(String node, boolean correct) {
-        return new Expensive(inner.newMachine(node, correct), node.hashCode() % 2 == 0 ? 800_000 : 1_200_000);
+        return new Expensive(inner.newMachine(node, correct), node.hashCode() % 2 == 0 ? 3_000_000 : 5_000_000);
     }
 
     @Override

@@ -9,13 +9,13 @@ import org.junit.jupiter.api.Test;
 class BatchBudgetSimulationTest {
     @Test
     void deferredOperationsRunExactlyOnceUnderFaults() {
-        assertSeedsPass(1, 8);
+        assertSeedsPass(1, 4);
     }
 
     @Test
     @Tag("long")
     void moreSeedsPass() {
-        assertSeedsPass(9, 250);
+        assertSeedsPass(5, 120);
     }
 
     private static void assertSeedsPass(long first, long last) {

@@ -45,10 +45,13 @@ public final class CallWork {
         agreedSteps += steps;
     }
 
-    /** Adds the counts of a {@link WorkMeter}. The variable count may have stopped a call at any exact count. */
-    void addMetered(long exactSteps, long variableSteps, boolean hasExceededLimit, boolean isExactAgreed) {
-        meteredSteps += exactSteps + variableSteps;
-        agreedSteps += hasExceededLimit ? WorkBudget.STEPS : isExactAgreed ? exactSteps : 0;
+    /**
+     * Adds the counts of a {@link WorkMeter}. Even the exact count of code is not agreed, because it varies with the collisions in a
+     * library's hash table. A call that exceeds a limit may stop at different points, so its charge is fixed.
+     */
+    void addMetered(long exactDataSteps, long otherSteps, boolean hasExceededLimit, boolean isDataAgreed) {
+        meteredSteps += exactDataSteps + otherSteps;
+        agreedSteps += hasExceededLimit ? WorkBudget.STEPS : isDataAgreed ? exactDataSteps : 0;
     }
 
     /** Adds local steps for an access to the state, which is the only visible work of a service without limits. */

@@ -36,12 +36,17 @@ import picocli.CommandLine.Option;
 public final class FairnessCommand implements Callable<Integer> {
     private static final int WRITE_INTERVAL_MILLIS = 20;
 
-    /** Each query needs almost the whole work limit, except that SMALL ones stay below the budget's threshold. */
     enum Attack {
+        /** Ordered queries that read until shortly before the work limit. */
         ORDERED,
+        /** Ordered queries that compute until they exceed the work limit. */
+        ENDLESS,
+        /** Ordered queries that stay below the threshold of the budget. */
         SMALL,
+        /** Stale queries that read until shortly before the work limit. */
         STALE,
-        CALLBACK
+        /** Ordered queries that only compute, which the budget cannot count. */
+        COMPUTE
     }
 
     @Option(names = "--dir", required = true, paramLabel = "DIR", description = "An empty or missing directory.")
@@ -54,7 +59,7 @@ public final class FairnessCommand implements Callable<Integer> {
     private int burst = 2_048;
 
     @Option(names = "--attacks", split = ",", paramLabel = "NAME", description = "Any of ${COMPLETION-CANDIDATES}.")
-    private List<Attack> attacks = new ArrayList<>(List.of(Attack.ORDERED, Attack.SMALL, Attack.STALE));
+    private List<Attack> attacks = new ArrayList<>(List.of(Attack.values()));
 
     @Override
     public Integer call() {
@@ -66,7 +71,7 @@ public final class FairnessCommand implements Callable<Integer> {
         int count = 0;
         long limitMillis;
         try (PbftClient client = connect(attacks.size() + 1)) {
-            for (int bit = 1 << 20; bit >= 1 << 12; bit /= 2) {
+            for (int bit = 1 << 16; bit >= 1 << 9; bit /= 2) {
                 count += latencyMillis(client, count + bit) < 0 ? 0 : bit;
             }
             for (int i = 0; i < 1_000; i++) {
@@ -97,7 +102,12 @@ public final class FairnessCommand implements Callable<Integer> {
         store.putAsync(key, key).join();
         long view = writer.status().join().view();
         TypedClient sums = new TypedClient(attacker, "sums");
-        Sum sum = new Sum(attack == Attack.SMALL ? count / 800 : count, attack == Attack.CALLBACK);
+        Sum sum = switch (attack) {
+            case ORDERED, STALE -> new Sum(count, true);
+            case ENDLESS -> new Sum(Integer.MAX_VALUE, false);
+            case SMALL -> new Sum(count / 800, true);
+            case COMPUTE -> new Sum(count, false);
+        };
         List<CompletableFuture<?>> queries = new ArrayList<>();
         List<CompletableFuture<Long>> writes = new ArrayList<>();
         while (writes.size() <= seconds * 1_000 / WRITE_INTERVAL_MILLIS) {
@@ -125,7 +135,7 @@ public final class FairnessCommand implements Callable<Integer> {
     private static long latencyMillis(PbftClient client, int count) {
         long start = System.nanoTime();
         return new TypedClient(client, "sums")
-                .read(new Sum(count, false), ReadMode.ORDERED)
+                .read(new Sum(count, true), ReadMode.ORDERED)
                 .handle((sum, failure) -> failure == null ? (System.nanoTime() - start) / 1_000_000 : -1)
                 .join();
     }

@@ -1,5 +1,6 @@
 package io.pbft.benchmarks.fairness;
 
+import io.pbft.crypto.Bytes;
 import io.pbft.protocol.service.Query;
 import io.pbft.replica.service.ServiceProvider;
 import io.pbft.replica.service.TypedService;
@@ -9,30 +10,24 @@ import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
-import java.util.stream.IntStream;
 import java.util.zip.ZipEntry;
 import java.util.zip.ZipOutputStream;
 
 /** A correct service whose caller chooses the amount of work. */
 public final class SumService extends TypedService {
-    /** Adds up {@code count} hash codes, in a loop or in the callback of a stream. */
-    public record Sum(int count, boolean inCallback) implements Query<Integer> {}
+    /** Runs a loop {@code count} times, which either reads a key or only computes. */
+    public record Sum(int count, boolean reads) implements Query<Integer> {}
 
     public SumService() {
         super("sums");
-        onQuery(Sum.class, (sum, view) -> sum(sum));
-    }
-
-    private static int sum(Sum sum) {
-        return sum.inCallback() ? IntStream.of(sum.count()).map(SumService::loop).sum() : loop(sum.count());
-    }
-
-    private static int loop(int count) {
-        int total = 0;
-        for (int i = 0; i < count; i++) {
-            total += ("item-" + i).hashCode();
-        }
-        return total;
+        onQuery(Sum.class, (sum, view) -> {
+            int total = 0;
+            for (int i = 0; i < sum.count(); i++) {
+                Bytes key = Bytes.utf8("item-" + i);
+                total += (sum.reads() ? view.get(key).orElse(key) : key).size();
+            }
+            return total;
+        });
     }
 
     static void writeJar(Path file) throws IOException {
