@@ -43,6 +43,8 @@ final class ReadThrottle {
     /** A query with up to this many steps is too short to make a primary miss a deadline. */
     static final long SHORT_QUERY_STEPS = 2_000_000;
 
+    private static final int LONG_QUERY_WEIGHT = 3;
+
     /** A primary drops a client's reads while the steps of its longer queries add up to more than this. */
     private static final long LONG_QUERY_STEPS_MAX = 30_000_000;
 
@@ -145,10 +147,15 @@ final class ReadThrottle {
                 && lane.longQuerySteps <= LONG_QUERY_STEPS_MAX;
     }
 
-    /** Charges a long query on the primary. The backups cannot see that work, so they would blame the primary for the delay. */
-    void chargeLongQuery(int client, long steps) {
+    /**
+     * Makes a client wait after a long query, so that a whole agreement fits before its next one. A primary is stricter, because the
+     * backups cannot see that work and would blame the primary for the delay.
+     */
+    void chargeLongQuery(int client, long steps, boolean isPrimary) {
         ClientQueue lane = clientQueues.computeIfAbsent(client, other -> new ClientQueue());
-        lane.longQuerySteps += Math.min(steps - SHORT_QUERY_STEPS, LONG_QUERY_STEPS_MAX);
+        long excess = Math.min(steps - SHORT_QUERY_STEPS, LONG_QUERY_STEPS_MAX);
+        lane.chargedBytes += LONG_QUERY_WEIGHT * excess;
+        lane.longQuerySteps += isPrimary ? excess : 0;
     }
 
     private long shareBytes() {

@@ -609,8 +609,8 @@ public final class ReplicaDriver {
             return MISSING_JAR_COST_BYTES;
         }
         long steps = CallWork.ofThisThread().meteredSteps();
-        if (steps > ReadThrottle.SHORT_QUERY_STEPS && core.report().primary()) {
-            readThrottle.chargeLongQuery(query.client(), steps);
+        if (steps > ReadThrottle.SHORT_QUERY_STEPS) {
+            readThrottle.chargeLongQuery(query.client(), steps, core.report().primary());
         }
         Digest digest = Digest.of(result.content());
         Optional<Bytes> content = query.fullResult() ? Optional.of(result.content()) : Optional.empty();

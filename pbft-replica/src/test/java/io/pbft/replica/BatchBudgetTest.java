@@ -2,8 +2,7 @@ package io.pbft.replica;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.pbft.checkpoint.State;
-import io.pbft.checkpoint.StateView;
+import example.work.Worker;
 import io.pbft.checkpoint.store.MemoryStateStore;
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Digest;
@@ -22,7 +21,6 @@ import io.pbft.replica.core.ResultBudget;
 import io.pbft.replica.kv.KvStateMachine;
 import io.pbft.replica.service.JarStore;
 import io.pbft.replica.service.PinnedJar;
-import io.pbft.replica.service.ServiceProvider;
 import io.pbft.replica.service.Services;
 import java.util.Collections;
 import java.util.List;
@@ -39,52 +37,6 @@ class BatchBudgetTest {
             Services.of(new KvStateMachine()).withJars(JarStore.of().add(jar));
     private final OperationRunner runner = new OperationRunner(machine, store, settings, failure -> {});
     private long seq;
-
-    public static final class Worker implements ServiceProvider, StateMachine {
-        @Override
-        public String name() {
-            return "work";
-        }
-
-        @Override
-        public StateMachine create() {
-            return this;
-        }
-
-        @Override
-        public Bytes apply(Operation operation, State state) {
-            switch (operation.payload().toUtf8()) {
-                case "read" -> read(state, 1_000);
-                case "endless" -> read(state, Integer.MAX_VALUE);
-                case "callback" -> IntStream.of(1_000).forEach(count -> read(state, count));
-                case "compute" -> compute();
-                case "write" -> state.put(Bytes.utf8("large"), Bytes.wrap(new byte[100_000]));
-                default ->
-                    IntStream.range(0, 100).forEach(i -> state.timers().set("t" + i, 0, Bytes.utf8("read")));
-            }
-            return Bytes.EMPTY;
-        }
-
-        @Override
-        public Bytes query(Operation operation, StateView state) {
-            read(state, 1_000);
-            return Bytes.EMPTY;
-        }
-
-        private static void compute() {
-            long left = 50_000;
-            while (left > 0) {
-                left--;
-            }
-        }
-
-        private static void read(StateView state, int count) {
-            Bytes key = Bytes.utf8("k");
-            for (int i = 0; i < count; i++) {
-                state.get(key);
-            }
-        }
-    }
 
     private Input.Executed execute(List<Effect.OperationCall> calls) {
         seq++;

@@ -48,9 +48,10 @@ class ReadThrottleTest {
 
     @Test
     void longQueriesOnThePrimaryBlockOnlyTheirClientForALimitedTime() {
-        room.chargeLongQuery(1, 10_000_000);
-        assertThat(isAdmitted(1)).isTrue();
-        room.chargeLongQuery(1, 10_000_000_000L);
+        room.chargeLongQuery(2, 10_000_000_000L, false);
+        assertThat(isAdmitted(2)).isFalse();
+        room.chargeLongQuery(1, 10_000_000, true);
+        room.chargeLongQuery(1, 10_000_000_000L, true);
         for (int tick = 0; tick < TICKS; tick++) {
             room.tick(query -> 0);
         }

@@ -103,9 +103,10 @@ class DeferredRequestsTest {
 
     @Test
     void primaryThatDelaysEachTurnIsReplaced() {
-        // Each pause takes 300 ms, which is below the request timeout.
-        world.node(0).heavySteps = 47_000_000;
+        // Each pause takes about 300 ms, which is below the request timeout.
+        world.nodes.forEach(node -> node.heavySteps = node.id == 0 ? 47_000_000 : 2_000_000);
         write(1);
+        world.tick(30);
         burst(1, 60, world.all());
         world.deliver();
         for (int turn = 0; turn < 20; turn++) {

@@ -14,11 +14,12 @@ public final class ClientPacing {
     /** Lets the primary read and propose the requests that arrived during the turn. */
     private static final int PAUSE_TICKS_MIN = 3;
 
-    /** A turn within the batch budget needs at most this many steps, with the default work limit. */
+    /** About the most work of a turn within the batch budget. It causes a longer pause only if other clients are busy. */
     private static final long BUDGETED_STEPS = 20_000_000;
 
     private static final long STEPS_PER_MILLI = 100_000;
     private static final int MEMORY_MILLIS = 60_000;
+    private static final int BUSY_MILLIS = 250;
     private static final int MARGIN = 2;
 
     private static final class Pace {
@@ -81,15 +82,16 @@ public final class ClientPacing {
         long otherTick = client == lastClient ? otherClientTick : lastClientTick;
         if (steps >= MARGIN * Input.WorkMeasured.STEPS_MIN && tick - otherTick < memoryTicks) {
             pace.wasTurnExpensive = true;
+            long freeSteps = tick - otherTick <= BUSY_MILLIS / tickMillis ? 0 : BUDGETED_STEPS;
             // Backups excuse no pause of the timers, so it stays far below the request timeout.
-            long ticks = client == FiredTimer.CLIENT ? PAUSE_TICKS_MIN : pauseTicks(steps);
+            long ticks = client == FiredTimer.CLIENT ? PAUSE_TICKS_MIN : pauseTicks(steps - freeSteps);
             pace.pausedUntilTick = Math.max(pace.pausedUntilTick, tick + ticks);
             pace.limitedUntilTick = pace.pausedUntilTick + memoryTicks;
         }
     }
 
     private long pauseTicks(long steps) {
-        return PAUSE_TICKS_MIN + Math.max(0, steps - BUDGETED_STEPS) / STEPS_PER_MILLI / tickMillis;
+        return PAUSE_TICKS_MIN + Math.max(0, steps) / STEPS_PER_MILLI / tickMillis;
     }
 
     /** Ends the pauses, because the new primary may have executed a turn much later than its backups. */
