@@ -1,5 +1,6 @@
 package io.pbft.cli.service;
 
+import io.pbft.checkpoint.State;
 import io.pbft.crypto.Bytes;
 import io.pbft.protocol.service.Command;
 import io.pbft.protocol.service.Format;
@@ -15,6 +16,8 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
 
 /** A correct service to which clients can send costly input. */
 public final class CostlyShop extends TypedService {
@@ -40,6 +43,14 @@ public final class CostlyShop extends TypedService {
 
     record Decode(String json) implements Query<Integer> {}
 
+    record Fail(String how) implements Command<String> {}
+
+    record Upload(String name) implements Query<String> {
+        Upload {
+            fail(name);
+        }
+    }
+
     private static final Table<Integer, Row> ROWS = Table.of("rows", Row.class, Integer.class, Row::id);
 
     public CostlyShop() {
@@ -50,6 +61,31 @@ public final class CostlyShop extends TypedService {
         onQuery(Decode.class, (text, view) -> decode(text.json()).set().size());
         onCommand(Run.class, CostlyShop::run);
         onTimer(Row.class, (row, tx) -> {});
+        onCommand(Fail.class, (command, tx) -> fail(command.how()));
+        onQuery(Upload.class, (upload, view) -> upload.name());
+        onTimer(Fail.class, (timer, tx) -> fail(timer.how()));
+    }
+
+    @Override
+    public void migrate(State state) {
+        fail("directly");
+    }
+
+    private static String fail(String how) {
+        try {
+            return Stream.of(how, how)
+                    .collect(Collectors.toMap(key -> key, key -> new Object()))
+                    .toString();
+        } catch (IllegalStateException e) {
+            throw switch (how) {
+                case "wrapped" -> new IllegalArgumentException(e);
+                case "quoted" -> new IllegalArgumentException("failed: " + e.getMessage(), new RuntimeException(e));
+                case "explained" -> new IllegalArgumentException("names must differ", e);
+                case "cold" -> new IllegalArgumentException("failed: x", new NullPointerException("x"));
+                case "compiled" -> new IllegalArgumentException("failed: null", new NullPointerException());
+                default -> e;
+            };
+        }
     }
 
     private static Older decode(String json) {
@@ -63,6 +99,10 @@ public final class CostlyShop extends TypedService {
             case "row" -> ROWS.put(tx, large);
             case "event" -> tx.emit("key", large);
             case "timer" -> tx.setTimer("name", tx.now(), large);
+            case "fail later" -> tx.setTimer("name", tx.now(), new Fail("directly"));
+            case "status" -> {
+                return List.of(tx.timers().status("name").toString());
+            }
             case "older" -> Format.canonicalJson(Row.class).encode(large);
             case "read" -> texts.forEach(text -> ROWS.require(tx, 0));
             case "announce" -> {

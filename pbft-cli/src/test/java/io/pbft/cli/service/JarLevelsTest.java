@@ -41,6 +41,7 @@ class JarLevelsTest {
     private static final String EXCEEDED = "the service exceeded its limit of ";
 
     private static PinnedJar jar;
+    private static PinnedJar next;
 
     private final ActivationTrial released = activatedAt(4);
     private final ActivationTrial current = activatedAt(5);
@@ -48,6 +49,7 @@ class JarLevelsTest {
     @BeforeAll
     static void writeJar(@TempDir Path temp) throws IOException {
         jar = PinnedJar.read(TestJars.withNestedClasses(temp, CostlyShop.class, "shop", 1));
+        next = PinnedJar.read(TestJars.withNestedClasses(temp, CostlyShop.class, "shop", 2));
     }
 
     private static ActivationTrial activatedAt(int level) {
@@ -56,7 +58,8 @@ class JarLevelsTest {
                 List.of(),
                 List.of(),
                 new MemoryStateStore(new MemoryStateStore.Disk()),
-                Services.of(new KvStateMachine()).withJars(JarStore.of().add(jar)));
+                Services.of(new KvStateMachine())
+                        .withJars(JarStore.of().add(jar).add(next)));
         replica.activate("pbft-features", 3, level);
         assertThat(replica.activate(jar.version(), Optional.empty()).failure()).isEmpty();
         replica.activate("pbft-features", level, 5);
@@ -129,6 +132,33 @@ class JarLevelsTest {
             call(current, new Add(new Row(id, List.of(), List.of(), List.of(new BigDecimal("1e999")))));
         }
         assertThat(text(current, new CostlyShop.Rows())).contains("1E+999", "next");
+    }
+
+    @ParameterizedTest
+    @CsvSource({
+        "directly, [REJECTED] Duplicate key, java.lang.IllegalStateException",
+        "wrapped, [REJECTED] Duplicate key, java.lang.IllegalArgumentException",
+        "quoted, [REJECTED] failed: Duplicate key, java.lang.IllegalArgumentException",
+        "explained, [REJECTED] names must differ, [REJECTED] names must differ",
+        "cold, [REJECTED] failed: x, java.lang.IllegalArgumentException",
+        "compiled, [REJECTED] failed: null, java.lang.IllegalArgumentException"
+    })
+    void messagesOfTheJdkAreOmittedFromLevel5(String how, String releasedStart, String expected) {
+        assertThat(text(released, new CostlyShop.Fail(how))).startsWith(releasedStart);
+        assertThat(text(current, new CostlyShop.Fail(how))).isEqualTo(expected);
+    }
+
+    @Test
+    void constructorsTimersAndMigrationsOmitMessagesOfTheJdk() {
+        Bytes upload = Service.prefix("shop").concat(Bytes.utf8("{\"type\":\"Upload\",\"name\":\"a\"}"));
+        assertThat(current.query(upload).failure().orElseThrow())
+                .hasMessage("[INVALID_OPERATION] Upload threw java.lang.IllegalStateException.");
+        call(current, new Run("fail later", 0));
+        assertThat(text(current, new Run("status", 0)))
+                .contains("java.lang.IllegalStateException")
+                .doesNotContain("Duplicate");
+        assertThat(current.activate(next.version(), Optional.empty()).failure().orElseThrow())
+                .hasMessage("java.lang.IllegalStateException");
     }
 
     @Test

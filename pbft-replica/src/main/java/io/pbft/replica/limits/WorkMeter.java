@@ -1,10 +1,13 @@
 package io.pbft.replica.limits;
 
+import io.pbft.checkpoint.StorageFailure;
 import io.pbft.protocol.MachineErrors;
 import io.pbft.protocol.membership.Feature;
+import io.pbft.protocol.service.ForeignMessages;
 import io.pbft.protocol.service.FormatMeter;
 import io.pbft.protocol.service.JarRules;
 import io.pbft.protocol.service.WorkLimits;
+import io.pbft.replica.FailureText;
 import java.util.Objects;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
@@ -177,7 +180,7 @@ public final class WorkMeter {
         long variableBefore = variableSteps + variableDataSteps;
         WorkMeter enclosing = open();
         try {
-            T result = code.get();
+            T result = isRevised ? withoutForeignMessages(code) : code.get();
             requireWithinLimits();
             return result;
         } catch (Throwable e) {
@@ -196,6 +199,24 @@ public final class WorkMeter {
                 long variable = variableSteps + variableDataSteps - variableBefore;
                 CallWork.ofThisThread().addMetered(exact, variable, exceeded != null, isRevised);
             }
+        }
+    }
+
+    /** Replaces a foreign message with the name of its class. The replica's log still shows the cause. */
+    private static <T> T withoutForeignMessages(Supplier<T> code) {
+        try {
+            return code.get();
+        } catch (Exception e) {
+            String name = e.getClass().getName();
+            if (e instanceof StorageFailure || !ForeignMessages.mustOmit(e) || name.equals(FailureText.describe(e))) {
+                throw e;
+            }
+            IllegalStateException replacement = new IllegalStateException(name, e);
+            if (e.getClass().getClassLoader() == null) {
+                // The log tells failures apart by their origin. A class of the jar could override this method.
+                replacement.setStackTrace(e.getStackTrace());
+            }
+            throw replacement;
         }
     }
 

@@ -34,8 +34,6 @@ public class Rejection extends IllegalArgumentException {
     /** Replicas cut any failure at this number of code points, without a mark. */
     private static final int CHARS_MAX = 500;
 
-    private static final int CAUSES_MAX = 100;
-
     private final String code;
 
     /**
@@ -85,7 +83,9 @@ public class Rejection extends IllegalArgumentException {
     public static Optional<Rejection> find(Throwable failure, String code) {
         MachineErrors.rethrow(failure);
         List<Throwable> chain = new ArrayList<>();
-        for (Throwable next = failure; next != null && chain.size() < CAUSES_MAX; next = next.getCause()) {
+        for (Throwable next = failure;
+                next != null && chain.size() < ForeignMessages.CAUSES_MAX;
+                next = next.getCause()) {
             if (next instanceof Rejection rejection) {
                 return Optional.of(rejection);
             }
@@ -102,12 +102,7 @@ public class Rejection extends IllegalArgumentException {
 
     /** Excludes the classes whose version differs between replicas, and wrappers that only quote their cause. */
     private static boolean hasOwnMessage(Throwable failure) {
-        Class<?> kind = failure.getClass();
-        boolean stable = kind == IllegalArgumentException.class
-                || kind == IllegalStateException.class
-                || kind == RuntimeException.class
-                || kind == Exception.class
-                || !kind.getName().matches("(javax?|jdk|sun|com\\.sun|com\\.fasterxml\\.jackson)\\..*");
+        boolean stable = !ForeignMessages.hasForeignClass(failure) && !ForeignMessages.mustOmit(failure);
         String message = stable ? failure.getMessage() : null;
         return message != null && !message.isEmpty() && !message.equals(String.valueOf(failure.getCause()));
     }
