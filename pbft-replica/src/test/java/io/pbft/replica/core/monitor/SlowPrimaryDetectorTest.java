@@ -241,6 +241,32 @@ class SlowPrimaryDetectorTest {
         assertDelayIsNotHiddenBy(() -> batch(next(0)));
     }
 
+    /** Without a limit on the client's own turns, each replay would start a round in which the colluding client earns time. */
+    @Test
+    void replayedRejectionStartsOnlyAFewRounds() {
+        Signed<Request> rejected = world.request(0, 1_000_000, "beyond the window");
+        world = new CoreHarness(
+                4, CoreHarness.PARAMETERS.toBuilder().batchBytesMax(16 << 10).build());
+        assertDelayIsNotHiddenBy(() -> new Batch(world.wallMillis(), List.of(rejected, next(1, 1, 1_025))));
+    }
+
+    /** Release 0.6.0 serves a client in arrival order. Here, 14 processes with four requests each share a key. */
+    @Test
+    void orderOfAnEarlierReleaseIsNotChargedForCorrectClients() {
+        world.node(0).up = false;
+        for (int i = 0; i < 8; i++) {
+            List<Signed<Request>> backlog =
+                    IntStream.range(0, 56).mapToObj(unused -> next(0)).toList();
+            send(backlog.get(55), 1, 2, 3);
+            for (int first = 0; first < 56; first += 8) {
+                world.tick(4);
+                propose(new Batch(world.wallMillis(), backlog.subList(first, first + 8)));
+            }
+        }
+        assertThat(world.node(1).executed).hasSize(8 * 56);
+        assertNoComplaint();
+    }
+
     @Test
     void nullRequestsDoNotHideTheDelay() {
         assertDelayIsNotHiddenBy(() -> Batch.NULL);
@@ -546,7 +572,7 @@ class SlowPrimaryDetectorTest {
         assertNoComplaint();
     }
 
-    /** The client keeps resending three requests beyond its window, and their lower numbers put them first every time. */
+    /** The client keeps resending three requests beyond its window. */
     @Test
     void repeatedRejectionsAreNotBlamedOnPrimary() {
         world = new CoreHarness(

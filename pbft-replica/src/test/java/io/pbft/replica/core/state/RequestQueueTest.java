@@ -39,15 +39,15 @@ class RequestQueueTest {
     }
 
     @Test
-    void clientsAreServedRoundRobinInTheOrderOfTheirNumbers() {
+    void clientsAreServedRoundRobinInArrivalOrder() {
         for (int i = 1; i <= 3; i++) {
             queue.offer(request(1, i), 0);
         }
         queue.offer(request(5, 9), 0);
         queue.offer(request(5, 1), 0);
         queue.offer(request(3, 1), 0);
-        assertThat(take(4)).containsExactly("1/1", "3/1", "5/1", "1/2");
-        assertThat(take(4)).containsExactly("5/9", "1/3");
+        assertThat(take(4)).containsExactly("1/1", "3/1", "5/9", "1/2");
+        assertThat(take(4)).containsExactly("5/1", "1/3");
         assertThat(take(4)).isEmpty();
         assertThat(queue.hasUnproposed()).isFalse();
     }
@@ -238,6 +238,7 @@ class RequestQueueTest {
         assertThat(queue.hasStarvedClient(12, 10)).as("served at 8").isFalse();
         assertThat(queue.hasStarvedClient(18, 10)).isTrue();
         execute(request(1, 1).statement());
+        queue.dropLeadingSettled(table);
         assertThat(queue.hasStarvedClient(18, 10)).isFalse();
         assertThat(queue.isEmpty()).isTrue();
     }
@@ -283,23 +284,45 @@ class RequestQueueTest {
     }
 
     @Test
-    void forwardedRequestsGetFairShareOfClientQuota() {
+    void sourcesWithFullQuotasDelayAForwardedRequestByOneTurnEach() {
         int max = RequestQueue.CLIENT_REQUESTS_MAX;
         for (int i = 1; i <= max; i++) {
-            assertThat(queue.offer(request(1, i), 0)).isEqualTo(RequestQueue.OfferResult.ADDED);
+            queue.offer(request(1, i), 0);
+            queue.offer(request(1, MANY + i), 3, 0);
         }
-        assertThat(queue.offer(request(1, max + 1), 0)).isEqualTo(RequestQueue.OfferResult.REJECTED);
-        for (int i = 1; i <= max; i++) {
-            int passedOn = 2 * max + i;
-            RequestQueue.OfferResult fair =
-                    i <= max / 2 ? RequestQueue.OfferResult.ADDED : RequestQueue.OfferResult.REJECTED;
-            assertThat(queue.offer(request(1, passedOn), 2, 0)).as("%d", i).isEqualTo(fair);
+        assertThat(queue.offer(request(1, MANY), 3, 0)).isEqualTo(RequestQueue.OfferResult.REJECTED);
+        assertThat(queue.offer(request(1, MANY), 2, 0)).isEqualTo(RequestQueue.OfferResult.ADDED);
+        assertThat(queue.offer(request(1, max), 1, 0)).isEqualTo(RequestQueue.OfferResult.DUPLICATE);
+        assertThat(take(5)).containsExactly("1/1", "1/10001", "1/10000", "1/4096", "1/2");
+    }
+
+    @Test
+    void requestThatABackupRepeatsGetsItsNextTurn() {
+        List.of(1, 2, 3, 3).forEach(number -> queue.offer(request(1, number), 2, 0));
+        List.of(1, 2, 2).forEach(number -> queue.offer(request(2, number), 0));
+        assertThat(take(MANY)).containsExactly("1/3", "2/1", "1/1", "2/2", "1/2");
+    }
+
+    @Test
+    void evictionFromOneSourceKeepsTheRequestForAnother() {
+        String large = "x".repeat(Limits.OPERATION_BYTES_MAX);
+        for (int client = 0; client < 7; client++) {
+            for (int number = 1; number < 64; number++) {
+                queue.offer(world.request(client, number, large), 0);
+            }
+            queue.offer(request(client, 64), 0);
+            queue.offer(request(client, 64), 2, 0);
         }
-        // The newest requests of the source with the most requests are evicted, whichever source that is.
-        assertThat(queue.size()).isEqualTo(max);
-        assertThat(queue.offer(request(1, max), 0)).isEqualTo(RequestQueue.OfferResult.REJECTED);
-        assertThat(queue.offer(request(1, 5L * max), 3, 0)).isEqualTo(RequestQueue.OfferResult.ADDED);
-        assertThat(queue.offer(request(1, 1), 3, 0)).isEqualTo(RequestQueue.OfferResult.DUPLICATE);
-        assertThat(queue.size()).isEqualTo(max);
+        assertThat(queue.directRequestCount(0)).isLessThan(63);
+        assertThat(queue.arrivalNumber(request(0, 64).statement())).isNotNegative();
+    }
+
+    @Test
+    void rejectionOfALaterRequestServesTheClientThatSentIt() {
+        queue.offer(request(1, 1), 3, 0);
+        queue.offer(request(1, MANY), 0);
+        queue.markReceivedFromClient(request(1, MANY).statement());
+        queue.onExecuted(request(1, MANY).statement(), 8);
+        assertThat(queue.hasStarvedClient(12, 10)).isFalse();
     }
 }
