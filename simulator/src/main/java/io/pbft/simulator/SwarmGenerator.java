@@ -254,12 +254,14 @@ public final class SwarmGenerator {
         return options.build();
     }
 
-    /** The cluster stays healthy, so no view change is justified. The run outlasts the fairness timeout. */
+    /** The cluster stays healthy, so no view change is justified. */
     private SimOptions generateByzantineClients() {
+        long timeoutMicros = 1_000L * options.parameters.requestTimeoutMillis();
         options.clients++;
-        options.latencyMaxMicros = randomBetween(4_000, 1_000L * options.parameters.requestTimeoutMillis() / 12);
+        options.latencyMaxMicros = randomBetween(4_000, timeoutMicros / 12);
         options.latencyMinMicros = randomBetween(200, options.latencyMaxMicros);
-        options.thinkTimeMicros = 2_500_000L * options.clients / Math.max(1, baseOptions.operationCount());
+        // Each executed operation restarts the request timers, so they can expire only if the clients pause.
+        options.thinkTimeMicros = timeoutMicros * options.clients / randomBetween(1, 4);
         List<String> behaviours = BehaviourSpec.CLIENT_BEHAVIOURS;
         for (long i = Math.min(options.clients - 1L, randomBetween(1, 3)); i > 0; i--) {
             addClientBehaviour(behaviours.get((int) randomUpTo(behaviours.size() - 1L)));

@@ -25,7 +25,8 @@ import picocli.CommandLine.Spec;
             "Ranks attacks by short trials, and then runs the worst one in full. Exits with 1 if more than 1%% of a"
                     + " correct client's writes in 30 minutes take longer than 250 ms, or across sites five times as"
                     + " long as without the attack. Heavy load raises the bound. In a shorter run, 0.5%% of the writes"
-                    + " plus those of nine seconds may be late."
+                    + " plus those of nine seconds may be late. It also exits with 1 if clients get a correct primary"
+                    + " replaced."
         },
         footer = {"Examples:", "  pbft sim attack --trials 300", "  pbft sim attack --plan replica=0,hold=480,clients=1"
         })

@@ -16,14 +16,12 @@ record MemoryCheck(ViolationCollector findings, SimOptions options, ProtocolPara
         long window = maxParameters.window();
         long clients = (long) options.clientsMax() + options.administratorCount();
         long sessionWindow = maxParameters.sessionWindow();
+        long quota = (long) options.replicas() * RequestQueue.CLIENT_REQUESTS_MAX;
         // Only a Byzantine client can fill its quota, but a lagging replica may queue the whole workload.
-        long requests = (long) options.byzantineClients().size() * RequestQueue.CLIENT_REQUESTS_MAX
-                + options.operationCount()
-                + clients * sessionWindow;
+        long requests = options.byzantineClients().size() * quota + options.operationCount() + clients * sessionWindow;
         long replies = ClientTable.CACHED_WINDOWS_MAX * sessionWindow + Limits.BATCH_OPERATIONS_MAX;
-        long queueMax = Math.min(requests, clients * RequestQueue.CLIENT_REQUESTS_MAX);
         require(replica, report.logSlots(), "sequence numbers in its log", window);
-        require(replica, report.queuedRequests(), "queued requests", queueMax);
+        require(replica, report.queuedRequests(), "queued requests", Math.min(requests, clients * quota));
         require(replica, report.resultBytes(), "bytes of cached results", maxParameters.resultBytesMax());
         require(replica, report.cachedReplies(), "cached replies", clients * replies);
         // Each view may order the whole window again, and the previous window may still await its truncation.

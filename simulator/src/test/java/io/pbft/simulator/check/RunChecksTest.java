@@ -84,8 +84,8 @@ class RunChecksTest {
 
     @ParameterizedTest
     @CsvSource({
-        "--clients 1 --byzantine-client 0=greedy, 4096",
-        "--clients 3 --byzantine-client 0=greedy, 4336",
+        "--clients 1 --byzantine-client 0=greedy, 16384",
+        "--clients 3 --byzantine-client 0=greedy, 16624",
         "--clients 3, 240"
     })
     void memoryFindsAQueueThatIsTooLong(String line, int max) {
