@@ -5,8 +5,10 @@ import io.pbft.benchmarks.compare.LedgerAuditCommand;
 import io.pbft.benchmarks.compare.LedgerCostCommand;
 import io.pbft.benchmarks.compare.LoadCommand;
 import io.pbft.benchmarks.compare.Subprocess;
+import io.pbft.benchmarks.fairness.FairnessCommand;
 import io.pbft.benchmarks.pair.PairCommand;
 import io.pbft.benchmarks.registry.RegistryCommand;
+import io.pbft.benchmarks.steps.StepsCommand;
 import picocli.CommandLine;
 import picocli.CommandLine.Command;
 
@@ -19,6 +21,8 @@ import picocli.CommandLine.Command;
             CompareCommand.class,
             PairCommand.class,
             RegistryCommand.class,
+            StepsCommand.class,
+            FairnessCommand.class,
             LedgerAuditCommand.class,
             LedgerCostCommand.class,
             LoadCommand.class
