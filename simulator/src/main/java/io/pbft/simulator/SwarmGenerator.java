@@ -266,8 +266,10 @@ public final class SwarmGenerator {
         for (long i = Math.min(options.clients - 1L, randomBetween(1, 3)); i > 0; i--) {
             addClientBehaviour(behaviours.get((int) randomUpTo(behaviours.size() - 1L)));
         }
-        options.parameters =
-                ParameterFields.withOverrides(options.parameters, Map.of("sessionWindow", GREEDY_SESSION_WINDOW));
+        // A backlog lasts only if the primary cannot propose all of it concurrently.
+        int depth = chance(75) ? 1 : options.parameters.pipelineDepth();
+        options.parameters = ParameterFields.withOverrides(
+                options.parameters, Map.of("sessionWindow", GREEDY_SESSION_WINDOW, "pipelineDepth", depth));
         addRequestBroadcast(false);
         return options.build();
     }

@@ -210,7 +210,7 @@ class RunChecksTest {
                 "--seed 21 --byzantine 0=twin --byzantine 1=twin",
                 "--seed 1 --byzantine 0=delay=1 --trust-replica 0@0",
                 "--seed 1 --ops 6 --disk-latency 200..400",
-                "--seed 2 --ops 6 --parameters clockSkewMillis=10 --latency 10..30",
+                "--seed 2 --ops 6 --parameters clockSkewMillis=20 --latency 10..30",
                 HARMLESS_QUORUM + " --parameters ledger=1,eventBytesMax=100000 --crash 3@0 --restart 3@300",
                 HARMLESS_QUORUM + " --administrators 1 --change-parameters 60=window=64 --crash 3@20 --restart 3@900"
             })
