@@ -7,10 +7,14 @@ import io.pbft.checkpoint.State;
 import io.pbft.checkpoint.store.StateStore;
 import io.pbft.crypto.Bytes;
 import io.pbft.protocol.Limits;
+import io.pbft.protocol.service.BoundedEncoding;
 import io.pbft.replica.core.Input;
+import io.pbft.replica.limits.CallWork;
 import java.util.ArrayList;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Optional;
+import java.util.Set;
 import java.util.TreeMap;
 import java.util.function.Supplier;
 import org.jetbrains.annotations.ApiStatus;
@@ -29,6 +33,12 @@ import org.jspecify.annotations.Nullable;
 @ApiStatus.Internal
 @SuppressWarnings("exports")
 public final class OperationView implements State {
+    private static final int WRITE_STEPS = 500;
+
+    private record Write(Bytes key, long steps) {}
+
+    private final CallWork work = CallWork.ofThisThread();
+    private final List<Write> chargedWrites = new ArrayList<>(1);
     private final StateStore store;
     private final State state;
     private final boolean writable;
@@ -72,7 +82,9 @@ public final class OperationView implements State {
         if (!WriteLimits.isValidKey(key)) {
             return Optional.empty();
         }
-        return accessStore(() -> state.get(key));
+        Optional<Bytes> value = accessStore(() -> state.get(key));
+        work.addAccess(value.isPresent() ? value.get().size() : 0);
+        return value;
     }
 
     @Override
@@ -85,15 +97,22 @@ public final class OperationView implements State {
             return List.of();
         }
         if (from.size() <= Limits.KEY_BYTES_MAX) {
-            return accessStore(() -> state.scan(prefix, from, limit));
+            return scanStore(prefix, from, limit);
         }
         // "from" is longer than any key, so scan from its longest valid prefix. Only that prefix can be an extra match.
         Bytes beginning = from.slice(0, Limits.KEY_BYTES_MAX);
         int limitPlusOne = limit == Integer.MAX_VALUE ? limit : limit + 1;
-        return accessStore(() -> state.scan(prefix, beginning, limitPlusOne)).stream()
+        return scanStore(prefix, beginning, limitPlusOne).stream()
                 .filter(entry -> entry.key().compareTo(from) >= 0)
                 .limit(limit)
                 .toList();
+    }
+
+    private List<Entry> scanStore(Bytes prefix, Bytes from, int limit) {
+        List<Entry> entries = accessStore(() -> state.scan(prefix, from, limit));
+        work.addAccess(0);
+        entries.forEach(entry -> work.addAccess(entry.value().size()));
+        return entries;
     }
 
     @Override
@@ -135,6 +154,9 @@ public final class OperationView implements State {
         if (finalValues != null) {
             finalValues.put(key, value);
         }
+        long bytes = (long) key.size() + (value.isPresent() ? value.get().size() : 0);
+        chargedWrites.add(new Write(key, WRITE_STEPS + bytes));
+        work.addAccess(bytes);
         if (writes != null) {
             StateWrite earlier = writes.get(key);
             writes.put(key, new StateWrite(key, earlier == null ? get(key) : earlier.before(), value));
@@ -195,6 +217,7 @@ public final class OperationView implements State {
             if (finalValues != null && !finalValues.isEmpty()) {
                 onKept.accept(finalValues);
             }
+            work.addAgreed(keptWriteSteps() + 2L * emittedBytes);
             return;
         }
         eventBudget.remainingBytes += emittedBytes;
@@ -203,11 +226,25 @@ public final class OperationView implements State {
         }
     }
 
+    /** Counts only the last write of each key, because a deterministic service may reach it in different ways. */
+    private long keptWriteSteps() {
+        if (chargedWrites.size() <= 1) {
+            return chargedWrites.isEmpty() ? 0 : chargedWrites.get(0).steps();
+        }
+        Set<Bytes> keys = new HashSet<>();
+        long steps = 0;
+        for (int i = chargedWrites.size() - 1; i >= 0; i--) {
+            Write write = chargedWrites.get(i);
+            steps += keys.add(write.key()) ? write.steps() : 0;
+        }
+        return steps;
+    }
+
     /** Fails an operation or query whose result is too large. */
     public static Bytes requireResultWithinLimit(Bytes result) {
         if (result.size() > Limits.RESULT_BYTES_MAX) {
             throw new IllegalStateException("a result has at most " + Limits.RESULT_BYTES_MAX
-                    + " bytes, this operation's has " + result.size());
+                    + " bytes, this operation's has " + BoundedEncoding.sizeOf(result));
         }
         return result;
     }

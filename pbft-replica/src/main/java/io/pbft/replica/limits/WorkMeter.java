@@ -1,7 +1,14 @@
 package io.pbft.replica.limits;
 
+import io.pbft.checkpoint.StorageFailure;
 import io.pbft.protocol.MachineErrors;
+import io.pbft.protocol.membership.Feature;
+import io.pbft.protocol.service.ForeignMessages;
+import io.pbft.protocol.service.FormatMeter;
+import io.pbft.protocol.service.JarRules;
 import io.pbft.protocol.service.WorkLimits;
+import io.pbft.replica.FailureText;
+import java.util.Objects;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
@@ -12,6 +19,9 @@ import org.jspecify.annotations.Nullable;
  * between replicas: callbacks from a library, methods that fill a cache or test a log level, and the sizes of strings and arrays.
  * The <i>exact</i> count receives the rest. If JDKs call a comparator a different number of times, the operation
  * therefore has the same outcome, unless the variable work reaches the limit by itself.
+ *
+ * <p>From feature level 5 on, each count has a second one for <i>data</i>: the state, formats and tables. Ordinary code reaches the
+ * limit through its data, and the steps of a hash table or of a first use then cannot change the outcome.
  */
 public final class WorkMeter {
     /** A migration runs only once, and has to visit all data. */
@@ -24,6 +34,10 @@ public final class WorkMeter {
 
     private final long stepsMax;
     private final int depthMax;
+
+    /** Whether the jar has the costs and messages of {@link Feature#JAR_LEVELS}. */
+    private final boolean isRevised;
+
     private @Nullable WorkMeter outer;
     private @Nullable WorkMeter logging;
     private boolean isMigration;
@@ -33,6 +47,8 @@ public final class WorkMeter {
 
     private long exactSteps;
     private long variableSteps;
+    private long exactDataSteps;
+    private long variableDataSteps;
     private long writtenBytes;
     private int deepest;
 
@@ -47,7 +63,7 @@ public final class WorkMeter {
     boolean isVariable;
     int callee = MeteredFrame.LAYER;
 
-    /** The larger of a call's two counts, and its greatest depth. */
+    /** The largest of a call's counts, and its greatest depth. */
     public record Usage(long steps, int depth) {
         public static final Usage NONE = new Usage(0, 0);
 
@@ -56,13 +72,14 @@ public final class WorkMeter {
         }
     }
 
-    private WorkMeter(long stepsMax, int depthMax) {
+    private WorkMeter(long stepsMax, int depthMax, boolean isRevised) {
+        this.isRevised = isRevised;
         this.stepsMax = stepsMax;
         this.depthMax = depthMax;
     }
 
     private static WorkMeter unlimited() {
-        return new WorkMeter(Long.MAX_VALUE, Integer.MAX_VALUE);
+        return new WorkMeter(Long.MAX_VALUE, Integer.MAX_VALUE, false);
     }
 
     static WorkMeter current() {
@@ -71,30 +88,42 @@ public final class WorkMeter {
 
     /** Returns the meter to charge. Each replica has its own log level, so the arguments of a logger have a separate meter. */
     static WorkMeter charged() {
-        WorkMeter meter = current();
-        if (meter.callee != MeteredFrame.LOGGER) {
-            return meter;
+        return current().orLogging();
+    }
+
+    private WorkMeter orLogging() {
+        if (callee != MeteredFrame.LOGGER) {
+            return this;
         }
-        if (meter.logging == null) {
-            meter.logging = new WorkMeter(meter.stepsMax, meter.depthMax);
+        if (logging == null) {
+            logging = new WorkMeter(stepsMax, depthMax, isRevised);
         }
-        return meter.logging;
+        return logging;
+    }
+
+    /** Returns whether a limited call is running, and no method of its jar is on the stack. */
+    public static boolean isCalledByReplica() {
+        return current().isLimited() && current().depth == 0;
     }
 
     /** @throws LimitExceededException if the code exceeds a limit, even if it later returns or throws */
-    public static <T> T run(WorkLimits limits, Supplier<T> code) {
-        return new WorkMeter(limits.steps(), limits.depth()).run(code);
+    public static <T> T run(JarRules rules, Supplier<T> code) {
+        return of(rules, 1).run(code);
     }
 
-    public static <T> T runMigration(WorkLimits limits, Supplier<T> code) {
-        WorkMeter meter = new WorkMeter(limits.steps() * MIGRATION_FACTOR, limits.depth());
+    private static WorkMeter of(JarRules rules, int factor) {
+        return new WorkMeter(rules.limits().steps() * factor, rules.limits().depth(), rules.has(Feature.JAR_LEVELS));
+    }
+
+    public static <T> T runMigration(JarRules rules, Supplier<T> code) {
+        WorkMeter meter = of(rules, MIGRATION_FACTOR);
         meter.isMigration = true;
         return meter.run(code);
     }
 
     /** Runs a timer with the current limits, but with its own counts, so that it cannot fail the enclosing operation. */
     public static <T> T runSeparately(Supplier<T> code) {
-        return new WorkMeter(current().stepsMax, current().depthMax).runAlone(code);
+        return new WorkMeter(current().stepsMax, current().depthMax, current().isRevised).runAlone(code);
     }
 
     /** Runs work of pbft that is no part of the current call. */
@@ -142,12 +171,16 @@ public final class WorkMeter {
     private void continueFrom(WorkMeter other) {
         exactSteps = other.exactSteps;
         variableSteps = other.variableSteps;
+        exactDataSteps = other.exactDataSteps;
+        variableDataSteps = other.variableDataSteps;
     }
 
     private <T> T runAlone(Supplier<T> code) {
+        long exactBefore = exactSteps + exactDataSteps;
+        long variableBefore = variableSteps + variableDataSteps;
         WorkMeter enclosing = open();
         try {
-            T result = code.get();
+            T result = isRevised ? withoutForeignMessages(code) : code.get();
             requireWithinLimits();
             return result;
         } catch (Throwable e) {
@@ -158,29 +191,58 @@ public final class WorkMeter {
             MachineErrors.rethrow(e);
             throw new LimitExceededException(cause);
         } finally {
-            CURRENT.set(enclosing);
-            Usage own = isLimited() ? new Usage(Math.max(exactSteps, variableSteps), deepest) : Usage.NONE;
-            enclosing.peak = enclosing.peak.max(peak).max(own);
+            enclosing.makeCurrent();
+            enclosing.peak = enclosing.peak.max(peak);
+            if (isLimited()) {
+                enclosing.peak = enclosing.peak.max(new Usage(largestCount(), deepest));
+                long exact = exactSteps + exactDataSteps - exactBefore;
+                long variable = variableSteps + variableDataSteps - variableBefore;
+                CallWork.ofThisThread().addMetered(exact, variable, exceeded != null, isRevised);
+            }
+        }
+    }
+
+    /** Replaces a foreign message with the name of its class. The replica's log still shows the cause. */
+    private static <T> T withoutForeignMessages(Supplier<T> code) {
+        try {
+            return code.get();
+        } catch (Exception e) {
+            String name = e.getClass().getName();
+            if (e instanceof StorageFailure || !ForeignMessages.mustOmit(e) || name.equals(FailureText.describe(e))) {
+                throw e;
+            }
+            IllegalStateException replacement = new IllegalStateException(name, e);
+            if (e.getClass().getClassLoader() == null) {
+                // The log tells failures apart by their origin. A class of the jar could override this method.
+                replacement.setStackTrace(e.getStackTrace());
+            }
+            throw replacement;
         }
     }
 
     private WorkMeter open() {
         WorkMeter enclosing = current();
         outer = enclosing;
-        CURRENT.set(this);
+        makeCurrent();
         return enclosing;
+    }
+
+    private void makeCurrent() {
+        CURRENT.set(this);
+        FormatMeter.set(isRevised ? steps -> orLogging().chargeData(Math.min(steps, stepsMax + 1)) : null);
     }
 
     /** A class initializer runs in whichever call first needs the class, so it must not count towards that call. */
     static void beginInitializer() {
         WorkMeter enclosing = current();
         WorkLimits least = WorkLimits.DEFAULT;
-        new WorkMeter(Math.max(enclosing.stepsMax, least.steps()), Math.max(enclosing.depthMax, least.depth())).open();
+        long steps = Math.max(enclosing.stepsMax, least.steps());
+        new WorkMeter(steps, Math.max(enclosing.depthMax, least.depth()), enclosing.isRevised).open();
     }
 
     /** Fails with the error that every later use of the class throws, so that a warm and a restarted replica agree. */
     void endInitializer() {
-        CURRENT.set(outer);
+        Objects.requireNonNull(outer).makeCurrent();
         Error cause = findExcess();
         if (cause != null) {
             throw (Error) new NoClassDefFoundError("a class initializer exceeded a work limit").initCause(cause);
@@ -201,6 +263,28 @@ public final class WorkMeter {
         requireWithinLimits();
     }
 
+    /** Charges for an access to the state, or for the work of a format or table. */
+    void chargeData(long steps) {
+        if (!isRevised) {
+            add(steps, isVariable);
+        } else if (isVariable) {
+            variableDataSteps += steps;
+        } else {
+            exactDataSteps += steps;
+        }
+        requireWithinLimits();
+    }
+
+    /** Returns the steps of the current call for data, which are 0 below feature level 5. */
+    public static long dataSteps() {
+        WorkMeter meter = current();
+        return meter.exactDataSteps + meter.variableDataSteps;
+    }
+
+    private long largestCount() {
+        return Math.max(Math.max(exactSteps, variableSteps), Math.max(exactDataSteps, variableDataSteps));
+    }
+
     void addWrittenBytes(long bytes) {
         writtenBytes += bytes;
     }
@@ -218,8 +302,7 @@ public final class WorkMeter {
 
     private @Nullable Error findExcess() {
         if (exceeded == null
-                && (exactSteps > stepsMax
-                        || variableSteps > stepsMax
+                && (largestCount() > stepsMax
                         || deepest > depthMax
                         || (isMigration && writtenBytes > migratedBytesMax()))) {
             exceeded = new Error(LimitExceededException.TEXT_START + describeLimits());

@@ -129,9 +129,7 @@ public final class PrimaryMonitor {
         if (isMonitoringBackup()) {
             long fairnessTicks = state.progress.backoffTimeoutTicks(state.parameters.fairnessTimeoutMillis());
             if (state.queue.hasStarvedClient(
-                    state.currentTick(),
-                    late ? LAGGING_TIMEOUT_FACTOR * fairnessTicks : fairnessTicks,
-                    state.clientTable)) {
+                    state.currentTick(), late ? LAGGING_TIMEOUT_FACTOR * fairnessTicks : fairnessTicks)) {
                 return "the primary skipped a request until the fairness timeout expired";
             }
             // If the peers make progress without this replica, the fault lies with its own connection.
@@ -196,7 +194,7 @@ public final class PrimaryMonitor {
 
     /** Returns whether this replica knows of work that should be executed in this view. */
     private boolean hasPendingWork() {
-        if (state.needsNullRequests() || !state.queue.isEmpty()) {
+        if (state.needsNullRequests() || state.queue.hasDueRequest(state.currentTick())) {
             // A pending era boundary or registry activation counts as work. Once the era has ended, the primary is not
             // responsible for the requests that remain queued.
             return !state.isAtEraBoundary();

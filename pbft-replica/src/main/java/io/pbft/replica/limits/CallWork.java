@@ -1,0 +1,73 @@
+package io.pbft.replica.limits;
+
+/**
+ * Adds up the work of the operation, timer or query that a thread is running, in steps (rule: batch budget).
+ *
+ * <p><i>Agreed</i> steps must be the same on every replica and in every later release, because they decide which calls a batch
+ * defers. <i>Local</i> steps may differ, and only decide when this replica serves a client again.
+ */
+public final class CallWork {
+    private static final ThreadLocal<CallWork> OF_THREAD = ThreadLocal.withInitial(CallWork::new);
+
+    /** The steps for each entry of a scan, without its bytes. */
+    private static final int ENTRY_STEPS = 100;
+
+    private long agreedSteps;
+    private long meteredSteps;
+    private long accessSteps;
+
+    private CallWork() {}
+
+    public static CallWork ofThisThread() {
+        return OF_THREAD.get();
+    }
+
+    public void reset() {
+        agreedSteps = 0;
+        meteredSteps = 0;
+        accessSteps = 0;
+    }
+
+    public void runUncounted(Runnable code) {
+        long agreedBefore = agreedSteps;
+        long meteredBefore = meteredSteps;
+        code.run();
+        agreedSteps = agreedBefore;
+        meteredSteps = meteredBefore;
+    }
+
+    /** Adds agreed steps for the entries that a built-in service has scanned. */
+    public void addScanned(long entries) {
+        agreedSteps += ENTRY_STEPS * entries;
+    }
+
+    public void addAgreed(long steps) {
+        agreedSteps += steps;
+    }
+
+    /**
+     * Adds the counts of a {@link WorkMeter}. Even the exact count of code is not agreed, because it varies with the collisions in a
+     * library's hash table. A call that exceeds a limit may stop at different points, so its charge is fixed.
+     */
+    void addMetered(long exactDataSteps, long otherSteps, boolean hasExceededLimit, boolean isDataAgreed) {
+        meteredSteps += exactDataSteps + otherSteps;
+        agreedSteps += hasExceededLimit ? WorkBudget.STEPS : isDataAgreed ? exactDataSteps : 0;
+    }
+
+    /** Adds local steps for an access to the state, which is the only visible work of a service without limits. */
+    public void addAccess(long bytes) {
+        accessSteps += ENTRY_STEPS + bytes / 8;
+    }
+
+    long agreedSteps() {
+        return agreedSteps;
+    }
+
+    public long meteredSteps() {
+        return meteredSteps;
+    }
+
+    long localSteps() {
+        return Math.max(meteredSteps, accessSteps);
+    }
+}

@@ -1,0 +1,48 @@
+package io.pbft.benchmarks.fairness;
+
+import io.pbft.crypto.Bytes;
+import io.pbft.protocol.service.Query;
+import io.pbft.replica.service.ServiceProvider;
+import io.pbft.replica.service.TypedService;
+import java.io.IOException;
+import java.io.InputStream;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.zip.ZipEntry;
+import java.util.zip.ZipOutputStream;
+
+/** A correct service whose caller chooses the amount of work. */
+public final class SumService extends TypedService {
+    /** Runs a loop {@code count} times, which either reads a key or only computes. */
+    public record Sum(int count, boolean reads) implements Query<Integer> {}
+
+    public SumService() {
+        super("sums");
+        onQuery(Sum.class, (sum, view) -> {
+            int total = 0;
+            for (int i = 0; i < sum.count(); i++) {
+                Bytes key = Bytes.utf8("item-" + i);
+                total += (sum.reads() ? view.get(key).orElse(key) : key).size();
+            }
+            return total;
+        });
+    }
+
+    static void writeJar(Path file) throws IOException {
+        try (ZipOutputStream jar = new ZipOutputStream(Files.newOutputStream(file))) {
+            jar.putNextEntry(new ZipEntry("META-INF/MANIFEST.MF"));
+            jar.write("Pbft-Service: sums\nPbft-Service-Version: 1\n".getBytes(StandardCharsets.UTF_8));
+            jar.putNextEntry(new ZipEntry("META-INF/services/" + ServiceProvider.class.getName()));
+            jar.write(SumService.class.getName().getBytes(StandardCharsets.UTF_8));
+            for (Class<?> type : List.of(SumService.class, Sum.class)) {
+                String name = type.getName().replace('.', '/') + ".class";
+                jar.putNextEntry(new ZipEntry(name));
+                try (InputStream code = type.getResourceAsStream("/" + name)) {
+                    code.transferTo(jar);
+                }
+            }
+        }
+    }
+}
