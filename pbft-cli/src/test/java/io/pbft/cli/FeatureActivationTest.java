@@ -72,6 +72,9 @@ class FeatureActivationTest {
         Object[] activateJar = {"service", "activate", "--dir", dir, "--dry-run", TestJars.pinned(dir, 1, "one")};
         assertThat(CommandRun.of(activateJar).err()).contains("below feature level 4", "Multi-Release");
         Path withNewApi = TestJars.withNestedClasses(dir, Runaway.class, 1);
+        assertThat(CommandRun.of("service", "activate", "--dir", dir, withNewApi, "--no-confirm-outcomes")
+                        .err())
+                .contains("lacks feature level 5");
         assertThat(CommandRun.of("service", "activate", "--dir", dir, withNewApi)
                         .err())
                 .contains("uses API of release 0.6.0", "pbft-features=4");

@@ -145,6 +145,13 @@ final class ActiveSettings {
 
     /** Returns the rules that a change would record now. */
     Optional<JarRules> rulesFor(Action.ChangeJar change) {
+        if (!change.confirmsOutcomes()) {
+            if (!isActive(Feature.JAR_LEVELS)) {
+                // This message becomes a replicated result, so it must not change.
+                throw new IllegalStateException("--no-confirm-outcomes needs feature level 5. Omit the option");
+            }
+            return change.limits().map(limits -> new JarRules(limits, featureLevel(), false));
+        }
         if (isActive(Feature.JAR_LEVELS) && change.next().isRetired()) {
             return Optional.ofNullable(rules().get(change.next().service()));
         }

@@ -323,6 +323,20 @@ class PinnedServicesTest {
     }
 
     @Test
+    void activationTurnsOffConfirmedOutcomesOnlyFromLevel5AndOnlyForItsVersion() {
+        Effect.OperationCall add = change(new Action.ChangeJar(first.version(), Digest.ZERO).withoutConfirmation());
+        assertThat(run(add).get(0)).contains("needs feature level 5");
+        Effect.OperationCall retire =
+                change(JarVersion.retired("log", 1), first.version().digest());
+        assertThat(run(activateRelease(FeatureLevel.SERVICE, 3, 5), add, retire))
+                .containsOnly(DONE);
+        settings.reload(systemEntries());
+        assertThat(settings.rules()).containsEntry("log", new JarRules(WorkLimits.DEFAULT, 5, false));
+        run(change(second.version(), Digest.ZERO));
+        assertThat(settings.confirmsOutcomes("log")).isTrue();
+    }
+
+    @Test
     void jarsOfAGenesisHaveLimitsOnlyIfItStartsAtFeatureLevel4() {
         List<JarVersion> genesis = List.of(first.version());
         assertThat(new ActiveSettings(store, Digest.ZERO, genesis, 3).rules()).isEmpty();

@@ -24,6 +24,7 @@ import java.util.function.Function;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Model.CommandSpec;
+import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 import picocli.CommandLine.Spec;
 
@@ -84,12 +85,26 @@ abstract class ServiceJarCommand implements Callable<Integer> {
         @Mixin
         private WorkLimitOptions limitOptions;
 
+        @Option(
+                names = "--no-confirm-outcomes",
+                description = "Reply before a quorum has confirmed each outcome of this version, which saves one"
+                        + " message delay. If the jar is not deterministic, acknowledged writes can be lost."
+                        + " Needs feature level 5.")
+        private boolean unconfirmed;
+
         @Override
         public Integer call() {
             PinnedJar pinned = ServiceFiles.readPinned(file);
             JarVersion jar = pinned.version();
             Optional<WorkLimits> limits = limitOptions.forJar(pinned);
             JarScan.print(file, spec.commandLine().getErr());
+            if (unconfirmed) {
+                WorkLimits named = limits.orElse(WorkLimits.DEFAULT);
+                return run(
+                        admin -> JarChanges.requireSupported(
+                                admin.jarActivation(jar).withLimits(named).withoutConfirmation(), admin.featureLevel()),
+                        changes -> changes.activation(jar).withLimits(named).withoutConfirmation());
+            }
             if (limits.isPresent()) {
                 return run(
                         admin -> admin.jarActivation(jar, limits.get()),

@@ -314,6 +314,10 @@ final class ProposalReview {
                 text.warn(
                         "The step limit exceeds the default, so a faulty operation can pause the cluster for longer.");
             }
+            if (!change.confirmsOutcomes()) {
+                text.warn("Replicas will reply before a quorum has confirmed this version's outcomes."
+                        + " If the jar is not deterministic, acknowledged writes can be contradicted or lost.");
+            }
             text.warn("An activation cannot be undone. Give your replica the jar before you approve,"
                     + " or it will halt until it has it.");
         }

@@ -367,6 +367,8 @@ class OfflineCommandsTest {
         assertThat(review(new Action.ChangeJar(new JarVersion("bank", 2, jar), jar)
                         .withLimits(new WorkLimits(50_000_000, 99))))
                 .contains("limits 50000000 steps and 99 nested calls", "exceeds the default");
+        assertThat(review(new Action.ChangeJar(new JarVersion("bank", 2, jar), jar).withoutConfirmation()))
+                .contains("acknowledged writes can be contradicted or lost");
         assertThat(expected.keySet().stream().flatMap(List::stream).<Class<?>>map(Object::getClass))
                 .contains(Action.class.getPermittedSubclasses());
     }

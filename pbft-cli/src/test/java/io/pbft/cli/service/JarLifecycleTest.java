@@ -95,7 +95,7 @@ class JarLifecycleTest {
                         .err())
                 .contains("Warning: native.jar: libfast.so: native code");
 
-        Path proposal = propose("service", "activate", second);
+        Path proposal = propose("service", "activate", second, "--no-confirm-outcomes");
         assertThat(run("proposal", "show", "--dir", temp.resolve("b"), proposal))
                 .contains("version 2 of the service echo", TestJars.sha256(second), TestJars.sha256(first));
         TestJars.pinned(jars(0), 2, "two");
@@ -164,7 +164,8 @@ class JarLifecycleTest {
         assertThat(call()).isEqualTo("two");
         assertThat(run("config", "--dir", dir))
                 .contains("echo: version 2, not pinned, sha256 " + TestJars.sha256(both));
-        assertThat(run("service", "activate", "--dir", dir, third)).contains(TestJars.sha256(third));
+        assertThat(run("service", "activate", "--dir", dir, third, "--no-confirm-outcomes"))
+                .contains(TestJars.sha256(third));
         assertThat(call()).isEqualTo("three");
 
         certify(dir);

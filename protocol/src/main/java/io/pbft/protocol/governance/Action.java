@@ -14,6 +14,7 @@ import io.pbft.protocol.service.Timer;
 import io.pbft.protocol.service.WorkLimits;
 import java.util.Optional;
 import java.util.Set;
+import org.jetbrains.annotations.ApiStatus;
 
 /** One step of a {@link Proposal}. Constructors throw {@link IllegalArgumentException} for an invalid value. */
 public sealed interface Action {
@@ -353,15 +354,50 @@ public sealed interface Action {
      * @param replaced the digest of the active jar, or {@link Digest#ZERO} if the service is new, retired or not pinned yet
      * @param limits replaces {@link WorkLimits#DEFAULT} for this version. Below feature level 4 a jar has no limits, and a
      *     change that chooses some fails
+     * @param confirmsOutcomes internal. If false, the change needs feature level 5 and must name its limits
      */
-    record ChangeJar(JarVersion next, Digest replaced, Optional<WorkLimits> limits) implements Action {
+    record ChangeJar(JarVersion next, Digest replaced, Optional<WorkLimits> limits, boolean confirmsOutcomes)
+            implements Action {
+        @ApiStatus.Internal
+        @SuppressWarnings("exports")
+        public ChangeJar {
+            if (!confirmsOutcomes && (limits.isEmpty() || next.isRetired())) {
+                throw new IllegalArgumentException("only an activation with limits can turn off confirmed outcomes");
+            }
+        }
+
+        public ChangeJar(JarVersion next, Digest replaced, Optional<WorkLimits> limits) {
+            this(next, replaced, limits, true);
+        }
+
         public ChangeJar(JarVersion next, Digest replaced) {
             this(next, replaced, Optional.empty());
         }
 
         /** Returns this change with the given limits. */
         public ChangeJar withLimits(WorkLimits chosen) {
-            return new ChangeJar(next, replaced, Optional.of(chosen));
+            return new ChangeJar(next, replaced, Optional.of(chosen), confirmsOutcomes);
+        }
+
+        /** Internal. Returns this change for a jar whose outcomes a replica reveals before a quorum has confirmed them. */
+        @ApiStatus.Internal
+        @SuppressWarnings("exports")
+        public ChangeJar withoutConfirmation() {
+            return new ChangeJar(next, replaced, Optional.of(limits.orElse(WorkLimits.DEFAULT)), false);
+        }
+
+        @Override
+        @ApiStatus.Internal
+        @SuppressWarnings("exports")
+        public boolean confirmsOutcomes() {
+            return confirmsOutcomes;
+        }
+
+        /** Keeps the text that {@code pbft ledger show --json} printed in release 0.6.0. */
+        @Override
+        public String toString() {
+            return "ChangeJar[next=" + next + ", replaced=" + replaced + ", limits=" + limits
+                    + (confirmsOutcomes ? "]" : ", confirmsOutcomes=false]");
         }
 
         /** Returns the version that must have been active last, unless the service is new. */

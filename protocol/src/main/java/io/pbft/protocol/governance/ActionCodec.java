@@ -12,6 +12,7 @@ import io.pbft.protocol.service.WorkLimits;
 import io.pbft.protocol.wire.WireReader;
 import io.pbft.protocol.wire.WireWriter;
 import java.util.List;
+import java.util.Optional;
 import java.util.function.Function;
 import java.util.stream.Stream;
 
@@ -109,8 +110,9 @@ final class ActionCodec {
     }
 
     private static List<Object> jarFields(Action.ChangeJar it) {
+        int code = it.confirmsOutcomes() ? 25 : 27;
         return it.limits()
-                .map(limits -> List.<Object>of(25, it.next(), it.replaced(), limits.steps(), limits.depth()))
+                .map(limits -> List.<Object>of(code, it.next(), it.replaced(), limits.steps(), limits.depth()))
                 .orElse(List.of(20, it.next(), it.replaced()));
     }
 
@@ -148,7 +150,9 @@ final class ActionCodec {
             case 22 -> new Action.SetGrant(Grant.read(in));
             case 23 -> new Action.WithdrawGrant(text(in));
             case 24 -> new Action.UseGrant(text(in), in.signature("keyProof"));
-            case 25 -> new Action.ChangeJar(JarVersion.read(in), in.digest("replaced")).withLimits(WorkLimits.read(in));
+            case 25, 27 ->
+                new Action.ChangeJar(
+                        JarVersion.read(in), in.digest("replaced"), Optional.of(WorkLimits.read(in)), code == 25);
             case 26 -> new Action.RestoreIdentity(text(in));
             default -> throw new IllegalArgumentException("action " + code + " is unknown to this release");
         };

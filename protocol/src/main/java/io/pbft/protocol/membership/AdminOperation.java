@@ -5,6 +5,7 @@ import io.pbft.crypto.PublicKey;
 import io.pbft.protocol.Limits;
 import io.pbft.protocol.MalformedMessage;
 import io.pbft.protocol.MalformedMessage.Reason;
+import io.pbft.protocol.governance.Action;
 import io.pbft.protocol.governance.Proposal;
 import io.pbft.protocol.wire.WireReader;
 import io.pbft.protocol.wire.WireWriter;
@@ -177,7 +178,8 @@ public sealed interface AdminOperation {
             out.u8(17);
             submit.approved().put(out);
         } else if (this instanceof ChangeJar jar) {
-            out.u8(jar.change().change().action().limits().isEmpty() ? 18 : 19);
+            Action.ChangeJar action = jar.change().change().action();
+            out.u8(action.limits().isEmpty() ? 18 : action.confirmsOutcomes() ? 19 : 21);
             jar.change().put(out);
         } else if (this instanceof ListReservations list) {
             out.u8(20);
@@ -194,7 +196,7 @@ public sealed interface AdminOperation {
     static AdminOperation decode(Bytes encoding) {
         WireReader in = new WireReader(encoding);
         try {
-            int code = in.u8("code", 20);
+            int code = in.u8("code", 21);
             AdminOperation operation = switch (code) {
                 case 1 -> new ChangeRegistration(Change.read(in));
                 case 2 -> new ListRegistrations(in.u32("from", Integer.MAX_VALUE));
@@ -213,9 +215,9 @@ public sealed interface AdminOperation {
                 case 15 -> new ListQuotas(in.u32("from", Integer.MAX_VALUE));
                 case 16 -> new ChangeQuota(QuotaChange.Approved.read(in));
                 case 17 -> new SubmitProposal(Proposal.Approved.read(in));
-                case 18, 19 -> new ChangeJar(JarChange.Approved.read(in, code == 19));
+                case 18, 19, 21 -> new ChangeJar(JarChange.Approved.read(in, code != 18, code != 21));
                 case 20 -> new ListReservations(in.bytes("after", PublicKey.SIZE));
-                default -> throw in.malformed(Reason.UNKNOWN_CODE, "code", "1 to 20", code);
+                default -> throw in.malformed(Reason.UNKNOWN_CODE, "code", "1 to 21", code);
             };
             in.requireEnd();
             return operation;

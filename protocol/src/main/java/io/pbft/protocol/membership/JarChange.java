@@ -35,9 +35,13 @@ public record JarChange(Action.ChangeJar action, long validUntilMillis) {
             Approvals.put(out, approvals);
         }
 
-        static Approved read(WireReader in, boolean hasLimits) {
+        static Approved read(WireReader in, boolean hasLimits, boolean confirmsOutcomes) {
             Action.ChangeJar action = new Action.ChangeJar(JarVersion.read(in), in.digest("replaced"));
             action = hasLimits ? action.withLimits(WorkLimits.read(in)) : action;
+            if (!confirmsOutcomes) {
+                in.u8("confirmsOutcomes", 0);
+                action = action.withoutConfirmation();
+            }
             return new Approved(new JarChange(action, in.i64("validUntilMillis")), Approvals.read(in));
         }
     }
@@ -55,6 +59,9 @@ public record JarChange(Action.ChangeJar action, long validUntilMillis) {
         action.next().put(out);
         out.digest(action.replaced());
         action.limits().ifPresent(limits -> limits.put(out));
+        if (!action.confirmsOutcomes()) {
+            out.bool(false); // The signatures do not cover the operation's code.
+        }
         out.i64(validUntilMillis);
     }
 }

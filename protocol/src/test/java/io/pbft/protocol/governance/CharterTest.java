@@ -193,6 +193,22 @@ class CharterTest {
     }
 
     @Test
+    void turningOffConfirmedOutcomesIsSigned() {
+        Action.ChangeJar plain = new Action.ChangeJar(new JarVersion("bank", 2, genesis.clusterId()), Digest.ZERO)
+                .withLimits(WorkLimits.DEFAULT);
+        Action.ChangeJar action = plain.withoutConfirmation();
+        Proposal proposal = new Proposal(Digest.ZERO, Digest.ZERO, -1, EXPIRY, List.of(action));
+        assertThat(Proposal.decode(proposal.encode())).isEqualTo(proposal);
+        assertThat(plain.toString()).endsWith("limits=Optional[WorkLimits[steps=10000000, depth=500]]]");
+
+        JarChange.Approved signed = new JarChange(plain, EXPIRY).approve(genesis.clusterId(), List.of(signer("a")));
+        JarChange.Approved altered = new JarChange.Approved(new JarChange(action, EXPIRY), signed.approvals());
+        AdminOperation operation = new AdminOperation.ChangeJar(altered);
+        assertThat(AdminOperation.decode(operation.encode())).isEqualTo(operation);
+        assertThat(altered.isSigned(genesis.clusterId(), SCHEME)).isFalse();
+    }
+
+    @Test
     void clusterIdCoversTheJarsOfTheGenesis() {
         List<Descriptor> founders = List.of(descriptor("a"), descriptor("b"), descriptor("c"), descriptor("d"));
         JarVersion bank = new JarVersion("bank", 1, Digest.fromHex("11".repeat(Digest.SIZE)));

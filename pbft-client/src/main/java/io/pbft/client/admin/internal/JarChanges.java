@@ -76,6 +76,17 @@ public final class JarChanges {
         }
     }
 
+    /** Returns the change unless it turns off confirmed outcomes too early, which replicas of release 0.6.0 cannot decode. */
+    public static Action.ChangeJar requireSupported(Action.ChangeJar change, int level) {
+        if (!change.confirmsOutcomes() && level < Feature.JAR_LEVELS.release().generation()) {
+            throw new AdminException(
+                    Reason.INVALID_REQUEST,
+                    "cannot activate " + change.next().describe() + " with --no-confirm-outcomes, because the cluster"
+                            + " lacks feature level 5. Omit the option, since this level confirms no outcomes");
+        }
+        return change;
+    }
+
     public Action.ChangeJar retirement(String service) {
         Optional<Entry> active = find(service)
                 .filter(entry ->
@@ -97,6 +108,7 @@ public final class JarChanges {
     /** Applies a change with the administrators' signatures, or only checks it in a dry run. */
     public void apply(Action.ChangeJar change, boolean dryRun) {
         connection.requireSignatures(connection.readRegistry());
+        requireSupported(change, featureLevel());
         requireReady(change.next());
         if (!dryRun) {
             connection.changeJar(new JarChange(change, AdminConnection.validUntilMillis()));

@@ -197,6 +197,7 @@ public final class Proposals {
     private void requireSafe(ClusterConfig active, Proposal proposal) {
         if (proposal.actions().get(0) instanceof Action.ChangeJar change) {
             JarChanges changes = new JarChanges(connection);
+            JarChanges.requireSupported(change, changes.featureLevel());
             changes.requireReady(change.next());
             change.limits().ifPresent(limits -> changes.requireLimitsActive(change.next()));
         }
