@@ -74,6 +74,11 @@ final class ClientLoop implements Network.Listener, Following.SubscriptionContro
      */
     private static final long SESSION_IDLE_NANOS_MAX = TimeUnit.SECONDS.toNanos(1);
 
+    /** See {@link #expectCalls}. */
+    private static final int EXPECTED_CALLS_MIN = 8;
+
+    private static final long EXPECTED_CALL_MICROS = 200;
+
     private static final Logger LOG = LoggerFactory.getLogger(ClientLoop.class);
 
     private sealed interface Event {
@@ -134,6 +139,7 @@ final class ClientLoop implements Network.Listener, Following.SubscriptionContro
     /** Completes once the log is durable up to the latest request. */
     private CompletableFuture<?> logSynced = CompletableFuture.completedFuture(null);
 
+    private int expectedCalls;
     private boolean areBufferedCallsDue;
     private long lastTicket;
     private boolean tickScheduled;
@@ -395,6 +401,7 @@ final class ClientLoop implements Network.Listener, Following.SubscriptionContro
         for (Event event : events) {
             if (event instanceof Event.NewCall begin) {
                 calls.register(begin.call(), ++lastTicket).ifPresent(bufferedCalls::add);
+                expectedCalls = Math.max(0, expectedCalls - 1);
             } else if (event instanceof Event.CallbacksFinished) {
                 pendingCallbackMarkers--;
             }
@@ -405,10 +412,27 @@ final class ClientLoop implements Network.Listener, Following.SubscriptionContro
         if (!shouldBufferCalls()) {
             begin();
         }
+        int open = calls.size();
         for (Event event : events) {
             onEvent(event);
         }
         enqueueCallbackMarker();
+        expectCalls(open - calls.size());
+    }
+
+    /**
+     * Waits briefly for as many new calls as have just completed. The callers of a client with a log are remote, so
+     * they return one at a time, and the first few would each cost an fsync and a round of agreement.
+     */
+    private void expectCalls(int completed) {
+        if (log != null && completed >= EXPECTED_CALLS_MIN) {
+            expectedCalls += completed;
+            Runnable end = () -> runGuarded(() -> {
+                expectedCalls = 0;
+                begin();
+            });
+            var unused = network.executor().schedule(end, completed * EXPECTED_CALL_MICROS, TimeUnit.MICROSECONDS);
+        }
     }
 
     /**
@@ -417,7 +441,7 @@ final class ClientLoop implements Network.Listener, Following.SubscriptionContro
      * it is often already due after a large reply, and would split the group into two batches.
      */
     private boolean shouldBufferCalls() {
-        return pendingCallbackMarkers > 0 && closeDeadlineNanos.isEmpty();
+        return (pendingCallbackMarkers > 0 || expectedCalls > 0) && closeDeadlineNanos.isEmpty();
     }
 
     private void enqueueCallbackMarker() {

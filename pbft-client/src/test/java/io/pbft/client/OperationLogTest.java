@@ -11,6 +11,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
@@ -70,6 +71,32 @@ class OperationLogTest {
             entry.outcome.join();
             client.call(OP);
             assertThat(calls).containsExactly("numbered 2", "sync", "completed", "sync");
+        }
+    }
+
+    @Test
+    void callersThatReturnOneAtATimeShareARequest() {
+        try (PbftClient client = connect(config)) {
+            client.call(OP);
+            network.holdTicks();
+            List<Entry> group = Stream.generate(Entry::new).limit(10).toList();
+            network.executor().execute(() -> group.forEach(entry -> client.submitLogged(OP, entry)));
+            group.forEach(entry -> entry.outcome.join());
+
+            List<Entry> next = Stream.generate(Entry::new).limit(10).toList();
+            for (Entry entry : next) {
+                client.submitLogged(OP, entry);
+                client.report().join();
+            }
+            next.forEach(entry -> entry.outcome.join());
+            assertThat(next.get(0).sentIn.join().operations()).hasSize(10);
+
+            Entry last = new Entry();
+            client.submitLogged(OP, last);
+            client.report().join();
+            network.runHeldTick();
+            network.runHeldTick();
+            assertThat(last.outcome.join().result()).isEqualTo(TestCluster.reverse(OP));
         }
     }
 

@@ -6,7 +6,6 @@ import io.pbft.cli.support.Json;
 import io.pbft.client.OperationFailedException;
 import io.pbft.client.OutcomeUnknownException;
 import io.pbft.client.PbftClient;
-import io.pbft.client.PbftException;
 import io.pbft.client.ReadMode;
 import io.pbft.client.Receipt;
 import io.pbft.client.RejectedException;
@@ -16,6 +15,7 @@ import io.pbft.protocol.Outcome;
 import io.pbft.protocol.service.Rejection;
 import io.pbft.protocol.service.TypedOperations;
 import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
 
 /**
  * The outcome of an operation or query, as {@code pbft call} and the gateway report it.
@@ -50,33 +50,31 @@ record Answer(Kind kind, String error, Optional<Reply> reply) {
         this(kind, error, Optional.empty());
     }
 
-    /** Sends an operation that has no idempotency key, or an unordered query, and waits for the outcome. */
-    static Answer await(PbftClient client, Bytes operation, boolean ordered) {
-        try {
-            Reply reply = ordered ? client.call(operation) : client.query(operation, ReadMode.FAST);
-            return new Answer(Kind.EXECUTED, "", Optional.of(reply));
-        } catch (PbftException e) {
-            return of(e);
-        }
+    /** Sends an operation that has no idempotency key, or an unordered query. */
+    static CompletableFuture<Answer> send(PbftClient client, Bytes operation, boolean ordered) {
+        return outcomeOf(ordered ? client.submit(operation) : client.read(operation, ReadMode.FAST));
+    }
+
+    /** Requires the client's own future, because a dependent stage would wrap the exception. */
+    private static CompletableFuture<Answer> outcomeOf(CompletableFuture<Reply> call) {
+        return call.handle(
+                (reply, failure) -> failure == null ? new Answer(Kind.EXECUTED, "", Optional.of(reply)) : of(failure));
     }
 
     /**
      * Runs a query without ordering before it is ordered for a receipt, because ordering would execute a command. Returns an
      * answer if the query must not be ordered.
      */
-    static Optional<Answer> refuseCommand(PbftClient client, Bytes query) {
+    static CompletableFuture<Optional<Answer>> refuseCommand(PbftClient client, Bytes query) {
         if (!TypedOperations.mayBeCommand(query)) {
-            return Optional.empty();
+            return CompletableFuture.completedFuture(Optional.empty());
         }
-        try {
-            // FAST would often be ordered under write load, so the ledger would contain the query twice.
-            client.query(query, ReadMode.FAST_RESULT_ONLY);
-            return Optional.empty();
-        } catch (PbftException e) {
-            return Optional.of(of(e))
-                    .filter(answer ->
-                            answer.kind() != Kind.FAILED || answer.code().equals(Optional.of(Rejection.NOT_A_QUERY)));
-        }
+        // FAST would often be ordered under write load, so the ledger would contain the query twice.
+        return outcomeOf(client.read(query, ReadMode.FAST_RESULT_ONLY)).thenApply(answer -> {
+            boolean ran = answer.kind() == Kind.EXECUTED || answer.kind() == Kind.FAILED;
+            boolean isQuery = ran && !answer.code().equals(Optional.of(Rejection.NOT_A_QUERY));
+            return isQuery ? Optional.empty() : Optional.of(answer);
+        });
     }
 
     /** Converts the receipt of an executed or failed operation. */

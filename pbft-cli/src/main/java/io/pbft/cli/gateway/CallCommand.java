@@ -74,8 +74,10 @@ public final class CallCommand implements Callable<Integer> {
         Answer answer;
         try (PbftClient client = PbftClient.connect(config)) {
             boolean ordered = !query || options.receiptFile().isPresent();
-            Optional<Answer> refusal = query && ordered ? Answer.refuseCommand(client, operation) : Optional.empty();
-            answer = refusal.orElseGet(() -> Answer.await(client, operation, ordered));
+            Optional<Answer> refusal =
+                    query && ordered ? Answer.refuseCommand(client, operation).join() : Optional.empty();
+            answer = refusal.orElseGet(
+                    () -> Answer.send(client, operation, ordered).join());
         }
         PrintWriter out = spec.commandLine().getOut();
         PrintWriter err = spec.commandLine().getErr();

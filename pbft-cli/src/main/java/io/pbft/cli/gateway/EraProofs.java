@@ -16,11 +16,9 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.ExecutionException;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.concurrent.TimeUnit;
-import java.util.concurrent.TimeoutException;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -51,7 +49,7 @@ final class EraProofs implements AutoCloseable {
     }
 
     /** Adds the proofs to an answer. The operation has been executed, so a problem is only reported next to the result. */
-    void addTo(ObjectNode answer, long fromEra, Receipt receipt) throws InterruptedException {
+    CompletableFuture<ObjectNode> addTo(ObjectNode answer, long fromEra, Receipt receipt) {
         long receiptEra = receipt.era();
         if (!receipt.clusterId().equals(config.cluster().clusterId())) {
             answer.put(
@@ -64,14 +62,17 @@ final class EraProofs implements AutoCloseable {
                     "the receipt is from era " + receiptEra + ", and an answer covers at most " + ERAS_MAX
                             + " eras. Set fromEra to the era of a later cluster.json");
         } else if (receiptEra > fromEra) {
-            try {
-                answer.put(
-                        "eras", fetch(fromEra, receiptEra).get(config.deadline().toMillis(), TimeUnit.MILLISECONDS));
-            } catch (ExecutionException | TimeoutException e) {
-                LOG.warn("Cannot fetch the era transition proofs since era {}: {}", fromEra, e.toString());
-                answer.put("erasError", "cannot fetch the proofs that lead to the receipt's era, " + receiptEra);
-            }
+            CompletableFuture<byte[]> proofs = fetch(fromEra, receiptEra).copy();
+            long millis = config.deadline().toMillis();
+            return proofs.orTimeout(millis, TimeUnit.MILLISECONDS).handle((eras, failure) -> {
+                if (failure == null) {
+                    return answer.put("eras", eras);
+                }
+                LOG.warn("Cannot fetch the era transition proofs since era {}: {}", fromEra, failure.toString());
+                return answer.put("erasError", "cannot fetch the proofs that lead to the receipt's era, " + receiptEra);
+            });
         }
+        return CompletableFuture.completedFuture(answer);
     }
 
     private synchronized CompletableFuture<byte[]> fetch(long from, long to) {

@@ -104,6 +104,10 @@ final class Exchange {
                 || !request.headers().getAll("Transfer-Encoding").stream().allMatch("chunked"::equalsIgnoreCase)) {
             throw malformed();
         }
+        int hosts = request.headers().getAll("Host").size();
+        if (hosts > 1 || (hosts == 0 && !request.protocolVersion().equals(HttpVersion.HTTP_1_0))) {
+            throw new RequestException(400, "expected exactly one Host header, found " + hosts);
+        }
         if (HttpUtil.is100ContinueExpected(request)) {
             channel.writeAndFlush(new DefaultFullHttpResponse(HttpVersion.HTTP_1_1, HttpResponseStatus.CONTINUE));
         }

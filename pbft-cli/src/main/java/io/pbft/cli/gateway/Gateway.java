@@ -1,10 +1,12 @@
 package io.pbft.cli.gateway;
 
+import com.sun.management.UnixOperatingSystemMXBean;
 import io.netty.bootstrap.ServerBootstrap;
 import io.netty.channel.ChannelFuture;
 import io.netty.channel.ChannelInitializer;
 import io.netty.channel.ChannelOption;
 import io.netty.channel.EventLoopGroup;
+import io.netty.channel.FixedRecvByteBufAllocator;
 import io.netty.channel.MultiThreadIoEventLoopGroup;
 import io.netty.channel.group.ChannelGroup;
 import io.netty.channel.group.DefaultChannelGroup;
@@ -18,6 +20,7 @@ import io.pbft.cli.cluster.KnownEras;
 import io.pbft.client.ClientConfig;
 import io.pbft.protocol.Predecessor;
 import java.io.IOException;
+import java.lang.management.ManagementFactory;
 import java.net.InetSocketAddress;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -25,15 +28,19 @@ import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
-import java.util.concurrent.SynchronousQueue;
 import java.util.concurrent.ThreadFactory;
-import java.util.concurrent.ThreadPoolExecutor;
 import java.util.concurrent.TimeUnit;
 import javax.net.ssl.SSLContext;
 
 /** Starts and stops the parts of an HTTP gateway. */
 final class Gateway implements AutoCloseable {
-    static final int CONNECTIONS_MAX = 1_024;
+    private static final int CONNECTIONS_MAX = connectionsMax();
+    private static final int WORKERS = Math.max(2, Runtime.getRuntime().availableProcessors());
+
+    /** A connection can buffer the headers and body of a request, and the pipelined requests of one read. */
+    private static final int HEAP_BYTES_PER_CONNECTION = 512 << 10;
+
+    private static final int READ_BYTES_MAX = 8 << 10;
 
     /** The index needs about 140 bytes for a key, so it fills just over a quarter of the heap. */
     private static final int HEAP_BYTES_PER_KEY = 512;
@@ -55,12 +62,12 @@ final class Gateway implements AutoCloseable {
             Optional<KeyInheritance.Choice> earlierKeys,
             Duration requestTimeout) {}
 
-    /** These threads deliver events and compute TLS handshakes. Each connection occupies at most one for either. */
-    private final ExecutorService callbacks = Executors.newCachedThreadPool(threads("gateway-callbacks"));
+    /** Each stream can block one thread while it delivers events. The remaining threads complete the client's futures. */
+    private final ExecutorService callbacks =
+            Executors.newFixedThreadPool(Routes.STREAMS_MAX + 2, threads("gateway-callbacks"));
 
-    /** A worker waits for the cluster, and may outlast the connection of its request. */
-    private final ExecutorService workers = new ThreadPoolExecutor(
-            0, 2 * CONNECTIONS_MAX, 1, TimeUnit.MINUTES, new SynchronousQueue<>(), threads("gateway-request"));
+    /** These threads compute TLS handshakes and serve the monitoring routes. */
+    private final ExecutorService workers = Executors.newFixedThreadPool(WORKERS, threads("gateway-worker"));
 
     /** With a single thread, a stream's slot is free before its reader's next request is routed. */
     private final EventLoopGroup loop;
@@ -74,6 +81,7 @@ final class Gateway implements AutoCloseable {
     /** @throws IOException if the address cannot be bound */
     Gateway(ClientConfig cluster, Access access, Settings settings) throws IOException {
         ClientConfig config = cluster.withCallbacks(callbacks)
+                .withOutstandingMax(Math.max(cluster.outstandingMax(), CONNECTIONS_MAX), cluster.outstandingBytesMax())
                 .withWhenFull(ClientConfig.WhenFull.FAIL_FAST)
                 .withCloseTimeout(CLOSE_TIMEOUT);
         int keysMax = (int) Math.min(Integer.MAX_VALUE, Runtime.getRuntime().maxMemory() / HEAP_BYTES_PER_KEY);
@@ -99,6 +107,7 @@ final class Gateway implements AutoCloseable {
                 .group(loop)
                 .channel(NioServerSocketChannel.class)
                 .childOption(ChannelOption.ALLOW_HALF_CLOSURE, true)
+                .childOption(ChannelOption.RECVBUF_ALLOCATOR, new FixedRecvByteBufAllocator(READ_BYTES_MAX))
                 .childHandler(new ChannelInitializer<SocketChannel>() {
                     @Override
                     protected void initChannel(SocketChannel channel) {
@@ -114,6 +123,14 @@ final class Gateway implements AutoCloseable {
         port = ((InetSocketAddress) bound.channel().localAddress()).getPort();
     }
 
+    /** Reserves file descriptors, because the gateway stops if it cannot create a file for its keys. */
+    private static int connectionsMax() {
+        long byHeap = Math.max(1_024, Math.min(16_384, Runtime.getRuntime().maxMemory() / HEAP_BYTES_PER_CONNECTION));
+        return ManagementFactory.getOperatingSystemMXBean() instanceof UnixOperatingSystemMXBean unix
+                ? (int) Math.min(byHeap, unix.getMaxFileDescriptorCount() / 4 * 3)
+                : (int) byHeap;
+    }
+
     private void accept(SocketChannel channel, Access access, Duration timeout) {
         if (connections.size() >= CONNECTIONS_MAX) {
             var unused = channel.close();
@@ -122,12 +139,14 @@ final class Gateway implements AutoCloseable {
         connections.add(channel);
         access.tls().map(SSLContext::createSSLEngine).ifPresent(engine -> {
             engine.setUseClientMode(false);
-            channel.pipeline().addLast(new SslHandler(engine, callbacks));
+            channel.pipeline().addLast(new SslHandler(engine, workers));
         });
         HttpDecoderConfig limits = new HttpDecoderConfig()
                 .setMaxInitialLineLength(HEADER_BYTES_MAX)
                 .setMaxHeaderSize(HEADER_BYTES_MAX);
-        channel.pipeline().addLast(new HttpServerCodec(limits), new Connection(channel, routes::accept, timeout));
+        // Connection limits the pipelined requests by pausing its reads.
+        HttpServerCodec codec = new HttpServerCodec(limits, Integer.MAX_VALUE);
+        channel.pipeline().addLast(codec, new Connection(channel, routes::accept, timeout));
     }
 
     static ThreadFactory threads(String name) {

@@ -333,6 +333,10 @@ final class KeyedOperations implements AutoCloseable {
      * @throws RequestException if the key belongs to a different operation, or no further key can be stored
      */
     CompletableFuture<Answer> submit(List<String> spellings, Bytes operation) {
+        return submit(spellings, operation, true).orElseThrow();
+    }
+
+    private Optional<CompletableFuture<Answer>> submit(List<String> spellings, Bytes operation, boolean mayStart) {
         List<Digest> keys = spellings.stream().map(Bytes::utf8).map(Digest::of).toList();
         Pending wanted = new Pending(keys.get(0), Digest.of(operation));
         Long position;
@@ -344,10 +348,12 @@ final class KeyedOperations implements AutoCloseable {
             Pending running = pending.get(key);
             if (running != null) {
                 requireSame(running.operation, wanted);
-                return running.answer;
+                return Optional.of(running.answer);
             }
             position = outcomes.get(key);
-            if (position == null) {
+            if (position == null && !mayStart) {
+                return Optional.empty();
+            } else if (position == null) {
                 requireCapacity();
                 pending.put(wanted.key, wanted);
             }
@@ -355,10 +361,15 @@ final class KeyedOperations implements AutoCloseable {
         if (position != null) {
             Stored stored = Stored.decode(log.read(position));
             requireSame(stored.operation(), wanted);
-            return CompletableFuture.completedFuture(stored.answer());
+            return Optional.of(CompletableFuture.completedFuture(stored.answer()));
         }
         client.submitLogged(operation, wanted);
-        return wanted.answer;
+        return Optional.of(wanted.answer);
+    }
+
+    /** Like {@link #submit(List, Bytes)}, but returns empty for a new key. */
+    Optional<CompletableFuture<Answer>> find(List<String> spellings, Bytes operation) {
+        return submit(spellings, operation, false);
     }
 
     private static void requireSame(Digest operation, Pending wanted) {

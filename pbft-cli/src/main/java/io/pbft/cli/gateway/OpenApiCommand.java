@@ -17,6 +17,7 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.TreeMap;
 import java.util.concurrent.Callable;
+import java.util.regex.Pattern;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Parameters;
@@ -46,10 +47,7 @@ public final class OpenApiCommand implements Callable<Integer> {
     @Override
     public Integer call() throws JsonProcessingException {
         PinnedJar jar = ServiceFiles.readPinned(file);
-        String text = JsonMapper.builder()
-                .enable(SerializationFeature.ORDER_MAP_ENTRIES_BY_KEYS, SerializationFeature.INDENT_OUTPUT)
-                .build()
-                .writeValueAsString(describe(load(jar), jar.version().version()));
+        String text = describe(load(jar), jar.version().version());
         spec.commandLine().getOut().println(text);
         spec.commandLine().getOut().flush();
         return Exit.OK;
@@ -69,7 +67,7 @@ public final class OpenApiCommand implements Callable<Integer> {
         throw CliException.usage("cannot describe " + file + ", because its provider does not extend TypedService");
     }
 
-    private static Object describe(TypedService service, int version) {
+    private static String describe(TypedService service, int version) throws JsonProcessingException {
         TypedOperations.Schemas schemas = new TypedOperations.Schemas();
         Map<String, Object> paths = new TreeMap<>();
         for (Class<?> type : service.operationTypes()) {
@@ -78,19 +76,29 @@ public final class OpenApiCommand implements Callable<Integer> {
                     "/v1/services/" + service.name() + route + type.getSimpleName(),
                     Map.of("post", post(type, schemas)));
         }
-        Map<String, Object> definitions = new TreeMap<>(schemas.definitions());
+        Map<String, String> names = SchemaNames.of(schemas.definitions().keySet());
+        Map<String, Object> definitions = new TreeMap<>();
+        schemas.definitions().forEach((reference, schema) -> definitions.put(names.get(reference), schema));
         definitions.put(FAILURE, answer(Map.of("error", TEXT, "code", TEXT), "outcome", "error"));
         Object token = Map.of("token", Map.of("type", "http", "scheme", "bearer"));
-        return Map.of(
+        Object document = Map.of(
                 "openapi", "3.1.0",
                 "info", Map.of("title", service.name(), "version", Integer.toString(version)),
                 "paths", paths,
                 "security", List.of(Map.of(), Map.of("token", List.of())),
                 "components", Map.of("schemas", definitions, "securitySchemes", token));
+        String text = JsonMapper.builder()
+                .enable(SerializationFeature.ORDER_MAP_ENTRIES_BY_KEYS, SerializationFeature.INDENT_OUTPUT)
+                .build()
+                .writeValueAsString(document);
+        return Pattern.compile("(?<=\")#[^\"]*;[^\"]*")
+                .matcher(text)
+                .replaceAll(reference -> "#/components/schemas/" + names.get(reference.group()));
     }
 
     private static Object post(Class<?> type, TypedOperations.Schemas schemas) {
-        Object key = Map.of("name", "Idempotency-Key", "in", "header", "schema", TEXT);
+        Object ascii = Map.of("type", "string", "pattern", "^[ -~]{1,255}$");
+        Object key = Map.of("name", "Idempotency-Key", "in", "header", "schema", ascii);
         Object receipt = Map.of("name", "receipt", "in", "query", "schema", Map.of("type", "boolean"));
         Object failure = Map.of("$ref", "#/components/schemas/" + FAILURE);
         Object body = Map.of("required", true, "content", json(schemas.operation(type)));
@@ -115,7 +123,7 @@ public final class OpenApiCommand implements Callable<Integer> {
         Map<String, Object> fields = new TreeMap<>(specific);
         fields.putAll(Map.of("outcome", TEXT, "seq", LONG, "timeMillis", LONG));
         fields.putAll(Map.of("receipt", TEXT, "eras", TEXT, "erasError", TEXT));
-        return Map.of("type", "object", "properties", fields, "required", List.of(required));
+        return Map.of("type", "object", "properties", fields, "required", required, "additionalProperties", true);
     }
 
     private static Object response(String description, Object schema) {

@@ -19,11 +19,10 @@ import java.util.Set;
 import java.util.TreeSet;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
-import java.util.concurrent.ExecutionException;
 import java.util.concurrent.Executor;
-import java.util.concurrent.RejectedExecutionException;
+import java.util.concurrent.Future;
 import java.util.concurrent.TimeUnit;
-import java.util.concurrent.TimeoutException;
+import java.util.function.Consumer;
 import java.util.function.Supplier;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
@@ -31,8 +30,8 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Serves the gateway's routes, which {@code docs/reference/http-routes.md} specifies. The event loop checks the head of a
- * request, and a worker thread waits for the cluster.
+ * Serves the gateway's routes, which {@code docs/reference/http-routes.md} specifies. Every step of a call runs on the
+ * event loop, and no thread waits for its outcome.
  */
 final class Routes {
     private static final Logger LOG = LoggerFactory.getLogger(Routes.class);
@@ -47,9 +46,8 @@ final class Routes {
             Pattern.compile("/v1(?:/services/([^/]+))?/(operations|queries|events(?!/))(?:/([^/]+))?");
     private static final String BINARY = "application/octet-stream";
 
-    private interface Step {
-        void run() throws InterruptedException, ExecutionException;
-    }
+    private static final Answer IN_PROGRESS = new Answer(
+            Answer.Kind.TIMED_OUT, "the operation is still in progress. Retry with the same Idempotency-Key");
 
     private final Access access;
     private final KeyedOperations operations;
@@ -93,12 +91,12 @@ final class Routes {
         run(exchange, () -> route(exchange));
     }
 
-    private static void run(Exchange exchange, Step step) {
+    private static void run(Exchange exchange, Runnable step) {
         try {
             step.run();
         } catch (RequestException e) {
             exchange.refuse(e);
-        } catch (InterruptedException | ExecutionException | RuntimeException e) {
+        } catch (RuntimeException e) {
             LOG.error("Cannot answer a request", e);
             exchange.send(
                     500,
@@ -106,12 +104,10 @@ final class Routes {
         }
     }
 
-    private void runOnWorker(Exchange exchange, Step step) {
-        try {
-            workers.execute(() -> run(exchange, step));
-        } catch (RejectedExecutionException e) {
-            exchange.refuse(new RequestException(503, "the gateway is overloaded or stopping. Retry later"));
-        }
+    /** Continues a request on the event loop once the future is complete. */
+    private static <T> void after(Exchange exchange, CompletableFuture<T> future, Consumer<T> step) {
+        var unused = future.whenCompleteAsync(
+                (value, failure) -> run(exchange, () -> step.accept(future.join())), exchange.eventLoop());
     }
 
     private void route(Exchange exchange) {
@@ -127,7 +123,7 @@ final class Routes {
         }
         if (healthCheck || rawPath.equals(Monitoring.METRICS)) {
             requireMethod(exchange, "GET", "HEAD");
-            runOnWorker(exchange, () -> monitoring.serve(exchange, rawPath));
+            workers.execute(() -> run(exchange, () -> monitoring.serve(exchange, rawPath)));
             return;
         }
         Matcher path = PATH.matcher(rawPath);
@@ -158,31 +154,38 @@ final class Routes {
         Map<String, String> parameters = parameters(
                 target,
                 Map.of("receipt", "true|false", "fromEra", "[0-9]{1,9}", "encoding", "hex", "numbers", "string"));
-        boolean withReceipt = "true".equals(parameters.get("receipt"));
-        boolean ordered = !query || withReceipt;
+        boolean ordered = !query || "true".equals(parameters.get("receipt"));
         List<String> keyHeaders = exchange.request.headers().getAll("Idempotency-Key");
         List<String> key = ordered && !keyHeaders.isEmpty() ? IdempotencyKeys.spellings(keyHeaders) : List.of();
         boolean json = isJson(exchange);
+        Consumer<Answer> respond = answer -> respond(exchange, answer, parameters, type);
         exchange.readBody(
                 Payloads.bytesMax(prefix),
-                body -> runOnWorker(exchange, () -> {
+                body -> run(exchange, () -> {
                     Bytes payload = json ? parseJson(body, parameters.containsKey("numbers")) : body;
                     Bytes operation = prefix.concat(type.isEmpty() ? payload : addType(type, payload, prefix));
-                    Optional<Answer> refusal =
-                            query && ordered ? Answer.refuseCommand(operations.client(), operation) : Optional.empty();
-                    Answer answer = refusal.isPresent() ? refusal.get() : await(key, operation, ordered);
-                    ObjectNode document = answer.toJson(style(parameters));
-                    Optional<Receipt> receipt = answer.receipt();
-                    if (withReceipt && receipt.isPresent()) {
-                        if (type.isEmpty()) {
-                            // Release 0.5.0 has this route, and its verify_receipt.py rejects unknown fields.
-                            document.remove("code");
-                        }
-                        document.put("receipt", receipt.get().encode().toByteArray());
-                        eras.addTo(document, Long.parseLong(parameters.getOrDefault("fromEra", "0")), receipt.get());
+                    if (query && ordered) {
+                        orderQuery(exchange, key, operation, respond);
+                    } else {
+                        after(exchange, send(exchange, key, operation, ordered), respond);
                     }
-                    exchange.send(answer.kind().status, document);
                 }));
+    }
+
+    private void respond(Exchange exchange, Answer answer, Map<String, String> parameters, String type) {
+        ObjectNode document = answer.toJson(style(parameters));
+        Optional<Receipt> receipt = answer.receipt();
+        if (receipt.isEmpty() || !"true".equals(parameters.get("receipt"))) {
+            exchange.send(answer.kind().status, document);
+            return;
+        }
+        if (type.isEmpty()) {
+            // Release 0.5.0 has this route, and its verify_receipt.py rejects unknown fields.
+            document.remove("code");
+        }
+        document.put("receipt", receipt.get().encode().toByteArray());
+        long fromEra = Long.parseLong(parameters.getOrDefault("fromEra", "0"));
+        after(exchange, eras.addTo(document, fromEra, receipt.get()), all -> exchange.send(answer.kind().status, all));
     }
 
     private static Bytes addType(String type, Bytes body, Bytes prefix) {
@@ -193,19 +196,38 @@ final class Routes {
         return payload;
     }
 
-    private Answer await(List<String> key, Bytes operation, boolean ordered)
-            throws InterruptedException, ExecutionException {
-        if (key.isEmpty()) {
-            return Answer.await(operations.client(), operation, ordered);
+    private void orderQuery(Exchange exchange, List<String> key, Bytes query, Consumer<Answer> respond) {
+        Optional<CompletableFuture<Answer>> known = key.isEmpty() ? Optional.empty() : operations.find(key, query);
+        if (known.isPresent()) {
+            after(exchange, limitWait(exchange, known.get()), respond);
+            return;
         }
-        try {
-            return operations
-                    .submit(key, operation)
-                    .get(timeout.toMillis() + DEADLINE_MARGIN_MILLIS, TimeUnit.MILLISECONDS);
-        } catch (TimeoutException e) {
-            return new Answer(
-                    Answer.Kind.TIMED_OUT, "the operation is still in progress. Retry with the same Idempotency-Key");
-        }
+        after(exchange, Answer.refuseCommand(operations.client(), query), refusal -> {
+            if (refusal.isEmpty()) {
+                after(exchange, send(exchange, key, query, true), respond);
+            } else if (!key.isEmpty() && refusal.get().kind() == Answer.Kind.REJECTED) {
+                // A concurrent request with this key may pass the check.
+                respond.accept(new Answer(Answer.Kind.TIMED_OUT, refusal.get().error()));
+            } else {
+                respond.accept(refusal.get());
+            }
+        });
+    }
+
+    private CompletableFuture<Answer> send(Exchange exchange, List<String> key, Bytes operation, boolean ordered) {
+        return key.isEmpty()
+                ? Answer.send(operations.client(), operation, ordered)
+                : limitWait(exchange, operations.submit(key, operation));
+    }
+
+    /** A key's outcome has no deadline. It retains nothing of a request that has timed out or disconnected. */
+    private CompletableFuture<Answer> limitWait(Exchange exchange, CompletableFuture<Answer> outcome) {
+        CompletableFuture<Answer> expired = exchange.finished.thenApply(done -> IN_PROGRESS);
+        long millis = timeout.toMillis() + DEADLINE_MARGIN_MILLIS;
+        Future<?> timer =
+                exchange.eventLoop().schedule(() -> expired.complete(IN_PROGRESS), millis, TimeUnit.MILLISECONDS);
+        var unused = exchange.finished.thenRun(() -> timer.cancel(false));
+        return outcome.applyToEither(expired, first -> first);
     }
 
     /** A web page cannot send either content type without the server's consent. */
@@ -244,11 +266,16 @@ final class Routes {
                     503, "the gateway already serves its limit of " + STREAMS_MAX + " event streams");
         }
         streams.add(exchange);
-        EventStream stream = new EventStream(
-                exchange,
-                style(parameters),
-                () -> !reconnects && ServiceProbe.isMissing(operations.client(), service, timeout));
+        EventStream stream =
+                new EventStream(exchange, style(parameters), () -> !reconnects && isMissing(exchange, service));
         stream.serve(parse(400, () -> stream.subscribe(operations.client(), service, prefix, after)), timeout);
+    }
+
+    /** Waits only while the stream has its slot, so that closed streams cannot occupy all callback threads. */
+    private boolean isMissing(Exchange exchange, String service) {
+        return ServiceProbe.isMissing(operations.client(), service, timeout)
+                .applyToEither(exchange.finished.thenApply(done -> false), first -> first)
+                .join();
     }
 
     /**

@@ -125,7 +125,9 @@ public final class WatchCommand implements Callable<Integer> {
             printer.subscribe(from);
             CompletableFuture<Place> started = printer.startPosition;
             CompletableFuture.anyOf(started, end).get(options.timeout().toMillis(), TimeUnit.MILLISECONDS);
-            if (!end.isDone() && ServiceProbe.isMissing(client, service, options.timeout())) {
+            if (!end.isDone()
+                    && ServiceProbe.isMissing(client, service, options.timeout())
+                            .join()) {
                 throw CliException.failed("cannot watch " + service + ", because " + ServiceProbe.MISSING);
             }
             if (!end.isDone()) {

@@ -3,6 +3,7 @@ package io.pbft.cli.support;
 import io.pbft.client.PbftClient;
 import io.pbft.protocol.service.Service;
 import java.time.Duration;
+import java.util.concurrent.CompletableFuture;
 
 /** Detects an unknown service before a subscription to it, which the replicas would accept and never answer with an event. */
 public final class ServiceProbe {
@@ -14,11 +15,11 @@ public final class ServiceProbe {
     private ServiceProbe() {}
 
     /** Sends an empty query, because no list includes the services that have no version. Returns false if in doubt. */
-    public static boolean isMissing(PbftClient client, String service, Duration timeout) {
-        return !service.isEmpty()
-                && client.readWithoutOrdering(
-                                Service.prefix(service), timeout.dividedBy(2).plusMillis(1))
-                        .handle((reply, failure) -> failure != null && NO_SUCH_SERVICE.equals(failure.getMessage()))
-                        .join();
+    public static CompletableFuture<Boolean> isMissing(PbftClient client, String service, Duration timeout) {
+        Duration deadline = timeout.dividedBy(2).plusMillis(1);
+        return service.isEmpty()
+                ? CompletableFuture.completedFuture(false)
+                : client.readWithoutOrdering(Service.prefix(service), deadline)
+                        .handle((reply, failure) -> failure != null && NO_SUCH_SERVICE.equals(failure.getMessage()));
     }
 }

@@ -1,6 +1,7 @@
 package io.pbft.cli.gateway;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assumptions.assumeThat;
 
 import io.pbft.cli.CommandRun;
 import io.pbft.cli.Eventually;
@@ -9,6 +10,8 @@ import io.pbft.replica.server.net.FreePorts;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.Socket;
+import java.net.URI;
+import java.net.http.HttpRequest;
 import java.net.http.HttpResponse;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
@@ -132,8 +135,9 @@ class GatewayIT {
 
     @Test
     void connectionsAreLimitedAndAbandonedRequestsFreeTheirSlots() throws Exception {
-        try (PbftProcess gateway = start("true")) {
-            for (int i = 0; i < Gateway.CONNECTIONS_MAX + 10; i++) {
+        int connectionsMax = 300;
+        try (PbftProcess gateway = start("ulimit -n 400")) {
+            for (int i = 0; i < connectionsMax + 10; i++) {
                 try (Socket socket = new Socket(InetAddress.getLoopbackAddress(), port)) {
                     String head = "POST / HTTP/1.1\r\nHost: localhost\r\nContent-Length: 9\r\n\r\n";
                     socket.getOutputStream().write(head.getBytes(StandardCharsets.US_ASCII));
@@ -142,7 +146,7 @@ class GatewayIT {
             }
             List<Socket> idle = new ArrayList<>();
             try {
-                while (idle.size() <= Gateway.CONNECTIONS_MAX) {
+                while (idle.size() <= connectionsMax) {
                     idle.add(new Socket(InetAddress.getLoopbackAddress(), port));
                 }
                 assertThat(ShopCluster.post(port, "echo/queries", "1")
@@ -153,6 +157,46 @@ class GatewayIT {
                 for (Socket socket : idle) {
                     socket.close();
                 }
+            }
+        }
+    }
+
+    private String get(String path) {
+        HttpRequest.Builder request = HttpRequest.newBuilder(URI.create("http://127.0.0.1:" + port + path));
+        return ShopCluster.send(request, HttpResponse.BodyHandlers.ofString())
+                .join()
+                .body();
+    }
+
+    @Test
+    void tenThousandWaitingRequestsNeedNoThreadsAndHideNoOutcome(@TempDir Path data) throws Exception {
+        assumeThat(shell(data, "ulimit -n 14000 && cd /proc/self/task")).isEmpty();
+        List<Socket> callers = new ArrayList<>();
+        try (PbftProcess gateway = start("export _JAVA_OPTIONS=-Xmx6g", "--data", data)) {
+            String executed = count(1_000_000).join().body();
+            Path threads = Path.of("/proc/" + gateway.handle().pid(), "task");
+            int before = threads.toFile().list().length;
+            cluster.gate = new CompletableFuture<>();
+            for (int i = 0; i < 10_000; i++) {
+                String request = "POST /v1/services/count/operations HTTP/1.1\r\nHost: localhost\r\nIdempotency-Key: "
+                        + i + "\r\nContent-Type: application/json\r\nContent-Length: 4\r\n\r\ntrue";
+                callers.add(new Socket(InetAddress.getLoopbackAddress(), port));
+                callers.get(i).getOutputStream().write(request.getBytes(StandardCharsets.US_ASCII));
+            }
+            Eventually.holds("all requests wait", () -> get("/metrics").contains("pending_keys 10000.0"));
+            assertThat(threads.toFile().list())
+                    .hasSizeLessThan(before + 10 + Runtime.getRuntime().availableProcessors());
+            assertThat(count(1_000_000).join().body()).isEqualTo(executed);
+            assertThat(get("/health/live")).isEqualTo("live\n");
+
+            cluster.gate.complete(null);
+            for (Socket caller : callers) {
+                assertThat(caller.getInputStream().readNBytes(12)).asString().isEqualTo("HTTP/1.1 200");
+            }
+        } finally {
+            cluster.gate.complete(null);
+            for (Socket caller : callers) {
+                caller.close();
             }
         }
     }

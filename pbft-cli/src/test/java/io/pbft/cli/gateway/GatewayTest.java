@@ -188,12 +188,30 @@ class GatewayTest {
     void pipelinedRequestsAreAnsweredInOrder() throws IOException {
         start(PATIENT);
         assertThat(exchange(rawPost("echo/operations", "Content-Length: 1\r\nExpect: 100-continue", "1")
-                        + "HEAD /health/live HTTP/1.1\r\n\r\n"
+                        + "HEAD /health/live HTTP/1.1\r\nHost: any\r\n\r\n"
                         + rawPost("echo/absent", "Content-Length: 1", "2")
                         + rawPost("echo/queries", "Transfer-Encoding: chunked", "1\r\n3\r\n1\r\n4\r\n0\r\n\r\n")))
                 .containsSubsequence(
                         "100 Continue", "\"result\":1,", "200 OK", "\r\n\r\nHTTP/1.1 404", "\"result\":34,")
                 .doesNotContain("live\n");
+    }
+
+    @Test
+    void deepPipelineIsAnsweredCompletely() throws IOException {
+        start(PATIENT);
+        String answers = exchange(rawPost("echo/operations", "Content-Length: 1", "1")
+                + "GET /health/live HTTP/1.1\r\nHost: any\r\n\r\n".repeat(1_000));
+        assertThat(answers.lines().filter("HTTP/1.1 200 OK"::equals)).hasSize(1_001);
+    }
+
+    @Test
+    void missingOrRepeatedHostIsInvalid() throws IOException {
+        start(PATIENT);
+        for (String path : List.of("/health/live", "/metrics")) {
+            assertThat(List.of(get(path, "Accept: */*"), get(path, "Host: localhost\r\nHost: localhost")))
+                    .allSatisfy(answer -> assertThat(answer).startsWith("HTTP/1.1 400"));
+        }
+        assertThat(exchange("GET /health/live HTTP/1.0\r\n\r\n")).startsWith("HTTP/1.1 200");
     }
 
     @Test
@@ -344,7 +362,7 @@ class GatewayTest {
                 .startsWith("HTTP/1.1 401")
                 .contains("WWW-Authenticate: Bearer");
         assertThat(get("/health/live", "Host: 10.0.0.5")).startsWith("HTTP/1.1 200");
-        assertThat(get("/health/live", "Origin: null")).startsWith("HTTP/1.1 403");
+        assertThat(get("/health/live", "Host: any\r\nOrigin: null")).startsWith("HTTP/1.1 403");
         assertThat(statusOfStream("Host: localhost", token, "Origin: null")).isEqualTo("403");
         assertThat(statusOfStream("Host: localhost", token, "Sec-Fetch-Site: same-site"))
                 .isEqualTo("403");
@@ -531,6 +549,20 @@ class GatewayTest {
         assertThat(post("count/queries?receipt=true", "\"misrouted\"", KEY, "a"))
                 .isEqualTo(first);
         assertThat(count("\"misrouted\"")).isEqualTo("1");
+    }
+
+    @Test
+    void keyedQueryIsNotRejectedWhileTheClusterStalls() throws IOException {
+        String typed = "{\"type\":\"Find\"}";
+        start(PATIENT);
+        String first = post("echo/queries?receipt=true", typed, KEY, "a");
+        timeOut("\"stalls\"");
+        try {
+            assertThat(post("echo/queries?receipt=true", typed, KEY, "a")).isEqualTo(first);
+            assertThat(post("echo/queries?receipt=true", typed, KEY, "b")).startsWith("504 ");
+        } finally {
+            cluster.gate.complete(null);
+        }
     }
 
     private Stream<String> events(String query, String... headers) {

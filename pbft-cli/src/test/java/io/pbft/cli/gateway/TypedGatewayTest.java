@@ -151,8 +151,8 @@ class TypedGatewayTest {
         Files.copy(Path.of("src/test/resources/io/pbft/cli/gateway/agenda.ts"), dir.resolve("main.ts"));
         PbftProcess.Result result = shell("cd " + dir + " && " + TOOLS
                 + "/swagger-typescript-api generate --silent --path agenda.json --output . --generate-union-enums && "
-                + TOOLS + "/tsc --strict --skipLibCheck --target es2022 --module commonjs main.ts && node main.js "
-                + gateway.port());
+                + TOOLS + "/tsc --strict --noPropertyAccessFromIndexSignature --skipLibCheck --target es2022"
+                + " --module commonjs main.ts && node main.js " + gateway.port());
         assertThat(result.out().lines())
                 .as(result.err())
                 .containsExactly(

@@ -19,11 +19,11 @@ async function main() {
 
   const rule = (await agenda.find({ title })).data.result?.rule;
   if (rule?.type === 'Except' && rule.rule.type === 'Weekly') {
-    console.log(`${rule.rule.days.join()} ${rule.weeks.easter.toFixed()}`);
+    console.log(`${rule.rule.days.join()} ${rule.weeks['easter'].toFixed()}`);
   }
   console.log((await agenda.titles({})).data.result.join());
 
-  const removed: null = (await agenda.remove({ title })).data.result;
+  const removed = (await agenda.remove({ title })).data.result;
   console.log(`${removed} ${(await agenda.find({ title })).data.result}`);
   await agenda.remove({ title }).catch((failed: HttpResponse<unknown, PbftFailure>) => {
     console.log(`${failed.status} ${failed.error.code} ${failed.error.error}`);

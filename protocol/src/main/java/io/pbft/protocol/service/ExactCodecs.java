@@ -57,7 +57,7 @@ final class ExactCodecs {
             @Nullable Object absent,
             Codec codec) {}
 
-    /** The schemas of the records by name. */
+    /** The schemas of the records, with the keys of {@link TypedOperations.Schemas#definitions}. */
     final Map<String, Object> definitions = new TreeMap<>();
 
     private final TypeFactory types = RecordAccess.newTypeFactory();
@@ -76,7 +76,9 @@ final class ExactCodecs {
         if (scalar.isPresent()) {
             return scalar(scalar.get(), location);
         } else if (raw == Void.class) {
-            return new Codec(node -> null, (value, out, depth) -> out.append("null"), Map.of("type", "null"));
+            // Go has no type whose only value is null.
+            Map<String, Object> schema = Map.of("type", List.of("string", "null"), "description", "Always null.");
+            return new Codec(node -> null, (value, out, depth) -> out.append("null"), schema);
         } else if (raw == Optional.class) {
             return optional(type.containedTypeOrUnknown(0), location);
         } else if (raw == List.class || raw == Set.class) {
@@ -195,7 +197,10 @@ final class ExactCodecs {
             all.forEach((name, next) -> element.writer().write(next, name(print(key, name, inside), out), depth + 1));
             out.append('}');
         };
-        return new Codec(reader, writer, Map.of("type", "object", "additionalProperties", element.schema()));
+        Object keys = "string".equals(key.schema().get("type")) ? key.schema() : Map.of("pattern", "^0$|^-?[1-9]\\d*$");
+        Object values = element.schema();
+        return new Codec(
+                reader, writer, Map.of("type", "object", "additionalProperties", values, "propertyNames", keys));
     }
 
     /** Returns the codec for several records, which the field {@code "type"} distinguishes. */
@@ -249,8 +254,10 @@ final class ExactCodecs {
             }
             out.append('}');
         };
-        String reference =
-                define(union + name, Map.of("type", "object", "properties", properties, "required", required));
+        String reference = "#" + union + ";" + type.toCanonical() + (tolerant ? ";" : ";Input");
+        Object schema = Map.of(
+                "type", "object", "properties", properties, "required", required, "additionalProperties", tolerant);
+        definitions.put(reference, schema);
         Reader reader = node -> access.create(components(node, name, fields));
         Codec codec = new Codec(reader, writer, Map.of("$ref", reference));
         records.put(List.of(type, union), codec); // before the components, because a record may contain itself
@@ -296,15 +303,6 @@ final class ExactCodecs {
             }
         });
         return components;
-    }
-
-    private String define(String name, Object schema) {
-        String base = name.replaceAll("\\W", "_");
-        String unique = base;
-        for (int number = 2; definitions.putIfAbsent(unique, schema) != null; number++) {
-            unique = base + number;
-        }
-        return "#/components/schemas/" + unique;
     }
 
     private static void open(char bracket, StringBuilder out, int depth) {

@@ -28,6 +28,7 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.TreeMap;
 import java.util.UUID;
 import java.util.function.Function;
 import java.util.function.Predicate;
@@ -64,9 +65,10 @@ record ExactScalar(
         add(Short.class, "a whole number that fits in 16 bits", "integer int32", WHOLE, Short::valueOf);
         add(Integer.class, "a whole number that fits in 32 bits", "integer int32", WHOLE, Integer::valueOf);
         add(Long.class, "a whole number that fits in 64 bits", "integer int64", WHOLE, Long::valueOf);
-        add(BigInteger.class, "a whole number of at most 499 digits", "integer", WHOLE, BigInteger::new);
+        // Generators give the type "integer" at most 64 bits.
+        add(BigInteger.class, "a whole number of at most 499 digits", "number bigint", WHOLE, BigInteger::new);
         Predicate<String> number = JsonTree::isNumber;
-        add(BigDecimal.class, "a number within the limits of the format", "number", number, BigDecimal::new);
+        add(BigDecimal.class, "a number within the limits of the format", "number decimal", number, BigDecimal::new);
         // Double.toString prints some values differently before and after JDK 19.
         Predicate<String> finiteDouble = value -> Double.isFinite(Double.parseDouble(value));
         Predicate<String> finiteFloat = value -> Float.isFinite(Float.parseFloat(value));
@@ -98,11 +100,26 @@ record ExactScalar(
         time(OffsetTime.class, "time", TIME + OFFSET, ISO_OFFSET_TIME, OffsetTime::from);
         time(LocalDateTime.class, "date-time-local", dateTime, ISO_LOCAL_DATE_TIME, LocalDateTime::from);
         time(LocalDate.class, "date", DATE, ISO_LOCAL_DATE, LocalDate::from);
-        time(LocalTime.class, "time-local", TIME, ISO_LOCAL_TIME, LocalTime::from);
+        // A generated Java client fails on the format "time-local".
+        time(LocalTime.class, "", TIME, ISO_LOCAL_TIME, LocalTime::from);
         Predicate<String> duration = value -> JsonValues.parses(Duration.class, value);
         Predicate<String> period = value -> JsonValues.parses(Period.class, value);
         add(Duration.class, "an ISO 8601 duration such as PT1H30M", "string", duration, Duration::parse);
         add(Period.class, "an ISO 8601 period such as P1M15D", "string", period, Period::parse);
+
+        constrain(BigInteger.class, Map.of("multipleOf", 1));
+        constrain(Character.class, Map.of("minLength", 1, "maxLength", 1));
+        constrain(Byte.class, Map.of("minimum", Byte.MIN_VALUE, "maximum", Byte.MAX_VALUE));
+        constrain(Short.class, Map.of("minimum", Short.MIN_VALUE, "maximum", Short.MAX_VALUE));
+        // Go's generator puts a pattern into a tag, which must contain neither a comma nor a backslash.
+        Function<String, Map<String, ?>> units = all -> Map.of("pattern", all.replace("#", "[-+]?[0-9]+"));
+        constrain(LocalTime.class, Map.of("pattern", "^[0-2][0-9]:[0-5][0-9](:[0-5][0-9]([.][0-9]+)?)?$"));
+        constrain(Duration.class, units.apply("^[-+]?P(#D)?(T(#H)?(#M)?(#([.][0-9]*)?S)?)?$"));
+        constrain(Period.class, units.apply("^[-+]?P(#Y)?(#M)?(#W)?(#D)?$"));
+    }
+
+    private static void constrain(Class<?> type, Map<String, ?> keywords) {
+        of(type).orElseThrow().schema.putAll(keywords);
     }
 
     static Optional<ExactScalar> of(Class<?> type) {
@@ -165,9 +182,9 @@ record ExactScalar(
             Predicate<String> grammar,
             Function<String, T> parser,
             Function<T, String> printer) {
-        String[] words = typeAndFormat.split(" ", -1);
-        Map<String, Object> schema =
-                words.length == 1 ? Map.of("type", words[0]) : Map.of("type", words[0], "format", words[1]);
+        String[] words = typeAndFormat.strip().split(" ", -1);
+        Map<String, Object> schema = new TreeMap<>(
+                words.length == 1 ? Map.of("type", words[0]) : Map.of("type", words[0], "format", words[1]));
         BY_TYPE.put(type, new ExactScalar(description, schema, grammar, parser, printer.compose(type::cast)));
     }
 }

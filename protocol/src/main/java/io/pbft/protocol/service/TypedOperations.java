@@ -8,6 +8,7 @@ import io.pbft.crypto.Bytes;
 import java.util.Collection;
 import java.util.List;
 import java.util.Map;
+import java.util.TreeMap;
 import java.util.function.Function;
 import org.jetbrains.annotations.ApiStatus;
 
@@ -70,6 +71,7 @@ public final class TypedOperations {
     /** Collects OpenAPI schemas, which refer to the shared {@link #definitions}. Not thread-safe. */
     public static final class Schemas {
         private final ExactCodecs codecs = new ExactCodecs(false);
+        private final ExactCodecs results = new ExactCodecs(true);
 
         public Schemas() {}
 
@@ -80,11 +82,14 @@ public final class TypedOperations {
         }
 
         public Object result(Class<?> operation) {
-            return codecs.codec(resultType(operation), "").schema();
+            return results.codec(resultType(operation), "").schema();
         }
 
+        /** The keys and references are {@code #UNION;TYPE;Input} for operations, and {@code #UNION;TYPE;} for results. */
         public Map<String, Object> definitions() {
-            return codecs.definitions;
+            Map<String, Object> all = new TreeMap<>(codecs.definitions);
+            all.putAll(results.definitions);
+            return all;
         }
     }
 }

@@ -182,18 +182,22 @@ final class RangeResponse implements HttpResponse.BodyHandler<Void>, HttpRespons
     /** Describes an error response. */
     String describe() {
         int status = status();
-        if (status / 100 == 3) {
+        if (status / 100 == 3 && !header("Location").isEmpty()) {
             // The query of a signed URL is a credential too.
             String target = header("Location").replaceFirst("[?#].*", "").replaceFirst("//[^/]*@", "//");
             return "HTTP status " + status + ", a redirect to \"" + printable(target)
                     + "\". Redirects are not followed, so pass the final URL of the ledger";
         }
-        String reason = printable(new String(body().toByteArray(), StandardCharsets.UTF_8));
+        String text = new String(body().toByteArray(), StandardCharsets.UTF_8);
+        String reason = printable(text);
+        // S3 names the host of a bucket in a different region after its message, where the reason may be cut off.
+        Matcher endpoint = Pattern.compile("<Endpoint>([\\w.:-]+)</Endpoint>").matcher(text);
         String credentials = !credential.equals(HttpCredential.NONE)
                 ? ". Check the credentials for this URL"
                 : ". If the server needs credentials, list this URL in PBFT_LEDGER_CREDENTIALS_FILE";
         return "HTTP status " + status
                 + (reason.isEmpty() ? "" : ": \"" + reason + "\"")
+                + (endpoint.find() ? ". Use the bucket's endpoint " + printable(endpoint.group(1)) : "")
                 + (status == 401 || status == 403 ? credentials : "")
                 + (status == 403
                         ? ". Without the permission to list it, a bucket also sends this status for a missing file"

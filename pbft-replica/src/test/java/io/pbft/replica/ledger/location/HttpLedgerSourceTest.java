@@ -66,6 +66,7 @@ class HttpLedgerSourceTest {
                 exchange.getResponseHeaders().add("Location", "/ledger/target?signature=abc");
                 exchange.sendResponseHeaders(302, -1);
             }
+            case "region" -> respond(exchange, 301, "Moved. ".repeat(50) + "<Endpoint>right.invalid</Endpoint>");
             case "target" -> redirected.incrementAndGet();
             case "busy" ->
                 respond(exchange, attempt <= 3 ? List.of(503, 429, 502).get(attempt - 1) : 206, "done");
@@ -144,6 +145,12 @@ class HttpLedgerSourceTest {
         assertThatThrownBy(() -> read("moved", 0, 100, HttpLedgerSource.TIMEOUT))
                 .hasMessageContaining("HTTP status 302, a redirect to \"/ledger/target\"");
         assertThat(redirected).hasValue(0);
+    }
+
+    @Test
+    void errorNamesTheEndpointOfABucketInADifferentRegion() {
+        assertThatThrownBy(() -> read("region", 0, 100, HttpLedgerSource.TIMEOUT))
+                .hasMessageContainingAll("HTTP status 301", "endpoint right.invalid");
     }
 
     @Test

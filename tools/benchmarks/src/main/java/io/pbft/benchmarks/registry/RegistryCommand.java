@@ -25,12 +25,17 @@ import picocli.CommandLine.Option;
         name = "registry",
         mixinStandardHelpOptions = true,
         showDefaultValues = true,
-        description = "Compare the registry example with key-value puts. Exits with 1 if it is too slow.")
+        description = "Compare the registry with puts, and the gateway with Java. Exits with 1 if either is too slow.")
 public final class RegistryCommand implements Callable<Integer> {
     private static final double RATIO_MIN = 0.7;
 
     /** Large batches make the protocol cheap, so the slower execution of a transfer lowers the ratio. */
     private static final double SATURATED_RATIO_MIN = 0.5;
+
+    private static final double GATEWAY_RATIO_MIN = 0.5;
+
+    @Option(names = "--gateway-only", description = "Compare only the gateway's transfers with those from Java.")
+    private boolean gatewayOnly;
 
     @Option(names = "--dir", required = true, paramLabel = "DIR", description = "An empty or missing directory.")
     private Path directory;
@@ -44,14 +49,22 @@ public final class RegistryCommand implements Callable<Integer> {
     @Option(names = "--turn-millis", paramLabel = "MS", description = "The measured time of a service in each round.")
     private int turnMillis = 2_400;
 
-    private record Round(IntervalResult registry, IntervalResult put) {
+    /** Two workloads that take turns. */
+    private record Pair(
+            String name, IntFunction<CompletableFuture<?>> tested, IntFunction<CompletableFuture<?>> baseline) {
+        static Pair ofServices(Writes writes) {
+            return new Pair(writes.route() + ", registry against puts,", writes.transfer(), writes.put());
+        }
+    }
+
+    private record Round(IntervalResult tested, IntervalResult baseline) {
         double ratio() {
-            return registry.operationsPerSecond() / put.operationsPerSecond();
+            return tested.operationsPerSecond() / baseline.operationsPerSecond();
         }
 
         String describe() {
             return String.format(
-                    Locale.ROOT, "registry %s, put %s, ratio %.2f", describe(registry), describe(put), ratio());
+                    Locale.ROOT, "%s against %s, ratio %.2f", describe(tested), describe(baseline), ratio());
         }
 
         private static String describe(IntervalResult turn) {
@@ -82,40 +95,52 @@ public final class RegistryCommand implements Callable<Integer> {
         try (PbftClient client = PbftClient.connect(ClientConfig.fromDirectory(directory.resolve("client-0"), 0))) {
             Writes java = Writes.fromJava(client);
             Writes gateway = Writes.throughGateway(cluster.gatewayPort());
-            // All warm-ups come first, because the compilers fall behind under the heaviest load.
-            runRounds("warm-up", java, Writes.ASSETS, warmUpRounds);
-            runRounds("warm-up", java, 1, warmUpRounds / 4);
-            runRounds("warm-up", gateway, 100, warmUpRounds);
-            runRounds("warm-up", java, 100, warmUpRounds / 2);
-            return Verdict.all(
-                    "the registry's rate relative to puts",
-                    List.of(
-                            measure(gateway, 100, RATIO_MIN),
-                            measure(gateway, 1, RATIO_MIN),
-                            measure(java, 1, RATIO_MIN),
-                            measure(java, 100, RATIO_MIN),
-                            measure(java, Writes.ASSETS, SATURATED_RATIO_MIN)));
+            List<Verdict> verdicts = new ArrayList<>();
+            Pair routes = new Pair("gateway against Java", gateway.transfer(), java.transfer());
+            if (gatewayOnly) {
+                runRounds("warm-up", routes, Writes.ASSETS, warmUpRounds);
+                runRounds("warm-up", routes, 100, warmUpRounds / 2);
+            } else {
+                verdicts.addAll(compareServices(Pair.ofServices(java), Pair.ofServices(gateway)));
+            }
+            verdicts.add(measure(routes, 100, GATEWAY_RATIO_MIN));
+            verdicts.add(measure(routes, Writes.ASSETS, GATEWAY_RATIO_MIN));
+            return Verdict.all("the ratios of the rates", verdicts);
         }
     }
 
-    private List<Round> runRounds(String phase, Writes writes, int inFlight, int count)
+    private List<Verdict> compareServices(Pair java, Pair gateway) throws IOException, InterruptedException {
+        // All warm-ups come first, because the compilers fall behind under the heaviest load.
+        runRounds("warm-up", java, Writes.ASSETS, warmUpRounds);
+        runRounds("warm-up", java, 1, warmUpRounds / 4);
+        runRounds("warm-up", gateway, 100, warmUpRounds);
+        runRounds("warm-up", java, 100, warmUpRounds / 2);
+        return List.of(
+                measure(gateway, 100, RATIO_MIN),
+                measure(gateway, 1, RATIO_MIN),
+                measure(java, 1, RATIO_MIN),
+                measure(java, 100, RATIO_MIN),
+                measure(java, Writes.ASSETS, SATURATED_RATIO_MIN));
+    }
+
+    private List<Round> runRounds(String phase, Pair pair, int inFlight, int count)
             throws IOException, InterruptedException {
         List<Round> all = new ArrayList<>();
         for (int i = 0; i < count; i++) {
-            all.add(new Round(takeTurn(writes.transfer(), inFlight), takeTurn(writes.put(), inFlight)));
+            all.add(new Round(takeTurn(pair.tested(), inFlight), takeTurn(pair.baseline(), inFlight)));
             System.out.println(
-                    phase + ": " + name(writes, inFlight) + ": " + all.get(i).describe());
+                    phase + ": " + name(pair, inFlight) + ": " + all.get(i).describe());
         }
         return all;
     }
 
-    private static String name(Writes writes, int inFlight) {
-        return writes.route() + " with " + inFlight + " in flight";
+    private static String name(Pair pair, int inFlight) {
+        return pair.name() + " with " + inFlight + " in flight";
     }
 
-    private Verdict measure(Writes writes, int inFlight, double ratioMin) throws IOException, InterruptedException {
-        String name = name(writes, inFlight);
-        List<Round> measured = runRounds("measured", writes, inFlight, rounds);
+    private Verdict measure(Pair pair, int inFlight, double ratioMin) throws IOException, InterruptedException {
+        String name = name(pair, inFlight);
+        List<Round> measured = runRounds("measured", pair, inFlight, rounds);
         measured.sort(Comparator.comparingDouble(Round::ratio));
         Round median = measured.get(rounds / 2);
         System.out.println("median: " + name + ": " + median.describe());

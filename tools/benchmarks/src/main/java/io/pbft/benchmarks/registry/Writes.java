@@ -7,15 +7,7 @@ import io.pbft.protocol.kv.KvOperation;
 import io.pbft.protocol.service.Command;
 import io.pbft.protocol.service.TypedOperations;
 import java.io.IOException;
-import java.io.InputStream;
-import java.io.UncheckedIOException;
-import java.net.Proxy;
-import java.net.URI;
-import java.net.URLConnection;
-import java.util.UUID;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.Executor;
-import java.util.concurrent.Executors;
 import java.util.function.IntFunction;
 import java.util.stream.IntStream;
 
@@ -41,36 +33,17 @@ record Writes(String route, IntFunction<CompletableFuture<?>> transfer, IntFunct
                 "Java", id -> registry.submit(new Transfer("a" + id, "acme")), id -> client.submit(encodePut(id)));
     }
 
-    static Writes throughGateway(int port) {
-        System.setProperty("http.maxConnections", Integer.toString(ASSETS));
-        Executor threads = Executors.newCachedThreadPool();
-        URI kv = URI.create("http://127.0.0.1:" + port + "/v1/operations");
-        URI registry = kv.resolve("services/registry/operations");
+    static Writes throughGateway(int port) throws IOException {
+        HttpCallers http = HttpCallers.start(port);
         IntFunction<Bytes> json = id -> TypedOperations.encode(new Transfer("a" + id, "acme"));
         return new Writes(
                 "gateway",
-                id -> CompletableFuture.runAsync(() -> post(registry, "application/json", json.apply(id)), threads),
-                id -> CompletableFuture.runAsync(() -> post(kv, "application/octet-stream", encodePut(id)), threads));
+                id -> http.post(id, "/v1/services/registry/operations", "application/json", json.apply(id)),
+                id -> http.post(id, "/v1/operations", "application/octet-stream", encodePut(id)));
     }
 
     private static Bytes encodePut(int id) {
         Bytes value = Bytes.utf8("{\"id\":\"a" + id + "\",\"owner\":\"acme\"}");
         return new KvOperation.Put(Bytes.utf8("assets#a" + id + "#"), value).encode();
-    }
-
-    /** Throws if the response has an error status. */
-    private static void post(URI uri, String type, Bytes body) {
-        try {
-            URLConnection connection = uri.toURL().openConnection(Proxy.NO_PROXY);
-            connection.setRequestProperty("Content-Type", type);
-            connection.setRequestProperty("Idempotency-Key", UUID.randomUUID().toString());
-            connection.setDoOutput(true);
-            connection.getOutputStream().write(body.toByteArray());
-            try (InputStream response = connection.getInputStream()) {
-                response.readAllBytes();
-            }
-        } catch (IOException e) {
-            throw new UncheckedIOException(e);
-        }
     }
 }
