@@ -17,6 +17,7 @@ import io.pbft.protocol.service.Service;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.List;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Future;
 import java.util.concurrent.TimeUnit;
 import java.util.function.BooleanSupplier;
@@ -31,6 +32,9 @@ final class EventStream implements Follower<Emitted> {
     private final Exchange exchange;
     private final Payloads.Style style;
     private final BooleanSupplier serviceIsMissing;
+    private final CompletableFuture<Following> subscription = new CompletableFuture<>();
+    private volatile boolean accepted;
+    private volatile boolean syncing;
     private volatile long lastHeartbeatNanos = System.nanoTime() - HEARTBEAT_NANOS;
 
     /** @param serviceIsMissing waits for the cluster, and is called only if the stream would start without an event */
@@ -50,6 +54,7 @@ final class EventStream implements Follower<Emitted> {
      * the subscription. Runs on the event loop.
      */
     void serve(Following following, Duration timeout) {
+        subscription.complete(following);
         Runnable refuse = () ->
                 exchange.refuse(new RequestException(503, "too few replicas answered the subscription. Retry later"));
         Future<?> refusal = exchange.eventLoop().schedule(refuse, timeout.toNanos(), TimeUnit.NANOSECONDS);
@@ -113,6 +118,17 @@ final class EventStream implements Follower<Emitted> {
      */
     @Override
     public void onQuiet(Place place, Instant asOf) {
+        if (accepted) {
+            sendPosition(place);
+        } else if (!syncing) {
+            // The first position can precede the replicas' check of the permissions. A further round trip follows it.
+            syncing = true;
+            var unused = subscription.join().sync().thenAccept(this::sendPosition);
+        }
+    }
+
+    private void sendPosition(Place place) {
+        accepted = true;
         if (!exchange.status.isDone() && serviceIsMissing.getAsBoolean()) {
             exchange.refuse(new RequestException(404, ServiceProbe.MISSING));
         } else if (System.nanoTime() - lastHeartbeatNanos >= HEARTBEAT_NANOS) {

@@ -281,6 +281,21 @@ class GatewayTest {
     }
 
     @Test
+    void streamOutsideThePermissionsIsRefusedBeforeItStarts(@TempDir Path dir) throws IOException {
+        Files.copy(cluster.shop.resolve("cluster.json"), dir.resolve("cluster.json"));
+        cluster.pass("client add --name narrow --prefix a --public-key " + run("key", "generate", "--dir", dir));
+        run("key", "install", "--dir", dir, "client-2");
+        start(ClientConfig.fromDirectory(dir, 2), PATIENT, Optional.empty());
+        List<String> statuses = new ArrayList<>();
+        for (String target : List.of("echo/events?prefix=a", "ehco/events?prefix=a", "echo/events", "ehco/events")) {
+            try (Socket socket = open("GET /v1/services/" + target, "Host: localhost")) {
+                statuses.add(status(socket));
+            }
+        }
+        assertThat(statuses).containsExactly("200", "404", "403", "403");
+    }
+
+    @Test
     void closedStreamFreesItsSlotForTheNextRequest() throws IOException {
         start(PATIENT);
         long seq = json(post("echo/operations", "1")).get("seq").asLong();

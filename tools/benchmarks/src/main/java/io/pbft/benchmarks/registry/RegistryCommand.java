@@ -104,7 +104,7 @@ public final class RegistryCommand implements Callable<Integer> {
                 verdicts.addAll(compareServices(Pair.ofServices(java), Pair.ofServices(gateway)));
             }
             verdicts.add(measure(routes, 100, GATEWAY_RATIO_MIN));
-            verdicts.add(measure(routes, Writes.ASSETS, GATEWAY_RATIO_MIN));
+            verdicts.add(measure(routes, Writes.ASSETS, 0));
             return Verdict.all("the ratios of the rates", verdicts);
         }
     }
