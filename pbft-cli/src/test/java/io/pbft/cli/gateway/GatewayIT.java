@@ -169,6 +169,7 @@ class GatewayIT {
     }
 
     @Test
+    @Tag("long")
     void tenThousandWaitingRequestsNeedNoThreadsAndHideNoOutcome(@TempDir Path data) throws Exception {
         assumeThat(shell(data, "ulimit -n 14000 && cd /proc/self/task")).isEmpty();
         List<Socket> callers = new ArrayList<>();

@@ -197,10 +197,12 @@ final class ExactCodecs {
             all.forEach((name, next) -> element.writer().write(next, name(print(key, name, inside), out), depth + 1));
             out.append('}');
         };
-        Object keys = "string".equals(key.schema().get("type")) ? key.schema() : Map.of("pattern", "^0$|^-?[1-9]\\d*$");
-        Object values = element.schema();
-        return new Codec(
-                reader, writer, Map.of("type", "object", "additionalProperties", values, "propertyNames", keys));
+        Map<String, Object> schema = new TreeMap<>(Map.of("type", "object", "additionalProperties", element.schema()));
+        if (!type.getKeyType().hasRawClass(String.class)) {
+            boolean quoted = "string".equals(key.schema().get("type"));
+            schema.put("propertyNames", quoted ? key.schema() : Map.of("pattern", "^(0|-?[1-9][0-9]*)$"));
+        }
+        return new Codec(reader, writer, schema);
     }
 
     /** Returns the codec for several records, which the field {@code "type"} distinguishes. */

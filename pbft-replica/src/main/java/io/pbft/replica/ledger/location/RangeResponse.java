@@ -190,7 +190,7 @@ final class RangeResponse implements HttpResponse.BodyHandler<Void>, HttpRespons
         }
         String text = new String(body().toByteArray(), StandardCharsets.UTF_8);
         String reason = printable(text);
-        // S3 names the host of a bucket in a different region after its message, where the reason may be cut off.
+        // S3 names the host of a bucket in a different region after a message that can fill the reason.
         Matcher endpoint = Pattern.compile("<Endpoint>([\\w.:-]+)</Endpoint>").matcher(text);
         String credentials = !credential.equals(HttpCredential.NONE)
                 ? ". Check the credentials for this URL"
