@@ -36,6 +36,7 @@ import io.pbft.replica.core.Reservation;
 import io.pbft.replica.core.replicated.SystemEntry;
 import io.pbft.replica.journal.PromiseSealer;
 import io.pbft.replica.journal.ReservedVotes;
+import io.pbft.replica.limits.CallWork;
 import io.pbft.replica.service.MissingJarError;
 import io.pbft.replica.transfer.StateRepair;
 import io.pbft.replica.transfer.StateServer;
@@ -292,7 +293,7 @@ public final class ReplicaDriver {
 
     /** Returns the services with work limits as of the last executed operation. Thread-safe. */
     public Set<String> limitedServices() {
-        return settings.limits().keySet();
+        return settings.rules().keySet();
     }
 
     /** Returns the feature level as of the last executed operation. Thread-safe. */
@@ -442,6 +443,7 @@ public final class ReplicaDriver {
         obsoleteVotes.onExecuted(batch.seq(), batch.orderedDigest());
         dependencies.listener().onStageEntered(batch.seq(), Stage.EXECUTE);
         Input.Executed executed = operationRunner.execute(batch);
+        operationRunner.measuredWork().ifPresent(this::handle);
         if (batch.calls().stream().anyMatch(call -> call.client() >= Administrators.FIRST_ID)) {
             dependencies.listener().onVersionsMayHaveChanged();
         }
@@ -596,7 +598,7 @@ public final class ReplicaDriver {
     }
 
     /**
-     * Returns the cost in bytes: the operation, and either its result or the state that it read, whichever is larger.
+     * Returns the cost in bytes: the operation, and either its result or its work, whichever is larger.
      */
     private int runQuery(Effect.RunQuery query) {
         Input.Result result;
@@ -606,6 +608,10 @@ public final class ReplicaDriver {
             // The replica does not halt, because a state transfer may take it past the version that it lacks.
             return MISSING_JAR_COST_BYTES;
         }
+        long steps = CallWork.ofThisThread().meteredSteps();
+        if (steps > ReadThrottle.SHORT_QUERY_STEPS && core.report().primary()) {
+            readThrottle.chargeLongQuery(query.client(), steps);
+        }
         Digest digest = Digest.of(result.content());
         Optional<Bytes> content = query.fullResult() ? Optional.of(result.content()) : Optional.empty();
         dependencies
@@ -614,7 +620,7 @@ public final class ReplicaDriver {
                         NodeId.client(query.client()),
                         new ReadReply(
                                 query.nonce(), query.seq(), query.timeMillis(), result.outcome(), digest, content));
-        return query.operation().size() + Math.max(result.content().size(), queryMeter.bytesRead());
+        return query.operation().size() + Math.max(result.content().size(), queryMeter.costBytes());
     }
 
     private void journalStableCheckpoint(CheckpointCertificate stable) {
