@@ -30,7 +30,6 @@ import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
-import java.util.TreeMap;
 import java.util.UUID;
 import java.util.function.Function;
 import java.util.function.Predicate;
@@ -112,7 +111,10 @@ record ExactScalar(
     }
 
     private static void constrain(Class<?> type, Map<String, ?> keywords) {
-        of(type).orElseThrow().schema.putAll(keywords);
+        ExactScalar old = of(type).orElseThrow();
+        Map<String, Object> schema = new HashMap<>(old.schema);
+        schema.putAll(keywords);
+        BY_TYPE.put(type, new ExactScalar(old.description, Map.copyOf(schema), old.grammar, old.parser, old.printer));
     }
 
     /** Instant.parse would turn a leap second into the second before it. */
@@ -190,8 +192,8 @@ record ExactScalar(
             Function<String, T> parser,
             Function<T, String> printer) {
         String[] words = typeAndFormat.strip().split(" ", -1);
-        Map<String, Object> schema = new TreeMap<>(
-                words.length == 1 ? Map.of("type", words[0]) : Map.of("type", words[0], "format", words[1]));
+        Map<String, Object> schema =
+                words.length == 1 ? Map.of("type", words[0]) : Map.of("type", words[0], "format", words[1]);
         BY_TYPE.put(type, new ExactScalar(description, schema, grammar, parser, printer.compose(type::cast)));
     }
 }
