@@ -12,6 +12,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.SortedSet;
+import java.util.TreeMap;
 import java.util.TreeSet;
 
 /**
@@ -261,15 +262,17 @@ public final class SwarmGenerator {
         options.latencyMaxMicros = randomBetween(4_000, timeoutMicros / 12);
         options.latencyMinMicros = randomBetween(200, options.latencyMaxMicros);
         // Each executed operation restarts the request timers, so they can expire only if the clients pause.
-        options.thinkTimeMicros = timeoutMicros * options.clients / randomBetween(1, 4);
+        options.thinkTimeMicros = timeoutMicros * options.clients / (chance(70) ? 1 : 8);
         List<String> behaviours = BehaviourSpec.CLIENT_BEHAVIOURS;
         for (long i = Math.min(options.clients - 1L, randomBetween(1, 3)); i > 0; i--) {
             addClientBehaviour(behaviours.get((int) randomUpTo(behaviours.size() - 1L)));
         }
-        // A backlog lasts only if the primary cannot propose all of it concurrently.
-        int depth = chance(75) ? 1 : options.parameters.pipelineDepth();
-        options.parameters = ParameterFields.withOverrides(
-                options.parameters, Map.of("sessionWindow", GREEDY_SESSION_WINDOW, "pipelineDepth", depth));
+        Map<String, Integer> overrides = new TreeMap<>(Map.of("sessionWindow", GREEDY_SESSION_WINDOW));
+        if (chance(75)) {
+            // A backlog lasts only if the primary cannot propose all of it concurrently.
+            overrides.putAll(Map.of("pipelineDepth", 1, "batchOperationsMax", (int) randomBetween(2, 8)));
+        }
+        options.parameters = ParameterFields.withOverrides(options.parameters, overrides);
         addRequestBroadcast(false);
         return options.build();
     }

@@ -211,6 +211,8 @@ class RunChecksTest {
                 "--seed 1 --byzantine 0=delay=1 --trust-replica 0@0",
                 "--seed 1 --ops 6 --disk-latency 200..400",
                 "--seed 2 --ops 6 --parameters clockSkewMillis=20 --latency 10..30",
+                "--seed 1 --ops 6 --think 900 --latency 10..20 --byzantine-client 1=rejected-backlog"
+                        + " --parameters pipelineDepth=1,batchOperationsMax=8",
                 HARMLESS_QUORUM + " --parameters ledger=1,eventBytesMax=100000 --crash 3@0 --restart 3@300",
                 HARMLESS_QUORUM + " --administrators 1 --change-parameters 60=window=64 --crash 3@20 --restart 3@900"
             })
