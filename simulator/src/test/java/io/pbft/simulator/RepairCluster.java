@@ -2,26 +2,44 @@ package io.pbft.simulator;
 
 import static io.pbft.simulator.RepairScenario.require;
 
-import io.pbft.checkpoint.State;
-import io.pbft.checkpoint.StateView;
+import io.pbft.checkpoint.journal.JournalEntry;
 import io.pbft.crypto.Bytes;
+import io.pbft.crypto.Digest;
 import io.pbft.crypto.Signer;
+import io.pbft.protocol.Administrators;
 import io.pbft.protocol.ClusterConfig;
+import io.pbft.protocol.Era;
+import io.pbft.protocol.MessageType;
 import io.pbft.protocol.NodeId;
 import io.pbft.protocol.Outcome;
+import io.pbft.protocol.ReplyLeaf;
+import io.pbft.protocol.Rights;
 import io.pbft.protocol.Sealer;
+import io.pbft.protocol.governance.Action;
+import io.pbft.protocol.governance.ClientRecord;
 import io.pbft.protocol.governance.Genesis;
+import io.pbft.protocol.governance.Proposal;
+import io.pbft.protocol.membership.AdminOperation;
+import io.pbft.protocol.membership.Change.Approval;
 import io.pbft.protocol.message.Checkpoint;
+import io.pbft.protocol.message.CheckpointCertificate;
 import io.pbft.protocol.message.Message;
+import io.pbft.protocol.message.OutcomeVote;
+import io.pbft.protocol.message.PreparedBatch;
 import io.pbft.protocol.message.Signed;
 import io.pbft.protocol.message.client.Reply;
 import io.pbft.protocol.message.client.Request;
+import io.pbft.protocol.repair.ApprovedRepair;
+import io.pbft.protocol.repair.Repair;
+import io.pbft.protocol.repair.RepairFile;
 import io.pbft.protocol.service.Service;
-import io.pbft.replica.Operation;
 import io.pbft.replica.StateMachine;
 import io.pbft.replica.core.CoreEvent;
 import io.pbft.replica.core.Effect;
 import io.pbft.replica.core.Promise;
+import io.pbft.replica.core.ReplicaReport;
+import io.pbft.replica.server.disk.BackupHeaders;
+import io.pbft.replica.server.disk.BackupJournal;
 import io.pbft.replica.service.JarStore;
 import io.pbft.replica.service.PinnedJar;
 import io.pbft.replica.service.ServiceProvider;
@@ -41,23 +59,26 @@ import io.pbft.simulator.world.SendOnlyEndpoint;
 import java.lang.reflect.InvocationHandler;
 import java.lang.reflect.Proxy;
 import java.util.ArrayList;
+import java.util.Comparator;
 import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.TreeMap;
+import java.util.function.BiFunction;
 import java.util.function.BooleanSupplier;
 import java.util.stream.IntStream;
+import java.util.stream.Stream;
 
 /**
- * A simulated cluster with a charter, a ledger and a buggy pinned jar, in which replica 0 is Byzantine. It checks the rules
+ * A simulated cluster with a charter, a ledger and a buggy pinned jar, in which replica 0 may be faulty. It checks the rules
  * of a repair on every message of a correct replica. Not thread-safe.
  */
 final class RepairCluster {
     static final String SERVICE = "buggy";
-    static final String POISON = "poison";
-    static final String DIFFER = "differ";
+    static final int VERSION_MAX = 8;
+    static final List<Integer> CORRECT = List.of(1, 2, 3);
 
     private static final long LIVENESS_BOUND_MICROS = 120_000_000;
     private static final long RESEND_MICROS = 200_000;
@@ -67,14 +88,18 @@ final class RepairCluster {
     final List<ReplicaNode> replicas = new ArrayList<>();
 
     /** The last reply of a correct replica in each session. A Byzantine replica can turn any reply into an acknowledgment. */
-    final Map<Long, Effect.UnsignedReply> replies = new TreeMap<>();
+    final Map<Long, ReplyLeaf> replies = new TreeMap<>();
 
     /** The payload that each session has written successfully, according to any correct replica. */
     final Map<Long, String> acknowledged = new TreeMap<>();
 
-    /** Whether {@link #POISON} exhausts the memory. It is false once a slow operation has returned. */
-    boolean isPoisonous = true;
+    /** The last stable checkpoint whose state each replica has stored. */
+    final long[] storedSeqs = new long[4];
 
+    final OutcomeCheck outcomeCheck = new OutcomeCheck();
+
+    private final BiFunction<Integer, String, ServiceProvider> providers;
+    private final boolean[] hasDivergenceProof = new boolean[4];
     private final ReplicaProcesses processes;
     private final Map<Long, Signed<Request>> requests = new LinkedHashMap<>();
     private final Map<Integer, Integer> endpoints = new HashMap<>();
@@ -83,25 +108,22 @@ final class RepairCluster {
     private final List<Violation> violations = new ArrayList<>();
     private long nextResendMicros;
 
-    RepairCluster(long seed, String behaviour) {
-        SimOptions options = SimOptions.parse(List.of(
-                "--seed",
-                "" + seed,
-                "--byzantine",
-                "0=" + behaviour,
-                "--parameters",
-                "checkpointInterval=8,window=32,ledger=1,eventBytesMax=65536"));
+    /** @param providers creates the service for a version and the name of a replica */
+    RepairCluster(String commandLine, int featureLevel, BiFunction<Integer, String, ServiceProvider> providers) {
+        this.providers = providers;
+        String parameters = " --parameters checkpointInterval=8,window=32,ledger=1,eventBytesMax=65536";
+        SimOptions options = SimOptions.parse(List.of((commandLine + parameters).split(" ")));
         world = new World(
                 options,
                 false,
                 unused -> new Buggy(),
-                (scheme, keys) -> Optional.of(Genesis.build(
+                (scheme, keys) -> Optional.of(atLevel(featureLevel, Genesis.build(
                         IntStream.range(0, 4)
                                 .mapToObj(id -> CharterCluster.descriptor(scheme, id, keys.get(id)))
                                 .toList(),
                         3,
                         options.parameters(),
-                        List.of(jar(1, "").version()))));
+                        List.of(jar(1, "").version())))));
         genesis = world.charteredConfig().orElseThrow();
         processes = new ReplicaProcesses(options, world, replicas);
         RunObserver observer = observer(new RunCheckers(world, replicas::get).subscriptionCheck());
@@ -109,20 +131,41 @@ final class RepairCluster {
             replicas.add(new ReplicaNode(world, id, false, world.takeSealer(NodeId.replica(id)), id > 0, observer));
             processes.registerExitHandlers(replicas.get(id));
         }
-        ByzantineReplica.install(
-                world,
-                replicas.get(0),
-                options.byzantineReplicas().get(0),
-                new CollusionState(options.quorum(), about -> 0));
-        replicas.forEach(replica -> replica.start(false));
+        options.byzantineReplicas()
+                .forEach((id, behaviours) -> ByzantineReplica.install(
+                        world, replicas.get(id), behaviours, new CollusionState(options.quorum(), about -> 0)));
     }
 
+    /** The last byte of a cluster's ID is its initial feature level. */
+    private static ClusterConfig atLevel(int featureLevel, ClusterConfig newest) {
+        byte[] bytes = newest.clusterId().toBytes().toByteArray();
+        bytes[Digest.SIZE - 1] = (byte) featureLevel;
+        Digest id = Digest.copyOf(bytes, 0, Digest.SIZE);
+        Era era = Era.first(id, 4).withCharter(newest.charter()).withGenesisJars(newest.era().genesisJars());
+        return new ClusterConfig(id, newest.replicas(), List.of(), newest.parameters(), Administrators.NONE, era);
+    }
+
+    /** Starts the replicas, and registers client 0. */
+    void start(long quotaBytes) {
+        replicas.forEach(replica -> replica.start(false));
+        enact(new Action.AddClient(new ClientRecord(signer("client").publicKey(), "", "b", Rights.ALL), quotaBytes));
+    }
+
+    void log(String s) { if (Boolean.getBoolean("dbg")) System.out.println(world.now()/1000+" "+s.substring(0,Math.min(170,s.length()))); } //DBG
     private RunObserver observer(SubscriptionCheck subscriptions) {
         InvocationHandler handler = (proxy, method, args) -> {
             try {
                 switch (method.getName()) {
                     case "onEffect" -> onEffect((int) args[0], (Effect) args[1]);
                     case "onSent" -> onSent((int) args[0], (Message) args[1]);
+                    case "onStarted" -> hasDivergenceProof[(int) args[0]] = false;
+                    case "onCoreEvent" -> log(args[0]+" "+args[1].toString().substring(18)); //DBG
+                    case "onJournalEntryDurable" ->
+                        outcomeCheck.onJournalEntryDurable((int) args[0], (JournalEntry) args[1]);
+                    case "onSentByDiskFaultReplica" ->
+                        OutcomeCheck.require(
+                                ((Message) args[2]).type() != MessageType.OUTCOME || !isRejoining((int) args[0]),
+                                "a replica votes for an outcome without its journal");
                     case "onEvidenceStored" ->
                         require(
                                 ((Signed<?>) args[1]).statement().signer().index() == 0,
@@ -140,8 +183,19 @@ final class RepairCluster {
                 Proxy.newProxyInstance(getClass().getClassLoader(), new Class<?>[] {RunObserver.class}, handler);
     }
 
+    private boolean isRejoining(int id) {
+        return replicas.get(id).wasDiskLost()
+                && replicas.get(id).report().orElseThrow().status() == ReplicaReport.Status.REJOINING;
+    }
+
     private void onEffect(int replica, Effect effect) {
         if (effect instanceof Effect.TruncateJournal truncate) {
+            if (isBound(replica)) {
+                // The waiting requests arrive while the proof of the repaired state is being written.
+                nextResendMicros = 0;
+            }
+            storedSeqs[replica] = truncate.stable().seq();
+            hasDivergenceProof[replica] = false;
             stableSeqs[replica] =
                     Math.max(stableSeqs[replica], truncate.stable().seq());
         } else if (effect instanceof Effect.PersistStableProof proof) {
@@ -150,6 +204,8 @@ final class RepairCluster {
             long end = endOfRepair(replica);
             require(
                     send.promise() instanceof Promise.EnterView
+                            || (send.promise() instanceof Promise.SendOutcome announcement
+                                    && announcement.vote().seq() == end)
                             || (send.promise() instanceof Promise.SendCheckpoint vote
                                     && vote.checkpoint().seq() == end),
                     "replica " + replica + " votes before a quorum has certified its repair");
@@ -157,22 +213,30 @@ final class RepairCluster {
             require(
                     !isBound(replica) || note.seq() >= endOfRepair(replica),
                     "replica " + replica + " reports the divergence that it is repairing");
-        } else if (effect instanceof Effect.SendReplies sent) {
-            for (Effect.UnsignedReply reply : sent.replies()) {
-                replies.put(reply.epoch(), reply);
-                if (reply.client() == 0 && reply.outcome() == Outcome.EXECUTED) {
-                    acknowledged.put(
-                            reply.epoch(),
-                            Service.withoutPrefix(requests.get(reply.epoch())
-                                            .statement()
-                                            .operation(0))
-                                    .toUtf8());
-                }
-            }
+            // Three different states leave none with a quorum, whatever the fourth replica signs.
+            hasDivergenceProof[replica] |= note.detail().matches("(.* state ){3}.*");
+        }
+    }
+
+    private void onReply(ReplyLeaf reply) {
+        replies.put(reply.epoch(), reply);
+        if (reply.client() == 0 && reply.outcome() == Outcome.EXECUTED) {
+            Bytes operation = requests.get(reply.epoch()).statement().operation(0);
+            acknowledged.put(reply.epoch(), Service.withoutPrefix(operation).toUtf8());
         }
     }
 
     private void onSent(int replica, Message message) {
+        outcomeCheck.onSent(replica, message);
+        if (message instanceof Reply reply) {
+            require(!hasDivergenceProof[replica], "replica " + replica + " replies after a proven divergence");
+            reply.items().forEach(item -> onReply(item.leaf()));
+        } else if (message instanceof Signed<?> any
+                && any.statement() instanceof OutcomeVote vote
+                && replicas.get(replica).acceptedRepair().stream()
+                        .noneMatch(file -> file.repair().digest().equals(vote.digest()))) {
+            outcomeCheck.onVote(replica, vote);
+        }
         require(
                 !(message instanceof Reply && isBound(replica)),
                 "replica " + replica + " replies from an uncertified repair");
@@ -188,7 +252,7 @@ final class RepairCluster {
         return replicas.get(replica).acceptedRepair().orElseThrow().repair().resumeSeq();
     }
 
-    private boolean isBound(int replica) {
+    boolean isBound(int replica) {
         return replicas.get(replica)
                 .acceptedRepair()
                 .filter(file -> stableSeqs[replica] < file.repair().resumeSeq())
@@ -235,13 +299,74 @@ final class RepairCluster {
 
     void send(long session) {
         Signed<Request> request = requests.get(session);
-        int endpoint = endpoints.computeIfAbsent(
-                request.statement().client(),
-                id -> world.network().addEndpoint(new SendOnlyEndpoint(NodeId.client(id), "c" + id, false)));
-        replicas.forEach(replica -> world.network().send(endpoint, replica.node(), request, 0));
+        send(request.statement().client(), request);
     }
 
-    Effect.UnsignedReply await(long session) {
+    void send(int client, Message message) {
+        int endpoint = endpoints.computeIfAbsent(
+                client, id -> world.network().addEndpoint(new SendOnlyEndpoint(NodeId.client(id), "c" + id, false)));
+        replicas.forEach(replica -> world.network().send(endpoint, replica.node(), message, 0));
+    }
+
+    long propose(Action action) {
+        Proposal proposal = new Proposal(
+                genesis.clusterId(),
+                genesis.charter().id(),
+                requests.size() + 1L,
+                nowMillis() + 3_600_000,
+                List.of(action));
+        List<Approval> approvals = Stream.of("b", "c", "d")
+                .map(name -> proposal.approve(signer(name)))
+                .toList();
+        Bytes operation = new AdminOperation.SubmitProposal(new Proposal.Approved(proposal, approvals)).encode();
+        return submit(Administrators.FIRST_ID + 1, "b operator", operation);
+    }
+
+    void enact(Action action) {
+        require(await(propose(action)).outcome() == Outcome.EXECUTED, "a proposal fails: " + action);
+    }
+
+    List<JournalEntry> journal(int replica) {
+        return List.copyOf(replicas.get(replica).journalDisk().entries());
+    }
+
+    /** Merges the journals, as {@code --from} does. */
+    Map<Long, PreparedBatch> preparedBatches(long after, Era era) {
+        Map<Long, PreparedBatch> batches = new TreeMap<>();
+        CORRECT.forEach(id -> BackupJournal.preparedAfter(after, era, journal(id))
+                .forEach(each -> batches.merge(each.certificate().seq(), each, PreparedBatch::orHigherView)));
+        return batches;
+    }
+
+    /** The encoding is part of the test, because replicas only ever see decoded files. */
+    RepairFile approve(Repair repair, RepairFile data, String... organizations) {
+        List<Approval> approvals = Stream.of(organizations)
+                .map(this::signer)
+                .map(signer -> new Approval(signer.publicKey(), signer.sign(repair.signingPayload())))
+                .toList();
+        return RepairFile.decode(
+                new RepairFile(new ApprovedRepair(repair, approvals), data.base(), data.batches(), data.keptEntries(), data.outcomes())
+                        .encode());
+    }
+
+    boolean offer(int replica, RepairFile file) {
+        replicas.get(replica).offerRepair(file);
+        restart(replica);
+        return replicas
+                .get(replica)
+                .acceptedRepair()
+                .filter(accepted -> accepted.equals(file))
+                .isPresent();
+    }
+
+    CheckpointCertificate stableCheckpoint(List<Integer> sources, Era era) {
+        return sources.stream()
+                .map(id -> BackupHeaders.stableCheckpoint(journal(id), era))
+                .max(Comparator.comparingLong(CheckpointCertificate::seq))
+                .orElseThrow();
+    }
+
+    ReplyLeaf await(long session) {
         runUntil("a reply", () -> replies.containsKey(session));
         return replies.get(session);
     }
@@ -256,15 +381,7 @@ final class RepairCluster {
         long deadline = world.now() + LIVENESS_BOUND_MICROS;
         while (!isReached.getAsBoolean()) {
             if (world.eventQueue().nextEventMicros() > deadline) {
-                throw new Violation(
-                        "liveness",
-                        "the run waits in vain for " + goal + ": "
-                                + replicas.stream()
-                                        .map(node -> node.report()
-                                                .map(now -> now.status() + " in " + now.view() + " at "
-                                                        + now.lastExecuted() + "/" + now.stableCheckpoint())
-                                                .orElse("down"))
-                                        .toList());
+                throw livenessViolation(goal);
             }
             if (world.now() >= nextResendMicros) {
                 nextResendMicros = world.now() + RESEND_MICROS;
@@ -279,53 +396,26 @@ final class RepairCluster {
         }
     }
 
-    PinnedJar jar(int version, String node) {
-        return PinnedJar.of(SERVICE, version, () -> new Writer(version == 1, node));
+    Violation livenessViolation(String goal) {
+        List<String> states = replicas.stream()
+                .map(node -> node.report()
+                        .map(now -> now.status() + " in " + now.view() + " at " + now.lastExecuted() + "/"
+                                + now.stableCheckpoint())
+                        .orElse("down"))
+                .toList();
+        return new Violation("liveness", "the run waits in vain for " + goal + ": " + states);
     }
 
-    /** Stores and emits each payload. The buggy version runs out of memory, or stores the name of its replica. */
-    private final class Writer implements ServiceProvider, StateMachine {
-        private final boolean isBuggy;
-        private final String node;
-
-        Writer(boolean isBuggy, String node) {
-            this.isBuggy = isBuggy;
-            this.node = node;
-        }
-
-        @Override
-        public String name() {
-            return SERVICE;
-        }
-
-        @Override
-        public StateMachine create() {
-            return this;
-        }
-
-        @Override
-        public Bytes apply(Operation operation, State state) {
-            String payload = operation.payload().toUtf8();
-            if (isBuggy && isPoisonous && payload.equals(POISON)) {
-                throw new OutOfMemoryError("simulated");
-            }
-            Bytes value = Bytes.utf8(isBuggy && payload.equals(DIFFER) ? node : payload);
-            state.put(operation.payload(), value);
-            state.emit(operation.payload(), value);
-            return value;
-        }
-
-        @Override
-        public Bytes query(Operation operation, StateView state) {
-            return Bytes.EMPTY;
-        }
+    PinnedJar jar(int version, String node) {
+        return PinnedJar.of(SERVICE, version, () -> providers.apply(version, node));
     }
 
     private final class Buggy implements Application {
         @Override
         public StateMachine newMachine(String node, boolean correct) {
-            return Services.of(new Writer(false, node))
-                    .withJars(JarStore.of().add(jar(1, node)).add(jar(2, node)));
+            JarStore jars = JarStore.of();
+            IntStream.rangeClosed(1, VERSION_MAX).forEach(version -> jars.add(jar(version, node)));
+            return Services.of(providers.apply(2, node).create()).withJars(jars);
         }
 
         @Override

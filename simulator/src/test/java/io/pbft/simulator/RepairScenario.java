@@ -1,11 +1,10 @@
 package io.pbft.simulator;
 
-import static io.pbft.simulator.RepairCluster.DIFFER;
-import static io.pbft.simulator.RepairCluster.POISON;
+import static io.pbft.simulator.RepairCluster.CORRECT;
 import static io.pbft.simulator.RepairCluster.SERVICE;
 
 import io.pbft.checkpoint.State;
-import io.pbft.checkpoint.journal.JournalEntry;
+import io.pbft.checkpoint.StateView;
 import io.pbft.checkpoint.store.StateStore;
 import io.pbft.checkpoint.tree.StateEntry;
 import io.pbft.checkpoint.tree.StateTree;
@@ -13,14 +12,9 @@ import io.pbft.checkpoint.tree.TreeInstall;
 import io.pbft.checkpoint.tree.TreeNode;
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Digest;
-import io.pbft.protocol.Administrators;
 import io.pbft.protocol.Outcome;
-import io.pbft.protocol.Rights;
 import io.pbft.protocol.governance.Action;
-import io.pbft.protocol.governance.ClientRecord;
-import io.pbft.protocol.governance.Proposal;
-import io.pbft.protocol.membership.AdminOperation;
-import io.pbft.protocol.membership.Change.Approval;
+import io.pbft.protocol.membership.FeatureLevel;
 import io.pbft.protocol.message.Checkpoint;
 import io.pbft.protocol.message.CheckpointCertificate;
 import io.pbft.protocol.message.PreparedBatch;
@@ -28,17 +22,18 @@ import io.pbft.protocol.repair.ApprovedRepair;
 import io.pbft.protocol.repair.KeptState;
 import io.pbft.protocol.repair.Repair;
 import io.pbft.protocol.repair.RepairFile;
+import io.pbft.protocol.service.JarRules;
 import io.pbft.protocol.service.Service;
-import io.pbft.replica.core.Effect;
+import io.pbft.replica.Operation;
+import io.pbft.replica.StateMachine;
 import io.pbft.replica.ledger.HeadFrames;
 import io.pbft.replica.ledger.LedgerReader;
 import io.pbft.replica.ledger.LedgerScan;
-import io.pbft.replica.server.disk.BackupHeaders;
 import io.pbft.replica.server.disk.BackupJournal;
+import io.pbft.replica.service.ServiceProvider;
 import io.pbft.simulator.CharterCluster.Violation;
 import io.pbft.simulator.world.SplitMix64;
 import java.util.ArrayList;
-import java.util.Comparator;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -59,7 +54,8 @@ public final class RepairScenario {
     private static final List<String> BEHAVIOURS =
             List.of("lie-reply", "bad-state-chunk", "equivocate", "bad-checkpoint", "mute");
 
-    private static final List<Integer> CORRECT = List.of(1, 2, 3);
+    private static final String POISON = "poison";
+    private static final String DIFFER = "differ";
 
     private enum Stop {
         OUT_OF_MEMORY,
@@ -76,13 +72,20 @@ public final class RepairScenario {
     private final Set<Long> listedSessions = new TreeSet<>();
     private long count;
 
+    /** Whether {@link #POISON} exhausts the memory. It is false once a slow operation has returned. */
+    private boolean isPoisonous = true;
+
     private RepairScenario(long seed) {
         random = new Random(SplitMix64.mix(seed, 1));
         stop = Stop.values()[Math.floorMod(seed, 3)];
         int behaviour = Math.floorMod(seed, BEHAVIOURS.size());
         isCooperative = behaviour < 2;
         hasOfflineReplica = isCooperative && stop != Stop.SLOW_OPERATION;
-        cluster = new RepairCluster(seed, BEHAVIOURS.get(behaviour));
+        // Only a jar without confirmation has its diverged states signed. OutcomeScenario covers the other jars.
+        cluster = new RepairCluster(
+                "--seed " + seed + " --byzantine 0=" + BEHAVIOURS.get(behaviour),
+                stop == Stop.DIVERGENCE || seed % 2 == 0 ? JarRules.FIRST_LEVEL : FeatureLevel.NEWEST,
+                (version, node) -> new Writer(version == 1, node));
     }
 
     /** Returns the first violation as {@code CHECK: TEXT}, or an empty string if the run passed. */
@@ -96,7 +99,7 @@ public final class RepairScenario {
     }
 
     private void run() {
-        enact(new Action.AddClient(new ClientRecord(cluster.signer("client").publicKey(), "", "b", Rights.ALL), 0));
+        cluster.start(0);
         for (int left = random.nextInt(20); left > 0; left--) {
             cluster.await(write());
         }
@@ -124,24 +127,6 @@ public final class RepairScenario {
         return cluster.submit(0, "client", Service.prefix(SERVICE).concat(Bytes.utf8(payload)));
     }
 
-    private void enact(Action action) {
-        Proposal proposal = new Proposal(
-                cluster.genesis.clusterId(),
-                cluster.genesis.charter().id(),
-                ++count,
-                cluster.nowMillis() + 3_600_000,
-                List.of(action));
-        List<Approval> approvals = Stream.of("b", "c", "d")
-                .map(name -> proposal.approve(cluster.signer(name)))
-                .toList();
-        Bytes operation = new AdminOperation.SubmitProposal(new Proposal.Approved(proposal, approvals)).encode();
-        Effect.UnsignedReply reply =
-                cluster.await(cluster.submit(Administrators.FIRST_ID + 1, "b operator", operation));
-        require(
-                reply.outcome() == Outcome.EXECUTED,
-                "a proposal fails: " + reply.result().toUtf8());
-    }
-
     private List<Integer> online() {
         return hasOfflineReplica ? List.of(1, 2) : CORRECT;
     }
@@ -160,7 +145,7 @@ public final class RepairScenario {
                         > 1);
         cluster.sleep(random.nextInt(2_000));
         online().forEach(cluster::stop);
-        long seq = preparedBatches().values().stream()
+        long seq = cluster.preparedBatches(0, cluster.genesis.era()).values().stream()
                 .filter(each -> sessions(each).anyMatch(session -> session == poisoned))
                 .mapToLong(each -> each.certificate().seq())
                 .min()
@@ -173,11 +158,11 @@ public final class RepairScenario {
         long seq = (differing + 7) / 8 * 8 + 8L * random.nextInt(2);
         while (cluster.signed(1, seq).isEmpty()
                 && cluster.replicas.get(1).report().orElseThrow().lastExecuted() < seq) {
-            long session = write();
+            long executed = cluster.replicas.get(1).report().orElseThrow().lastExecuted();
+            write();
             cluster.runUntil(
-                    "a reply or a checkpoint",
-                    () -> cluster.replies.containsKey(session)
-                            || cluster.signed(1, seq).isPresent());
+                    "the next batch",
+                    () -> cluster.replicas.get(1).report().orElseThrow().lastExecuted() > executed);
             cluster.sleep(50);
         }
         cluster.runUntil("the checkpoint", () -> cluster.signed(1, seq).isPresent());
@@ -193,25 +178,9 @@ public final class RepairScenario {
                 .map(request -> request.statement().epoch());
     }
 
-    private List<JournalEntry> journal(int replica) {
-        return List.copyOf(cluster.replicas.get(replica).journalDisk().entries());
-    }
-
-    /** Merges the journals, as {@code --from} does. */
-    private Map<Long, PreparedBatch> preparedBatches() {
-        Map<Long, PreparedBatch> batches = new TreeMap<>();
-        CORRECT.forEach(id -> BackupJournal.preparedAfter(0, cluster.genesis.era(), journal(id))
-                .forEach(each -> batches.merge(each.certificate().seq(), each, PreparedBatch::orHigherView)));
-        return batches;
-    }
-
     private RepairFile prepare(long firstDropped, Optional<Checkpoint> kept) {
-        CheckpointCertificate base = CORRECT.stream()
-                .map(id -> BackupHeaders.stableCheckpoint(journal(id), cluster.genesis.era()))
-                .max(Comparator.comparingLong(CheckpointCertificate::seq))
-                .orElseThrow();
-        Map<Long, PreparedBatch> batches = preparedBatches();
-        batches.keySet().removeIf(seq -> seq <= base.seq());
+        CheckpointCertificate base = cluster.stableCheckpoint(CORRECT, cluster.genesis.era());
+        Map<Long, PreparedBatch> batches = cluster.preparedBatches(base.seq(), cluster.genesis.era());
         List<RepairFile.KeptEntry> entries = new ArrayList<>();
         kept.flatMap(Checkpoint::ledger)
                 .ifPresent(head -> LedgerScan.forEach(
@@ -230,7 +199,7 @@ public final class RepairScenario {
                 SERVICE,
                 RepairFile.digests(base.seq(), batches),
                 kept.map(vote -> keptState(base.seq(), vote)));
-        return approve(
+        return cluster.approve(
                 repair, new RepairFile(new ApprovedRepair(repair, List.of()), base, batches, entries), "b", "c", "d");
     }
 
@@ -273,20 +242,9 @@ public final class RepairScenario {
                                 : leaf.get(i).requireValue()));
     }
 
-    /** The encoding is part of the test, because replicas only ever see decoded files. */
-    private RepairFile approve(Repair repair, RepairFile data, String... organizations) {
-        List<Approval> approvals = Stream.of(organizations)
-                .map(cluster::signer)
-                .map(signer -> new Approval(signer.publicKey(), signer.sign(repair.signingPayload())))
-                .toList();
-        return RepairFile.decode(
-                new RepairFile(new ApprovedRepair(repair, approvals), data.base(), data.batches(), data.keptEntries())
-                        .encode());
-    }
-
     private RepairFile vary(RepairFile file, String service, long later) {
         Repair old = file.repair();
-        return approve(
+        return cluster.approve(
                 new Repair(
                         old.clusterId(),
                         0,
@@ -302,24 +260,14 @@ public final class RepairScenario {
                 "d");
     }
 
-    private boolean offer(int replica, RepairFile file) {
-        cluster.replicas.get(replica).offerRepair(file);
-        cluster.restart(replica);
-        return cluster.replicas
-                .get(replica)
-                .acceptedRepair()
-                .filter(accepted -> accepted.equals(file))
-                .isPresent();
-    }
-
     private void requireRejected(int replica, RepairFile file, String description) {
-        require(!offer(replica, file), "replica " + replica + " accepts " + description);
+        require(!cluster.offer(replica, file), "replica " + replica + " accepts " + description);
         cluster.stop(replica);
     }
 
     private void offerInvalidRepairs(RepairFile valid) {
         Repair repair = valid.repair();
-        requireRejected(1, approve(repair, valid, "a", "b", "b operator", "stranger"), "a repair below the threshold");
+        requireRejected(1, cluster.approve(repair, valid, "a", "b", "b operator", "stranger"), "a repair below the threshold");
         requireRejected(
                 1,
                 vary(valid, "", 0).withApprovals(valid.approved().approvals()),
@@ -339,13 +287,13 @@ public final class RepairScenario {
                 List.of(),
                 Optional.empty());
         for (int id : online()) {
-            if (BackupJournal.preparedAfter(repair.baseSeq(), cluster.genesis.era(), journal(id)).stream()
+            if (BackupJournal.preparedAfter(repair.baseSeq(), cluster.genesis.era(), cluster.journal(id)).stream()
                     .anyMatch(each -> sessions(each).findAny().isPresent())) {
-                requireRejected(id, approve(silent, empty, "a", "b", "c"), "a repair that hides its votes");
+                requireRejected(id, cluster.approve(silent, empty, "a", "b", "c"), "a repair that hides its votes");
             }
         }
         if (repair.kept().isPresent()) {
-            offer(
+            cluster.offer(
                     2,
                     new RepairFile(
                             valid.approved(),
@@ -361,7 +309,7 @@ public final class RepairScenario {
         RepairFile repair = first;
         if (random.nextBoolean()) {
             // The operators hand out two different repairs, so neither has a quorum until they approve a third.
-            require(offer(1, first) && offer(2, vary(first, "", 0)), "a valid repair is rejected");
+            require(cluster.offer(1, first) && cluster.offer(2, vary(first, "", 0)), "a valid repair is rejected");
             cluster.runUntil(
                     "two repairs",
                     () -> Stream.of(1, 2)
@@ -373,9 +321,9 @@ public final class RepairScenario {
             repair = vary(first, SERVICE, 1);
         }
         repair.dropped().stream().flatMap(RepairScenario::sessions).forEach(listedSessions::add);
-        offer(0, repair);
+        cluster.offer(0, repair);
         for (int id : online()) {
-            require(offer(id, repair), "replica " + id + " rejects a valid repair");
+            require(cluster.offer(id, repair), "replica " + id + " rejects a valid repair");
             cluster.sleep(random.nextInt(300));
             if (random.nextBoolean()) {
                 cluster.restart(id);
@@ -391,7 +339,7 @@ public final class RepairScenario {
             cluster.runUntil("the offline replica", () -> cluster.stableSeq(3) >= end);
         }
         require(cluster.await(call("suspended")).outcome() == Outcome.FAILED, "the suspended service still runs");
-        enact(new Action.ChangeJar(cluster.jar(2, "").version(), Digest.ZERO));
+        cluster.enact(new Action.ChangeJar(cluster.jar(2, "").version(), Digest.ZERO));
         return repair;
     }
 
@@ -405,22 +353,22 @@ public final class RepairScenario {
 
     private void offerAgain(RepairFile repair) {
         int id = 1 + random.nextInt(3);
-        require(!offer(id, vary(repair, SERVICE, 2)), "replica " + id + " accepts an outdated repair");
+        require(!cluster.offer(id, vary(repair, SERVICE, 2)), "replica " + id + " accepts an outdated repair");
     }
 
     /** The replicas that have voted since the review refuse the repair, so it cannot reach a quorum. */
     private void continueWithoutRepair(RepairFile repair) {
-        cluster.isPoisonous = false;
+        isPoisonous = false;
         // One replica may accept it in time. It then abstains until its peers have passed the repair without it.
-        boolean isEarly = isCooperative && offer(3, repair);
+        boolean isEarly = isCooperative && cluster.offer(3, repair);
         IntStream.range(0, isEarly ? 3 : 4).forEach(cluster::restart);
         long session = cluster.await(write()).epoch();
         cluster.sleep(100);
         for (int id : CORRECT) {
-            if (BackupJournal.preparedAfter(0, cluster.genesis.era(), journal(id)).stream()
+            if (BackupJournal.preparedAfter(0, cluster.genesis.era(), cluster.journal(id)).stream()
                     .flatMap(RepairScenario::sessions)
                     .anyMatch(voted -> voted == session)) {
-                require(!offer(id, repair), "replica " + id + " accepts a repair that discards a later write");
+                require(!cluster.offer(id, repair), "replica " + id + " accepts a repair that discards a later write");
             }
         }
     }
@@ -460,6 +408,44 @@ public final class RepairScenario {
                                 || cluster.replies.get(session).seq() > last,
                         "replica " + id + " has lost '" + payload + "', which the repair does not list");
             });
+        }
+    }
+
+    /** Stores and emits each payload. The buggy version runs out of memory, or stores the name of its replica. */
+    private final class Writer implements ServiceProvider, StateMachine {
+        private final boolean isBuggy;
+        private final String node;
+
+        Writer(boolean isBuggy, String node) {
+            this.isBuggy = isBuggy;
+            this.node = node;
+        }
+
+        @Override
+        public String name() {
+            return SERVICE;
+        }
+
+        @Override
+        public StateMachine create() {
+            return this;
+        }
+
+        @Override
+        public Bytes apply(Operation operation, State state) {
+            String payload = operation.payload().toUtf8();
+            if (isBuggy && isPoisonous && payload.equals(POISON)) {
+                throw new OutOfMemoryError("simulated");
+            }
+            Bytes value = Bytes.utf8(isBuggy && payload.equals(DIFFER) ? node : payload);
+            state.put(operation.payload(), value);
+            state.emit(operation.payload(), value);
+            return value;
+        }
+
+        @Override
+        public Bytes query(Operation operation, StateView state) {
+            return Bytes.EMPTY;
         }
     }
 

@@ -2,7 +2,9 @@ package io.pbft.simulator.planted;
 
 import io.pbft.protocol.membership.FeatureLevel;
 import io.pbft.simulator.CharterScenario;
+import io.pbft.simulator.ConfirmationDelay;
 import io.pbft.simulator.LedgerBudgetScenario;
+import io.pbft.simulator.OutcomeScenario;
 import io.pbft.simulator.RepairScenario;
 import io.pbft.simulator.SimOptions;
 import io.pbft.simulator.SimResult;
@@ -35,6 +37,8 @@ public final class BugSearch implements LongFunction<String> {
     private final boolean budget;
     private final boolean timers;
     private final boolean repair;
+    private final boolean outcomes;
+    private final boolean exclusion;
     private final AttackPlan attack;
     private final int attackSeconds;
     private final Pattern aim;
@@ -46,7 +50,8 @@ public final class BugSearch implements LongFunction<String> {
      *     no faults or parameters are generated. The word {@code charter} selects {@link CharterScenario}, {@code rollout}
      *     selects the service of {@link RolloutScenario}, {@code budget} selects {@link LedgerBudgetScenario},
      *     {@code timers} selects the service of {@link TimerScenario},
-     *     {@code repair} selects {@link RepairScenario}, and
+     *     {@code repair} selects {@link RepairScenario}, {@code outcomes} selects {@link OutcomeScenario},
+     *     {@code exclusion} selects {@link ConfirmationDelay}, and
      *     {@code attack} runs the {@link AttackPlan} after it, for the seconds after that or ten minutes
      * @param aim a regular expression; runs whose command line does not match it are skipped
      */
@@ -59,6 +64,8 @@ public final class BugSearch implements LongFunction<String> {
         budget = words.remove("budget");
         timers = words.remove("timers");
         repair = words.remove("repair");
+        outcomes = words.remove("outcomes");
+        exclusion = words.remove("exclusion");
         if ((rollout || timers) && !words.contains("--organizations")) {
             // A campaign does not vary the level of a user's service either.
             words.addAll(List.of("--feature-level", Integer.toString(FeatureLevel.NEWEST)));
@@ -87,6 +94,12 @@ public final class BugSearch implements LongFunction<String> {
         }
         if (repair) {
             return RepairScenario.firstViolation(seed);
+        }
+        if (outcomes) {
+            return OutcomeScenario.firstViolation(seed);
+        }
+        if (exclusion) {
+            return ConfirmationDelay.firstViolation(seed);
         }
         if (charter) {
             return CharterScenario.firstViolation(seed);

@@ -1,0 +1,125 @@
+package io.pbft.simulator;
+
+import io.pbft.checkpoint.journal.JournalEntry;
+import io.pbft.crypto.Bytes;
+import io.pbft.protocol.Outcome;
+import io.pbft.protocol.codec.Codec;
+import io.pbft.protocol.message.Message;
+import io.pbft.protocol.message.OutcomeRecord;
+import io.pbft.protocol.message.OutcomeVote;
+import io.pbft.protocol.message.client.Events;
+import io.pbft.protocol.message.client.ReadReply;
+import io.pbft.protocol.message.client.Reply;
+import io.pbft.protocol.proof.EventChain;
+import io.pbft.protocol.repair.Repair;
+import io.pbft.simulator.CharterCluster.Violation;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.function.IntPredicate;
+import java.util.function.Predicate;
+import java.util.stream.Stream;
+
+/**
+ * Checks that no acknowledged result of a {@link RandomService} is contradicted or lost without a signed permission. Every
+ * response of a correct replica counts as acknowledged, because the Byzantine replica could repeat it. Not thread-safe.
+ */
+final class OutcomeCheck {
+    private record Response(int replica, long seq, String subject, String content) {}
+
+    private final List<Response> responses = new ArrayList<>();
+    private final List<Predicate<Response>> permissions = new ArrayList<>();
+    private final Set<List<Object>> journaledOutcomes = new HashSet<>();
+    private long certifiedSeq;
+    private long stableSeq;
+
+    void onJournalEntryDurable(int replica, JournalEntry entry) {
+        switch (entry.kind()) {
+            case OUTCOME ->
+                journaledOutcomes.add(List.of(replica, OutcomeRecord.of(entry.content()).digest()));
+            case CONFIRMED -> certifiedSeq = Math.max(certifiedSeq, entry.seq());
+            case STABLE ->
+                stableSeq = Math.max(stableSeq, Codec.decodeCheckpointCertificate(entry.content()).seq());
+            default -> {}
+        }
+    }
+
+    /** Few crashes fall between a message and its journal entry, so this check does not wait for one. */
+    void onVote(int replica, OutcomeVote vote) {
+        require(
+                isProven(vote.seq()) || journaledOutcomes.contains(List.of(replica, vote.digest())),
+                "replica " + replica + " votes for an outcome at " + vote.seq() + " that is not durable");
+    }
+
+    private boolean isProven(long seq) {
+        return seq <= Math.max(certifiedSeq, stableSeq);
+    }
+
+    void onSent(int replica, Message message) {
+        if (message instanceof Reply reply) {
+            for (Reply.Item item : reply.items()) {
+                addResult(replica, item.leaf().seq(), "session " + item.leaf().epoch(), item.result().orElseThrow());
+            }
+        } else if (message instanceof ReadReply read && read.outcome() == Outcome.EXECUTED) {
+            String content = read.result().orElseThrow().toUtf8();
+            responses.add(new Response(replica, read.seq(), "a read at " + read.seq(), content));
+        } else if (message instanceof Events events) {
+            events.content().stream()
+                    .flatMap(content -> EventChain.decodeLinks(content).stream())
+                    .flatMap(link -> link.events().stream())
+                    .forEach(event -> addResult(replica, event.place().seq(), "event " + event.place(), event.body()));
+        }
+    }
+
+    private void addResult(int replica, long seq, String subject, Bytes result) {
+        String content = result.toUtf8();
+        if (content.contains(":" + RandomService.END_OF_HISTORY) || content.contains(RandomService.FAILURE)) {
+            require(isProven(seq), "replica " + replica + " reveals " + seq + " before any certificate is durable");
+            responses.add(new Response(replica, seq, subject, content));
+        }
+    }
+
+    /** Records the permission in an approved repair. */
+    void permit(Repair repair, IntPredicate hasAccepted) {
+        permissions.add(response -> response.seq() >= repair.firstDroppedSeq()
+                && response.seq() < repair.resumeSeq()
+                && switch (repair.permittedLoss()) {
+                    case NONE -> false;
+                    case UNKNOWN -> !hasAccepted.test(response.replica());
+                    case KNOWN -> true;
+                });
+    }
+
+    private Stream<Response> bindingResponses() {
+        return responses.stream().filter(each -> permissions.stream().noneMatch(permission -> permission.test(each)));
+    }
+
+    void requireNoContradiction() {
+        Map<String, Response> bySubject = new HashMap<>();
+        bindingResponses().forEach(response -> {
+            Response first = bySubject.computeIfAbsent(response.subject(), subject -> response);
+            if (first.seq() != response.seq() || !first.content().equals(response.content())) {
+                throw new Violation("outcomes", "a result is contradicted: " + first + " and " + response);
+            }
+        });
+    }
+
+    /** Compares the responses up to {@code seq} with a state that includes that sequence number. */
+    void requireNoLoss(String finalHistory, long seq) {
+        bindingResponses().filter(response -> response.seq() <= seq).forEach(response -> {
+            int end = response.content().indexOf(RandomService.END_OF_HISTORY);
+            if (!finalHistory.regionMatches(0, response.content(), 0, end)) {
+                throw new Violation("outcomes", "a result is lost: " + response + " is not in " + finalHistory);
+            }
+        });
+    }
+
+    static void require(boolean holds, String otherwise) {
+        if (!holds) {
+            throw new Violation("outcomes", otherwise);
+        }
+    }
+}

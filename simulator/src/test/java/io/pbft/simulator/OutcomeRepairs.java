@@ -1,0 +1,114 @@
+package io.pbft.simulator;
+
+import static io.pbft.simulator.RepairCluster.CORRECT;
+
+import io.pbft.checkpoint.journal.JournalEntry;
+import io.pbft.crypto.Bytes;
+import io.pbft.crypto.Digest;
+import io.pbft.protocol.Era;
+import io.pbft.protocol.codec.Codec;
+import io.pbft.protocol.message.CheckpointCertificate;
+import io.pbft.protocol.message.OutcomeRecord;
+import io.pbft.protocol.message.PreparedBatch;
+import io.pbft.protocol.repair.ApprovedRepair;
+import io.pbft.protocol.repair.OutcomeHistory;
+import io.pbft.protocol.repair.Repair;
+import io.pbft.protocol.repair.RepairFile;
+import io.pbft.replica.core.replicated.RepairRules;
+import io.pbft.simulator.node.ReplicaNode;
+import java.util.ArrayList;
+import java.util.Collections;
+import java.util.Comparator;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Random;
+import java.util.Set;
+import java.util.TreeSet;
+import java.util.stream.Stream;
+
+/** Prepares and distributes the repairs of an {@link OutcomeScenario}, with and without the mistakes of operators. */
+record OutcomeRepairs(RepairCluster cluster, Random random) {
+    /** Offers a repair from only one journal, which may also drop too much or too little, to running replicas. */
+    void offerCarelessRepair() {
+        Repair.Loss loss = Repair.Loss.values()[Math.max(0, random.nextInt(5) - 2)];
+        prepare(List.of(1 + random.nextInt(3)), random.nextInt(4) - 1, loss)
+                .ifPresent(file -> offer(file, random.nextInt(10)));
+    }
+
+    /** Stops the correct replicas, and offers a repair from all their journals. */
+    void offerCompleteRepair(Repair.Loss loss) {
+        CORRECT.forEach(cluster::stop);
+        prepare(CORRECT, 0, loss)
+                .ifPresentOrElse(file -> offer(file, -1), () -> CORRECT.forEach(cluster::restart));
+    }
+
+    private void offer(RepairFile file, int omittedReplica) {
+        Set<Integer> accepting = new TreeSet<>();
+        cluster.outcomeCheck.permit(file.repair(), accepting::contains);
+        List<Integer> order = new ArrayList<>(List.of(0, 1, 2, 3));
+        Collections.shuffle(order, random);
+        for (int id : order) {
+            if (id != omittedReplica && cluster.offer(id, file)) {
+                accepting.add(id);
+            }
+            cluster.sleep(random.nextInt(60));
+        }
+        cluster.log("offer "+file.repair().baseSeq()+" "+file.repair().firstDroppedSeq()+" "+file.repair().resumeSeq()+" "+file.repair().permittedLoss()+" omit "+omittedReplica+accepting); //DBG
+        for (int left = random.nextInt(3); left > 0; left--) {
+            cluster.sleep(random.nextInt(200));
+            cluster.restart(random.nextInt(4));
+        }
+    }
+
+    /**
+     * Returns empty if the window has no sequence number left at which a repair could end.
+     *
+     * @param excessDropped the number of confirmed batches to drop, or -1 to keep even the unconfirmed ones
+     */
+    Optional<RepairFile> prepare(List<Integer> sources, int excessDropped, Repair.Loss loss) {
+        Era era = sources.stream()
+                .map(id -> cluster.replicas.get(id).config().era())
+                .max(Comparator.comparingLong(Era::number))
+                .orElseThrow();
+        CheckpointCertificate base = cluster.stableCheckpoint(sources, era);
+        Map<Long, PreparedBatch> batches = cluster.preparedBatches(base.seq(), era);
+        OutcomeHistory outcomes = new OutcomeHistory(
+                contents(sources, JournalEntry.Kind.OUTCOME, base).map(OutcomeRecord::of).toList(),
+                contents(sources, JournalEntry.Kind.CONFIRMED, base).map(Codec::decodeOutcomeCertificate).toList());
+        long firstDropped = Math.max(base.seq(), outcomes.lastCertifiedSeq()) + 1;
+        List<Long> computed = outcomes.records().stream().map(OutcomeRecord::seq).toList();
+        while (batches.containsKey(firstDropped) && (excessDropped < 0 || !computed.contains(firstDropped))) {
+            firstDropped++;
+        }
+        List<Digest> digests = RepairFile.digests(base.seq(), batches);
+        long end = Math.max(firstDropped, base.seq() + digests.size() + 1);
+        for (ReplicaNode replica : cluster.replicas) {
+            end = Math.max(end, replica.acceptedRepair().map(file -> file.repair().resumeSeq() + 1).orElse(0L));
+        }
+        end += RepairRules.mayEndAt(end, era, cluster.genesis.parameters()) ? 0 : 1;
+        if (end > RepairRules.resumeSeqMax(base, cluster.genesis.parameters())) {
+            cluster.log("no room "+end+" "+base.seq()+base.boundary()); //DBG
+            return Optional.empty();
+        }
+        Repair repair = new Repair(
+                cluster.genesis.clusterId(),
+                era.number(),
+                base.seq(),
+                Math.max(base.seq() + 1, firstDropped - Math.max(0, excessDropped)),
+                end,
+                random.nextInt(4) == 0 ? RepairCluster.SERVICE : "",
+                digests,
+                Optional.empty(),
+                loss);
+        RepairFile data = new RepairFile(new ApprovedRepair(repair, List.of()), base, batches, List.of(), outcomes);
+        return Optional.of(cluster.approve(repair, data, "b", "c", "d"));
+    }
+
+    private Stream<Bytes> contents(List<Integer> sources, JournalEntry.Kind kind, CheckpointCertificate base) {
+        return sources.stream()
+                .flatMap(id -> cluster.journal(id).stream())
+                .filter(entry -> entry.kind() == kind && entry.seq() > base.seq())
+                .map(JournalEntry::content);
+    }
+}

@@ -1,0 +1,121 @@
+package io.pbft.simulator;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.pbft.crypto.Bytes;
+import io.pbft.crypto.Digest;
+import io.pbft.protocol.Statement;
+import io.pbft.protocol.membership.FeatureLevel;
+import io.pbft.protocol.message.Batch;
+import io.pbft.protocol.message.Checkpoint;
+import io.pbft.protocol.message.PrePrepare;
+import io.pbft.protocol.message.Prepare;
+import io.pbft.protocol.message.PreparedBatch;
+import io.pbft.protocol.message.PreparedCertificate;
+import io.pbft.protocol.repair.Repair;
+import io.pbft.protocol.repair.RepairFile;
+import io.pbft.protocol.service.Service;
+import io.pbft.simulator.world.Topology;
+import java.util.Collections;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Random;
+import java.util.TreeMap;
+import java.util.function.Predicate;
+import java.util.stream.LongStream;
+import java.util.stream.Stream;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+
+class OutcomeSimulationTest {
+    private static void assertSeedsPass(LongStream seeds) {
+        assertThat(seeds.mapToObj(seed -> "seed " + seed + ": " + OutcomeScenario.firstViolation(seed))
+                        .filter(result -> !result.endsWith(": ")))
+                .isEmpty();
+    }
+
+    @Test
+    @Tag("slow")
+    void noAcknowledgedResultIsContradictedOrLost() {
+        assertSeedsPass(LongStream.rangeClosed(1, 10));
+    }
+
+    @Test
+    @Tag("long")
+    void noAcknowledgedResultIsContradictedOrLostInManySeeds() {
+        assertSeedsPass(LongStream.rangeClosed(11, Long.getLong("outcome.seeds", 200)));
+    }
+
+    @Test
+    void excludedBackupDelaysRepliesByLessThanAStatusInterval() {
+        assertThat(ConfirmationDelay.firstViolation(1)).isEmpty();
+    }
+
+    /** The run has more batches than the window, so it also includes the wait for checkpoints. */
+    @Test
+    @Tag("long")
+    void confirmationAcrossSitesCostsOneMessageDelayUnderLoad() {
+        long without = Collections.max(new ConfirmationDelay("--topology wan5", false).write(900, 10_000));
+        long with = Collections.max(new ConfirmationDelay("--topology wan5", true).write(900, 10_000));
+        assertThat(with - without).isBetween(1L, Topology.oneWayMicros(2, 3) / 1_000);
+    }
+
+    /** Returns a cluster in which replicas 1 and 2 have executed a write that they cannot confirm, and replica 3 is down. */
+    private static RepairCluster withUnconfirmedWrite() {
+        RepairCluster cluster = new RepairCluster(
+                "--disk-latency 20ms..20ms", FeatureLevel.NEWEST, (version, node) -> new RandomService(() -> false, () -> {}));
+        Predicate<Statement> copies =
+                vote -> vote instanceof Checkpoint && vote.signer().index() == 1;
+        new OutcomeLiar(cluster.world, cluster.replicas.get(0), copies, -1).install();
+        cluster.start(0);
+        cluster.stop(3);
+        cluster.submit(0, "client", Service.prefix(RepairCluster.SERVICE).concat(Bytes.utf8("write")));
+        cluster.sleep(200);
+        assertThat(cluster.acknowledged).isEmpty();
+        return cluster;
+    }
+
+    private static RepairFile keepAllBatches(RepairCluster cluster) {
+        RepairFile file = new OutcomeRepairs(cluster, new Random(1))
+                .prepare(RepairCluster.CORRECT, -1, Repair.Loss.NONE)
+                .orElseThrow();
+        assertThat(cluster.offer(1, file) && cluster.offer(2, file)).isTrue();
+        return file;
+    }
+
+    /** Otherwise, the replica could crash and then accept a different repair that drops the write. */
+    @Test
+    void resultThatOnlyARepairCertifiesWaitsForTheDurableProof() {
+        RepairCluster cluster = withUnconfirmedWrite();
+        keepAllBatches(cluster);
+        cluster.runUntil("the reply", () -> !cluster.acknowledged.isEmpty());
+    }
+
+    /** A repair may execute a batch that has only prepared, while a different batch has prepared in a later view. */
+    @Test
+    void repairThatExchangesABatchOfASignedRepairWaitsForEveryMember() {
+        RepairCluster cluster = withUnconfirmedWrite();
+        RepairFile first = keepAllBatches(cluster);
+        cluster.runUntil("the proof", () -> cluster.stableSeq(1) > 0);
+        cluster.stop(1);
+
+        long seq = first.repair().firstDroppedSeq() - 1;
+        Digest other = Batch.NULL.digest();
+        PreparedCertificate later = new PreparedCertificate(
+                cluster.replicas.get(1).sealer().seal(new PrePrepare(1, seq, other, 1)).message(),
+                Stream.of(0, 3)
+                        .map(id -> cluster.replicas.get(id).sealer().seal(new Prepare(1, seq, other, id)).message())
+                        .toList());
+        Map<Long, PreparedBatch> batches = new TreeMap<>(first.batches());
+        batches.put(seq, new PreparedBatch(later, Batch.NULL));
+        long end = first.repair().resumeSeq() + 1;
+        Repair second = new Repair(
+                cluster.genesis.clusterId(), 0, 0, seq + 1, end, "", RepairFile.digests(0, batches), Optional.empty());
+        RepairFile data = new RepairFile(first.approved(), first.base(), batches, List.of());
+
+        assertThat(cluster.offer(2, cluster.approve(second, data, "b", "c", "d"))).isTrue();
+        cluster.sleep(2_000);
+        assertThat(cluster.signed(2, end)).isEmpty();
+    }
+}
