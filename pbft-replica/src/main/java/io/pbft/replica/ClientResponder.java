@@ -1,13 +1,14 @@
 package io.pbft.replica;
 
-import java.util.function.BooleanSupplier;
+import io.pbft.protocol.NodeId;
 import io.pbft.protocol.codec.Codec;
+import io.pbft.protocol.message.Message;
 import io.pbft.replica.core.Core;
 import io.pbft.replica.core.Effect;
-import io.pbft.replica.outcome.HeldResponses;
 import io.pbft.replica.core.Input;
-import io.pbft.protocol.message.Message;
-import io.pbft.protocol.NodeId;
+import io.pbft.replica.outcome.HeldResponses;
+import java.util.List;
+import java.util.function.BooleanSupplier;
 
 /** Sends all messages of a driver to clients, and holds them while the core must not reveal their state. Not thread-safe. */
 final class ClientResponder {
@@ -22,6 +23,8 @@ final class ClientResponder {
     /** Replies up to this sequence number answer retransmissions or rejected requests. */
     private long repliedSeq;
 
+    private int awaitedSyncs;
+
     ClientResponder(int self, Core core, ReplicaDriver.Dependencies dependencies, BooleanSupplier isHalted) {
         this.core = core;
         this.dependencies = dependencies;
@@ -31,7 +34,7 @@ final class ClientResponder {
 
     /** Sends a message that depends on the state after {@code seq}. */
     void send(long seq, NodeId client, Message message) {
-        if (seq < core.firstHeldSeq()) {
+        if (seq < firstHeldSeq()) {
             dependencies.outbox().send(client, message);
         } else {
             held.add(seq, client.index(), Codec.encodeShared(message).size(), () -> dependencies.outbox().send(client, message));
@@ -48,7 +51,7 @@ final class ClientResponder {
             seq = Math.max(seq, reply.seq());
             bytes += REPLY_OVERHEAD_BYTES + reply.result().size();
         }
-        if (seq < core.firstHeldSeq()) {
+        if (seq < firstHeldSeq()) {
             signAndSend(effect);
         } else {
             int account = seq > repliedSeq ? HeldResponses.NEW_REPLIES : effect.replies().get(0).client();
@@ -66,11 +69,21 @@ final class ClientResponder {
         });
     }
 
+    /** Holds all responses until the journal's current entries are durable. The next step then sends them. */
+    void holdUntilDurable() {
+        awaitedSyncs++;
+        dependencies.journal().append(List::of, () -> awaitedSyncs--);
+    }
+
+    private long firstHeldSeq() {
+        return awaitedSyncs > 0 ? 0 : core.firstHeldSeq();
+    }
+
     /** Runs after each step of the core. */
     void onStep(Input input) {
         if (input instanceof Input.StateInstalled) {
             held.clear();
         }
-        held.sendBefore(core.firstHeldSeq());
+        held.sendBefore(firstHeldSeq());
     }
 }

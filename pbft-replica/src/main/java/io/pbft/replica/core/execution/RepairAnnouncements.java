@@ -1,17 +1,18 @@
 package io.pbft.replica.core.execution;
 
+import io.pbft.protocol.message.OutcomeVote;
+import io.pbft.protocol.repair.Repair;
+import io.pbft.protocol.repair.RepairFile;
 import io.pbft.replica.core.CoreEvent;
 import io.pbft.replica.core.Effect;
 import io.pbft.replica.core.Effects;
-import org.jspecify.annotations.Nullable;
-import io.pbft.protocol.message.OutcomeVote;
 import io.pbft.replica.core.Promise;
 import io.pbft.replica.core.Recovered;
-import io.pbft.protocol.repair.RepairFile;
 import io.pbft.replica.core.replicated.RepairRules;
 import io.pbft.replica.core.state.ReplicaState;
 import java.util.Set;
 import java.util.TreeSet;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Tracks the members that have accepted the pending repair. If the repair drops one of this replica's outcomes, any member
@@ -34,13 +35,25 @@ public final class RepairAnnouncements {
     public void recover(Recovered recovered) {
         recovered.repair().map(RepairFile::repair).ifPresent(repair -> {
             announcement = new OutcomeVote(repair.era(), repair.resumeSeq(), repair.digest(), state.self);
-            isNeeded = RepairRules.needsEveryMember(repair, recovered.outcomes());
+            isNeeded = RepairRules.needsEveryMember(repair, recovered.outcomes())
+                    || (repair.permittedLoss() == Repair.Loss.NONE && exchangesRepairedBatch(repair, recovered));
             for (int id = 0; isNeeded && id < state.members.idLimit(); id++) {
                 if (state.members.has(id) && id != state.self) {
                     awaitedMembers.add(id);
                 }
             }
         });
+    }
+
+    /** An earlier repair may have executed a batch that never committed, and a peer may know that its end is stable. */
+    private boolean exchangesRepairedBatch(Repair repair, Recovered recovered) {
+        boolean hasSignedEarlierRepair = recovered.checkpoints().stream()
+                .mapToLong(vote -> vote.statement().seq())
+                .anyMatch(seq -> seq > repair.baseSeq() && seq < repair.resumeSeq() && !state.config.isCheckpoint(seq));
+        return hasSignedEarlierRepair
+                && recovered.outcomes().records().stream()
+                        .anyMatch(own -> own.seq() > repair.baseSeq()
+                                && repair.baseSeq() + 1 + repair.batches().indexOf(own.batch()) != own.seq());
     }
 
     Set<Integer> awaitedMembers() {
