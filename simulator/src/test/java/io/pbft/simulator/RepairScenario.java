@@ -309,7 +309,7 @@ public final class RepairScenario {
         RepairFile repair = first;
         if (random.nextBoolean()) {
             // The operators hand out two different repairs, so neither has a quorum until they approve a third.
-            require(cluster.offer(1, first) && cluster.offer(2, vary(first, "", 0)), "a valid repair is rejected");
+            require(cluster.offer(2, first) && cluster.offer(1, vary(first, "", 0)), "a valid repair is rejected");
             cluster.runUntil(
                     "two repairs",
                     () -> Stream.of(1, 2)
@@ -317,7 +317,7 @@ public final class RepairScenario {
                                     .isPresent()));
             cluster.acknowledged.keySet().forEach(cluster::send);
             cluster.sleep(random.nextInt(3_000));
-            requireRejected(2, vary(first, SERVICE, 0), "a second repair at a sequence number that it has signed");
+            requireRejected(1, vary(first, SERVICE, 0), "a second repair at a sequence number that it has signed");
             repair = vary(first, SERVICE, 1);
         }
         repair.dropped().stream().flatMap(RepairScenario::sessions).forEach(listedSessions::add);

@@ -80,7 +80,7 @@ final class ObservedCore implements WrappedCore {
         } else if (effect instanceof Effect.PublishClientKeys serve) {
             observer.onAcceptedKeys(replicaId, core.report().lastExecuted(), serve.keys());
         } else if (effect instanceof Effect.Execute execute) {
-            observer.onExecuted(replicaId, execute);
+            observer.onExecuted(replicaId, withoutOutcomes(execute));
         } else if (effect instanceof Effect.JournalAndSend journalAndSend
                 && journalAndSend.promise() instanceof Promise.SendCheckpoint sendCheckpoint) {
             observer.onCheckpoint(
@@ -88,6 +88,19 @@ final class ObservedCore implements WrappedCore {
                     sendCheckpoint.checkpoint().seq(),
                     sendCheckpoint.checkpoint().state());
         }
+    }
+
+    /** Replicas agree on a batch even if only some of them have journaled its outcome. */
+    private static Effect.Execute withoutOutcomes(Effect.Execute batch) {
+        return new Effect.Execute(
+                batch.seq(),
+                batch.timeMillis(),
+                batch.seed(),
+                batch.calls(),
+                batch.budget(),
+                batch.revokedClients(),
+                batch.ownership(),
+                batch.orderedDigest());
     }
 
     @Override
