@@ -648,6 +648,10 @@ public final class ReplicaDriver {
     private void journalStableCheckpoint(CheckpointCertificate stable) {
         obsoleteVotes.onCheckpointStable(stable.seq());
         dependencies.journal().append(() -> List.of(PromiseSealer.stableCheckpointEntry(stable)), () -> {});
+        if (!config.isCheckpoint(stable.seq())) {
+            // This may be the end of a repair, and the only certificate of its chain (rule: confirm before revealing).
+            responder.holdUntilDurable();
+        }
     }
 
     private void truncateJournal(CheckpointCertificate stable) {
