@@ -9,6 +9,7 @@ import io.pbft.protocol.ledger.LedgerEntry;
 import io.pbft.protocol.membership.Registration;
 import io.pbft.protocol.message.Batch;
 import io.pbft.protocol.message.CheckpointCertificate;
+import io.pbft.protocol.message.OutcomeRecord;
 import io.pbft.protocol.repair.ApprovedRepair;
 import io.pbft.protocol.service.JarVersion;
 import io.pbft.replica.core.Config;
@@ -93,6 +94,16 @@ public final class ReplayDriver {
         }
         execution.replayNextBatch(digest, batch, effects);
         return applyEffects();
+    }
+
+    /** Makes {@link #execute} apply a certified outcome if it reaches that batch with the same parent. */
+    public void addOutcome(OutcomeRecord outcome) {
+        state.outcomes.add(outcome);
+    }
+
+    /** Returns the digest of the last chained outcome. */
+    public Digest lastOutcome() {
+        return state.outcomes.head().digest();
     }
 
     /** Executes the last sequence number of a repair, and returns its entry, or empty if its signers lack the authority. */

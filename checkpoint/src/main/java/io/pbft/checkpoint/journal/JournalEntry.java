@@ -1,6 +1,7 @@
 package io.pbft.checkpoint.journal;
 
 import io.pbft.crypto.Bytes;
+import io.pbft.protocol.Era;
 import java.util.Comparator;
 
 /**
@@ -15,6 +16,12 @@ public record JournalEntry(Kind kind, long seq, long view, Bytes content) {
     static final Comparator<JournalEntry> BY_KEY = Comparator.comparing(JournalEntry::kind)
             .thenComparingLong(JournalEntry::seq)
             .thenComparingLong(JournalEntry::view);
+
+    /** Names the entry in a message about corruption. */
+    public String describe() {
+        boolean hasView = kind != Kind.OUTCOME && kind != Kind.CONFIRMED;
+        return kind + " of sequence number " + seq + (hasView ? " in view " + Era.text(view) : "");
+    }
 
     /** The kind of an entry, with its code on disk. */
     public enum Kind {

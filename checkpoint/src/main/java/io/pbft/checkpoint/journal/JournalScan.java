@@ -9,7 +9,6 @@ import io.pbft.checkpoint.journal.JournalFormat.RecordHeader;
 import io.pbft.checkpoint.journal.JournalFormat.SegmentHeader;
 import io.pbft.checkpoint.journal.JournalMarkFile.Mark;
 import io.pbft.crypto.Bytes;
-import io.pbft.protocol.Era;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.file.Path;
@@ -348,12 +347,7 @@ final class JournalScan {
         for (JournalEntry place : group.corruptEntries()) {
             highestSeq = Math.max(highestSeq, TruncationRules.supersededAtSeq(place));
             unclassifiedProblems.add(new UnclassifiedProblem(
-                    segment,
-                    path,
-                    number,
-                    place.kind() + " of sequence number " + place.seq() + " in view " + Era.text(place.view())
-                            + " is damaged",
-                    Optional.of(place)));
+                    segment, path, number, place.describe() + " is damaged", Optional.of(place)));
         }
         if (group.restUnreadable()) {
             addUnclassifiedProblem(segment, path, "group " + number + " is damaged");

@@ -98,13 +98,18 @@ public final class BackupCheck {
             return new VerificationResult(
                     false, List.of("This backup cannot be used: " + e.getMessage() + "."), document);
         }
-        document.put("valid", true);
+        JournalOutcomes outcomes = whole.journal().outcomes();
+        long certified = whole.header().journal().batches().stream()
+                .filter(each -> outcomes.certifiedAt(each.certificate().seq()).isPresent())
+                .count();
+        document.put("valid", true).put("certifiedOutcomes", certified);
         addSummaryToJson(document, whole.header(), whole.totals());
         return new VerificationResult(
                 true,
                 List.of(
                         "The backup is valid.",
-                        describeContent(whole.header(), whole.totals()),
+                        describeContent(whole.header(), whole.totals())
+                                + (certified == 0 ? "" : " Batches with a certified outcome: " + certified + "."),
                         known.isPresent()
                                 ? "Replicas " + BackupTrust.signers(whole.header())
                                         + " of the cluster signed this state."

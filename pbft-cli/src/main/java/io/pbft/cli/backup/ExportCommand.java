@@ -77,8 +77,8 @@ public final class ExportCommand implements Callable<Integer> {
 
     @Option(
             names = "--changes",
-            description = "Instead of the keys, print digests of the result and the writes of each operation in the"
-                    + " backup's journal, for all services. Compare two runs to find a non-deterministic operation.")
+            description = "Instead of the keys, run each operation in the backup's journal again, for all services,"
+                    + " and print digests of its result and writes. Compare two runs to find a non-deterministic one.")
     private boolean changes;
 
     @Mixin

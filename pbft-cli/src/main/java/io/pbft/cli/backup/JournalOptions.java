@@ -24,8 +24,14 @@ public final class JournalOptions {
             names = "--replay-until",
             paramLabel = "SEQ",
             description = "Leave out the journal's operations after this sequence number, even if they were"
-                    + " acknowledged (default: execute all, or none for an embedded replica).")
+                    + " acknowledged (default: keep all, or only certified outcomes for an embedded replica).")
     Optional<Long> lastSeq = Optional.empty();
+
+    @Option(
+            names = "--allow-different-outcomes",
+            description = "Keep a batch without a certified outcome even if it now has a different outcome than in a"
+                    + " journal. This may contradict an acknowledged result.")
+    boolean allowsDifferentOutcomes;
 
     /** Returns a copy with further backups and jars, for commands that have their own options for them. */
     public JournalOptions with(List<Path> backups, List<Path> jars) {
@@ -34,6 +40,7 @@ public final class JournalOptions {
                 Stream.concat(otherBackups.stream(), backups.stream()).toList();
         copy.services = Stream.concat(services.stream(), jars.stream()).toList();
         copy.lastSeq = lastSeq;
+        copy.allowsDifferentOutcomes = allowsDifferentOutcomes;
         return copy;
     }
 

@@ -10,6 +10,7 @@ import io.pbft.protocol.Era;
 import io.pbft.protocol.Verifier;
 import io.pbft.protocol.governance.RecoveredBatches;
 import io.pbft.protocol.ledger.LedgerEntry;
+import io.pbft.protocol.message.OutcomeCertificate;
 import io.pbft.protocol.message.PreparedBatch;
 import io.pbft.protocol.message.PreparedCertificate;
 import io.pbft.replica.server.disk.BackupFile;
@@ -30,7 +31,7 @@ import java.util.stream.Stream;
  * decides each sequence number, so the journals of a quorum yield every committed batch.
  *
  * @param era the configuration in which the batches prepared
- * @param journals the journals that have a batch after the checkpoint
+ * @param journals the journals that have a batch or an outcome after the checkpoint
  * @param executed the batches to execute, without a gap. The last one is not a null request
  * @param omitted the batches after a gap or after the operator's limit
  */
@@ -63,14 +64,15 @@ public record JournalPlan(
         List<BackupJournal> journals = new ArrayList<>(List.of(header.journal()));
         options.otherBackups.forEach(file -> journals.add(readOther(file, header)));
         long checkpoint = header.checkpoint().seq();
-        journals.removeIf(journal ->
-                journal.batches().stream().allMatch(each -> each.certificate().seq() <= checkpoint));
+        journals.removeIf(journal -> new JournalOutcomes(List.of(journal), checkpoint).lastSeq() == 0
+                && journal.batches().stream().allMatch(each -> each.certificate().seq() <= checkpoint));
         List<PreparedBatch> all = journals.stream()
                 .flatMap(journal -> journal.batches().stream())
                 .filter(prepared -> prepared.certificate().seq() > checkpoint)
                 .toList();
+        JournalOutcomes outcomes = new JournalOutcomes(journals, checkpoint);
         if (all.isEmpty()) {
-            return new JournalPlan(header, header.cluster(), List.of(), List.of(), List.of());
+            return new JournalPlan(header, header.cluster(), journals, List.of(), List.of());
         }
         long number = Era.of(all.get(0).certificate().view());
         ClusterConfig era = new KnownEras(header.cluster(), trusted, List.of())
@@ -84,24 +86,42 @@ public record JournalPlan(
                 .orElseThrow(() -> new InvalidBackupException("its journal is from era " + number + ", which is"
                         + " unknown or does not follow its checkpoint. Use the cluster.json of that era"));
         Verifier verifier = new Verifier(era, new Ed25519(), 0);
+        for (OutcomeCertificate certificate : outcomes.certificates()) {
+            if (verifier.verify(certificate).isPresent()) {
+                throw notSigned("outcome", certificate.seq());
+            }
+        }
         TreeMap<Long, PreparedBatch> bySeq = new TreeMap<>();
         for (PreparedBatch prepared : all) {
             PreparedCertificate certificate = prepared.certificate();
             if (verifier.verify(certificate).isPresent()
                     || !certificate.digest().equals(prepared.batch().digest())) {
-                throw new InvalidBackupException("the replicas did not sign the batch that a journal has at sequence"
-                        + " number " + certificate.seq() + ". Check each backup with 'pbft verify --config'");
+                throw notSigned("batch", certificate.seq());
             }
             bySeq.merge(certificate.seq(), prepared, PreparedBatch::orHigherView);
         }
         long limit = options.lastSeq.orElseGet(() -> defaultLimit(journals, checkpoint));
         List<PreparedBatch> ordered = List.copyOf(bySeq.values());
         int count = 0;
-        for (int i = 0; checkpoint + i < limit && bySeq.containsKey(checkpoint + i + 1); i++) {
+        for (int i = 0; bySeq.containsKey(checkpoint + i + 1); i++) {
+            // A certified outcome does not need the unknown code of an embedded replica.
+            if (checkpoint + i >= limit && (options.lastSeq.isPresent() || outcomes.needsService(ordered.get(i)))) {
+                break;
+            }
             count = ordered.get(i).batch().isNull() ? count : i + 1;
         }
         return new JournalPlan(
                 header, era, journals, ordered.subList(0, count), ordered.subList(count, ordered.size()));
+    }
+
+    private static InvalidBackupException notSigned(String subject, long seq) {
+        return new InvalidBackupException("the replicas did not sign the " + subject + " that a journal has at sequence"
+                + " number " + seq + ". Check each backup with 'pbft verify --config'");
+    }
+
+    /** Returns the outcomes of the journals. Their certificates are verified if the plan has any batch. */
+    JournalOutcomes outcomes() {
+        return new JournalOutcomes(journals, header.checkpoint().seq());
     }
 
     /** The lists of services are not signed, so a single backup must not decide that all journals are left out. */

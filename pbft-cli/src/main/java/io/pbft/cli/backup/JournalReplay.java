@@ -30,6 +30,7 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.Iterator;
 import java.util.List;
+import java.util.Optional;
 import java.util.Set;
 import java.util.TreeSet;
 import java.util.concurrent.BlockingQueue;
@@ -50,17 +51,25 @@ public final class JournalReplay {
     private final BlockingQueue<Runnable> callbacks = new LinkedBlockingQueue<>();
     private final List<LedgerEntry> entries = new ArrayList<>();
     private final List<OperationFailure> failures = new ArrayList<>();
+
+    /** The batches since the last certified outcome whose chained outcome was computed again. */
+    private final List<PreparedBatch> uncertified = new ArrayList<>();
+
+    private Optional<String> difference = Optional.empty();
+    private JournalOutcomes outcomes;
     private @Nullable BiConsumer<Long, List<ReplayDriver.Details>> onBatch;
 
     public JournalReplay(JournalPlan plan, JournalOptions options, PrintWriter err) {
         this.plan = plan;
         this.options = options;
         this.err = err;
+        this.outcomes = plan.outcomes();
     }
 
-    /** Reports the sequence number and the outcomes of each batch. */
+    /** Runs the service for every batch, regardless of the journaled outcomes, and reports the new outcomes. */
     void setBatchListener(BiConsumer<Long, List<ReplayDriver.Details>> listener) {
         onBatch = listener;
+        outcomes = new JournalOutcomes(List.of(), 0);
     }
 
     /**
@@ -111,13 +120,19 @@ public final class JournalReplay {
         })) {
             ReplayDriver driver = new ReplayDriver(plan.era(), plan.era(), store, machine);
             driver.setFailureListener(failures::add);
-            plan.journals().forEach(journal -> requireCode(journal, files, machine, driver));
+            plan.executed().stream().filter(outcomes::needsService).findFirst().ifPresent(first -> {
+                long seq = first.certificate().seq();
+                plan.journals().forEach(journal -> requireCode(journal, files, machine, driver, seq));
+            });
             requireNoOtherCode(files);
             if (onBatch != null) {
                 driver.trackDetails();
             }
             for (PreparedBatch prepared : plan.executed()) {
+                Digest parent = driver.lastOutcome();
+                outcomes.certifiedAt(prepared.certificate().seq()).ifPresent(driver::addOutcome);
                 execute(driver, prepared, work);
+                compareOutcome(prepared, parent, driver.lastOutcome());
                 if (onBatch != null) {
                     onBatch.accept(prepared.certificate().seq(), driver.details());
                 }
@@ -136,8 +151,36 @@ public final class JournalReplay {
         }
     }
 
+    /** An outcome without a certificate could be forged, so it is never applied. See docs/explanation/storage.md. */
+    private void compareOutcome(PreparedBatch prepared, Digest parent, Digest digest) {
+        long seq = prepared.certificate().seq();
+        if (outcomes.contradictsCertificate(seq, digest)) {
+            throw CliException.failed("cannot execute the journal, because the backups lack an outcome that the"
+                    + " replicas certified at sequence number " + seq + ", and it was not reproduced. Add the backups"
+                    + " of more replicas with --other-backup, or "
+                    + limitAdvice(uncertified.isEmpty() ? seq : uncertified.get(0).certificate().seq()));
+        }
+        if (outcomes.certifiedAt(seq).isPresent()) {
+            uncertified.clear();
+            return;
+        }
+        if (!digest.equals(parent)) {
+            uncertified.add(prepared);
+        }
+        if (difference.isEmpty() && outcomes.contradictsJournal(seq, parent, digest)) {
+            difference = Optional.of("sequence number " + seq + " now has a different outcome than in a journal, and a"
+                    + " replica without a backup may have acknowledged the earlier one");
+            if (!options.allowsDifferentOutcomes) {
+                throw CliException.failed("cannot execute the journal, because " + difference.get() + ". Add the"
+                        + " backups of more replicas with --other-backup. If there are none, accept the new outcome"
+                        + " with --allow-different-outcomes, or " + limitAdvice(seq));
+            }
+        }
+    }
+
     /** With missing or different code, an acknowledged operation would fail or have a different result. */
-    private void requireCode(BackupJournal journal, ServiceFiles files, StateMachine machine, ReplayDriver driver) {
+    private void requireCode(
+            BackupJournal journal, ServiceFiles files, StateMachine machine, ReplayDriver driver, long seq) {
         Set<String> services = new TreeSet<>(journal.services());
         List<ServiceBuild> builds = new ArrayList<>(journal.builds());
         machine.versionedServices().forEach(service -> services.remove(service.name()));
@@ -151,7 +194,7 @@ public final class JournalReplay {
             throw CliException.usage("cannot execute the journal, because the replicas ran "
                     + (builds.isEmpty() ? "the services " + printable(services) : ServiceBuild.describe(builds))
                     + ". Pass the jars with --replay-service. If there are none, "
-                    + limitAdvice(plan.header().checkpoint().seq() + 1));
+                    + limitAdvice(seq));
         }
     }
 
@@ -229,6 +272,17 @@ public final class JournalReplay {
                     + " the built-in services and the jars of --replay-service, use --replay-until with the last"
                     + " sequence number instead.");
         }
+        if (outcomes.lastSeq() > plan.lastSeq()) {
+            warnings.add("The state ends at sequence number " + plan.lastSeq() + ", but a journal has outcomes up to "
+                    + outcomes.lastSeq() + ", which may have been acknowledged.");
+        }
+        if (!uncertified.isEmpty() && onBatch == null) {
+            warnings.add("The backups have no certified outcome for "
+                    + RecoveredBatches.describe(JournalPlan.summaries(uncertified))
+                    + ", so the service ran again. Unless it is deterministic, the results may differ from"
+                    + " acknowledged ones. Add the backup of every other survivor with --other-backup.");
+        }
+        difference.ifPresent(text -> warnings.add("The batch at " + text + "."));
         if (!failures.isEmpty()) {
             warnings.add(Failures.pluralize(failures.size(), "operation") + " of the journal failed, the first at"
                     + " sequence number " + failures.get(0).seq() + " with "

@@ -52,7 +52,11 @@ public record SuccessorState(
      * the backup and of the result, so the old cluster's keys are not needed. Both roots are checked in either case.
      */
     public static void install(Sources sources, ClusterConfig genesis, Path directory) {
-        derive(sources, Optional.empty(), genesis, directory, needsState(directory, genesis));
+        // The founders have approved the resulting root, and with it any different outcome.
+        JournalOptions options = sources.journal().with(List.of(), List.of());
+        options.allowsDifferentOutcomes = true;
+        Sources approved = new Sources(sources.backup(), options, sources.err());
+        derive(approved, Optional.empty(), genesis, directory, needsState(directory, genesis));
     }
 
     /** Fails if the state is in use, or belongs to an earlier cluster, of which it may be the last copy. */
@@ -85,6 +89,10 @@ public record SuccessorState(
             JournalPlan plan = trusted.isPresent()
                     ? JournalPlan.verify(header, trusted, options)
                     : JournalPlan.of(header, List.of(header.cluster()), options);
+            if (trusted.isEmpty() && !plan.outcomes().certificates().isEmpty()) {
+                // The keys that certify outcomes must have signed the checkpoint that the genesis names.
+                BackupFile.requireCertified(header, header.cluster());
+            }
             named.ifPresent(old -> requireSameBatches(plan, old, trusted.isPresent()));
             // Only an installation owns the parent directory.
             if (trusted.isEmpty()) {
@@ -172,7 +180,8 @@ public record SuccessorState(
             throw CliException.failed("the initial state of the genesis does not follow from its backup."
                     + (plan.executed().isEmpty()
                             ? " Do"
-                            : " Unless --replay-service lacks a jar of the old cluster, do")
+                            : " Unless --other-backup lacks one of the builder's backups, --replay-service lacks a"
+                                    + " jar of the old cluster, or a service is not deterministic, do")
                     + " not trust this genesis");
         }
         return new SuccessorState(

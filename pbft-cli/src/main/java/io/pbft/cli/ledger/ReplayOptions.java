@@ -39,7 +39,7 @@ public final class ReplayOptions {
             names = "--backup",
             paramLabel = "FILE",
             description = "Start from the state in this backup. Needed if the ledger began later than the cluster,"
-                    + " or if its first bodies were pruned.")
+                    + " if its first bodies were pruned, or to continue after a result that cannot be reproduced.")
     private Optional<Path> backupFile = Optional.empty();
 
     @Option(
@@ -81,17 +81,29 @@ public final class ReplayOptions {
         return new LedgerReplay(source, genesis, Ed25519.accelerated(), services, directory);
     }
 
+    /** Returns options with the same code that start from a different backup. */
+    ReplayOptions startingFrom(Path backup) {
+        ReplayOptions copy = new ReplayOptions();
+        copy.jarFiles = jarFiles;
+        copy.backupFile = Optional.of(backup);
+        return copy;
+    }
+
     /** Opens a replay whose backup, if there is one, the ledger's replicas have certified before {@code head}. */
     LedgerReplay openBefore(CheckpointCertificate head, LedgerSource source, ClusterConfig genesis, Path directory) {
         return open(source, genesis, directory, backup -> {
             if (backup.checkpoint().seq() > head.seq()) {
                 throw new BackupFile.InvalidBackupException("it is newer than this copy of the ledger");
             }
-            long era = backup.cluster().era().number();
-            BackupFile.requireCertified(
-                    backup,
-                    LedgerReader.await(new LedgerReader(source).newestEra(genesis, Ed25519.accelerated(), era)));
+            requireCertified(backup, source, genesis);
         });
+    }
+
+    /** Checks that the ledger's replicas have certified a backup. */
+    public static void requireCertified(BackupFile.Header backup, LedgerSource source, ClusterConfig genesis) {
+        long era = backup.cluster().era().number();
+        BackupFile.requireCertified(
+                backup, LedgerReader.await(new LedgerReader(source).newestEra(genesis, Ed25519.accelerated(), era)));
     }
 
     static Path createTemporaryDirectory(Path workDirectory) {

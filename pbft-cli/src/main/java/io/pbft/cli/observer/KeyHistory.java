@@ -21,14 +21,17 @@ import java.io.DataInputStream;
 import java.io.EOFException;
 import java.io.IOException;
 import java.io.UncheckedIOException;
+import java.nio.channels.FileChannel;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
+import java.nio.file.StandardOpenOption;
 import java.time.Instant;
 import java.util.ArrayDeque;
 import java.util.Deque;
 import java.util.List;
+import java.util.Objects;
 import java.util.function.BiConsumer;
 import java.util.function.Function;
 import java.util.zip.CRC32C;
@@ -97,6 +100,18 @@ final class KeyHistory implements AutoCloseable {
         block.u32(checksum(checked));
         files.write(Long.toString(segment), offset, block.toBytes().concat(checked));
         offset += block.size() + checked.size();
+    }
+
+    /** Durably deletes the changes from an entry on, because no state root will confirm them. */
+    void truncate(long entry) throws IOException {
+        for (String name : Objects.requireNonNullElse(dir.toFile().list(), new String[0])) {
+            if (name.matches("[0-9]+") && Long.parseLong(name) >= LedgerLayout.segmentOf(entry)) {
+                try (FileChannel file = FileChannel.open(dir.resolve(name), StandardOpenOption.WRITE)) {
+                    file.truncate(readBlocks(Long.parseLong(name), entry, (earlier, changes) -> {}));
+                    file.force(true);
+                }
+            }
+        }
     }
 
     /** Deletes the changes of pruned segments, so that pruning also frees this space. */

@@ -55,6 +55,7 @@ final class Observer implements AutoCloseable {
     private final Conflicts conflicts;
     private final LedgerReplay replay;
     private final KeyHistory history;
+    private final ReplayProgress replayProgress;
     private final Path repairs;
     private final List<LedgerSource> otherCopies;
     private final Optional<VoterSources> voters;
@@ -87,12 +88,14 @@ final class Observer implements AutoCloseable {
         this.conflicts = new Conflicts(data.resolve("ledger"));
         // The history is derived like the state, so deleting the state must delete both.
         this.history = new KeyHistory(data.resolve("replay").resolve("history"));
+        this.replayProgress = new ReplayProgress(data.resolve("replay"));
         this.replay = replay;
         this.otherCopies = otherCopies;
         this.voters = voters;
         this.copier = new LedgerCopier(directory, Ed25519.accelerated(), copierExecutor);
         this.follower = new LedgerFollower(directory, copier, new FollowerHost());
         this.replayedEntries = replay.nextEntry();
+        replayProgress.onStart(replayedEntries);
         replay.observe((record, operations) -> history.record(record.index(), operations));
         this.repairs = data.resolve("replay").resolve("repairs");
         replay.observeRepairs(
@@ -216,6 +219,10 @@ final class Observer implements AutoCloseable {
             LOG.debug("The replay was stopped", e);
         } catch (RuntimeException | Error e) {
             String reason = Objects.toString(e.getMessage(), e.toString());
+            if (e instanceof LedgerReplay.ReplayException failure && failure.difference().isPresent()) {
+                reason += ". To continue without reproducing it, ask any member for a new backup, and restart the"
+                        + " observer with that file as --backup";
+            }
             replayFailure = Optional.of(reason);
             LOG.error("The observer keeps the ledger, but no longer serves keys: {}", reason);
             LOG.debug("The replay failed", e);
@@ -232,9 +239,13 @@ final class Observer implements AutoCloseable {
         boolean catchingUp = replay.reproducedHead().isEmpty();
         try {
             replay.advanceTo(head, record -> replayedEntries = record.index() + 1);
+            replay.reproducedHead().ifPresent(replayProgress::onReproduced);
             if (catchingUp) {
                 LOG.info("Replayed from entry {} up to sequence number {}", first, replay.executedSeq());
             }
+        } catch (LedgerReplay.ReplayException e) {
+            e.difference().ifPresent(replayProgress::onDifference);
+            throw e;
         } catch (LedgerException e) {
             LOG.warn("Cannot replay the local copy, retrying at the next head: {}", e.getMessage());
         }
@@ -303,6 +314,7 @@ final class Observer implements AutoCloseable {
                 .put("prunedEntries", directory.pruned())
                 .put("lagSeconds", TimeUnit.NANOSECONDS.toSeconds(follower.lagNanos()))
                 .put("corruptions", corruptions.get());
+        status.set("unreproduced", replayProgress.unreproduced());
         readRepairs().forEach(status.putArray("repairs")::add);
         conflictFiles(false).forEach(status.putArray("forks")::add);
         conflictFiles(true).forEach(status.putArray("retiredKeyConflicts")::add);

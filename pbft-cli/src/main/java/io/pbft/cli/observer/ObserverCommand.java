@@ -17,6 +17,7 @@ import io.pbft.crypto.io.DurableFiles;
 import io.pbft.protocol.Administrators;
 import io.pbft.protocol.ClusterConfig;
 import io.pbft.protocol.wire.Addresses;
+import io.pbft.replica.ledger.HeadFrames;
 import io.pbft.replica.ledger.LedgerDirectory;
 import io.pbft.replica.ledger.LedgerLayout;
 import io.pbft.replica.ledger.LedgerReader;
@@ -24,6 +25,7 @@ import io.pbft.replica.ledger.LedgerSource;
 import io.pbft.replica.ledger.files.DiskLedgerFiles;
 import io.pbft.replica.ledger.files.LedgerFiles;
 import io.pbft.replica.ledger.replay.LedgerReplay;
+import io.pbft.replica.server.disk.BackupFile;
 import java.io.IOException;
 import java.net.InetSocketAddress;
 import java.nio.channels.UnresolvedAddressException;
@@ -132,13 +134,28 @@ public final class ObserverCommand implements Callable<Integer> {
                 LedgerDirectory directory = new LedgerDirectory(files)) {
             directory.putGenesis(Bytes.utf8(genesis.toJson()));
             requireSameGenesis(genesis);
-            // The backup needs no signatures, because the observer serves a state only if a head certifies it.
-            LedgerReplay replay = replayOptions.open(directory.source(), genesis, data.resolve("replay"), backup -> {});
+            LedgerReplay replay = openReplay(directory, genesis);
             replay.waitForMissingJars();
             Optional<VoterSources> voters = privateKey.map(key -> new VoterSources(peers, client.orElseThrow(), key));
             Stream.of("ledger", "replay").map(data::resolve).forEach(ObserverCommand::closeToOthers);
             return serve(new Observer(genesis, data, directory, replay, otherCopies, voters), address, files);
         }
+    }
+
+    /** A new observer cannot verify its backup yet, but it serves a state only if a head certifies it. */
+    private LedgerReplay openReplay(LedgerDirectory ledger, ClusterConfig genesis) {
+        Path directory = data.resolve("replay");
+        long knownEra = ledger.head().map(HeadFrames::era).orElse(0L);
+        return replayOptions.open(ledger.source(), genesis, directory, backup -> {
+            Runnable verify = () -> {
+                if (backup.cluster().era().number() > knownEra) {
+                    throw new BackupFile.InvalidBackupException("the observer has not copied its era yet. Run the"
+                            + " observer without --backup until it has, and retry");
+                }
+                ReplayOptions.requireCertified(backup, ledger.source(), genesis);
+            };
+            new ReplayProgress(directory).beforeBackup(backup.checkpoint().seq(), verify);
+        });
     }
 
     private Path createDataDirectory() {

@@ -44,6 +44,7 @@ async function refresh() {
       'Age of last entry': head.timeMillis && `${duration(head.ageSeconds)} (${new Date(head.timeMillis).toISOString()})`,
       'Matched its sources': status.lagSeconds < 5 ? 'just now' : duration(status.lagSeconds) + ' ago, or before the start',
       'Replayed up to': status.replayedSeq, 'Missing entries': status.missingEntries || undefined,
+      'Not reproduced': status.unreproduced.map(each => `${each.firstSeq} to ${each.lastSeq} (${each.reason})`).join(', ') || undefined,
       'Pruned entries': status.prunedEntries || undefined,
     }) : element('p', 'The observer has no certified head yet.'));
     const failures = new Set([status.sourceFailure, ...status.failingSources].filter(Boolean));

@@ -19,6 +19,7 @@ import io.pbft.protocol.message.PreparedBatch;
 import io.pbft.protocol.message.PreparedCertificate;
 import io.pbft.protocol.message.Signed;
 import io.pbft.protocol.message.client.Request;
+import io.pbft.protocol.repair.OutcomeHistory;
 import io.pbft.replica.server.disk.BackupFile;
 import io.pbft.replica.server.disk.BackupJournal;
 import java.io.DataOutputStream;
@@ -141,7 +142,7 @@ class JournalPlanTest {
                 new CheckpointCertificate(seq, Digest.ZERO, List.of()),
                 0,
                 List.of(),
-                new BackupJournal(List.of(batches), services, List.of(), Optional.empty()));
+                new BackupJournal(List.of(batches), services, List.of(), Optional.empty(), OutcomeHistory.EMPTY));
     }
 
     private Batch batch(long number) {

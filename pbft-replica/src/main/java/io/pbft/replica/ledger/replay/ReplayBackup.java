@@ -10,6 +10,7 @@ import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Digest;
 import io.pbft.crypto.io.DurableFiles;
 import io.pbft.replica.core.replicated.SystemEntry;
+import io.pbft.replica.server.ReplicaFolder;
 import io.pbft.replica.server.disk.BackupFile;
 import java.io.BufferedInputStream;
 import java.io.DataInputStream;
@@ -70,8 +71,14 @@ public final class ReplayBackup {
             Directories.delete(partial);
         }
         write(sink -> BackupFile.readEntries(in, header, (entries, bytes) -> {}, sink), partial, seq, NO_EDIT);
-        Directories.delete(directory);
-        DurableFiles.publish(partial, directory);
+        deleteState(directory);
+        DurableFiles.publish(new ReplicaFolder(partial).state(), new ReplicaFolder(directory).state());
+        Directories.delete(partial);
+    }
+
+    /** Deletes the state in {@code directory}, but not the other files that an observer stores there. */
+    public static void deleteState(Path directory) throws IOException {
+        Directories.delete(new ReplicaFolder(directory).state());
     }
 
     /** Returns the checkpoint of the state in {@code directory}, which no process may be using. */

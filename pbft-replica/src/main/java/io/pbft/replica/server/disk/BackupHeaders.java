@@ -77,7 +77,8 @@ public final class BackupHeaders {
                 BackupJournal.preparedAfter(head.checkpoint().seq(), era, entries),
                 List.copyOf(ServiceIdentity.read(folder).services().keySet()),
                 JarServices.recordedBuilds(folder).orElse(List.of()),
-                transition);
+                transition,
+                BackupJournal.outcomesAfter(head.checkpoint().seq(), entries));
         return new BackupFile.Header(
                 head.cluster(), head.checkpoint(), head.entryCount(), head.eraProofPages(), journal);
     }

@@ -7,12 +7,16 @@ import io.pbft.protocol.Era;
 import io.pbft.protocol.Limits;
 import io.pbft.protocol.codec.Codec;
 import io.pbft.protocol.message.Batch;
+import io.pbft.protocol.message.OutcomeCertificate;
+import io.pbft.protocol.message.OutcomeRecord;
 import io.pbft.protocol.message.PreparedBatch;
 import io.pbft.protocol.message.PreparedCertificate;
 import io.pbft.protocol.message.Proposal;
 import io.pbft.protocol.proof.EraHistory;
 import io.pbft.protocol.proof.EraProofChain;
+import io.pbft.protocol.repair.OutcomeHistory;
 import io.pbft.protocol.wire.WireReader;
+import io.pbft.protocol.wire.WireWriter;
 import io.pbft.replica.server.config.ServiceBuild;
 import java.io.DataInputStream;
 import java.io.DataOutputStream;
@@ -30,13 +34,16 @@ import java.util.TreeMap;
  * @param services the names of the versioned services that the replica ran, so that a replay can detect missing code
  * @param builds the jars that the replica ran, other than pinned ones
  * @param transition the proof of the batches' era, if the previous era signed the checkpoint
+ * @param outcomes includes those without a certificate, because a different replica may have confirmed them
  */
 public record BackupJournal(
         List<PreparedBatch> batches,
         List<String> services,
         List<ServiceBuild> builds,
-        Optional<EraProofChain.ProofResponse> transition) {
-    public static final BackupJournal EMPTY = new BackupJournal(List.of(), List.of(), List.of(), Optional.empty());
+        Optional<EraProofChain.ProofResponse> transition,
+        OutcomeHistory outcomes) {
+    public static final BackupJournal EMPTY =
+            new BackupJournal(List.of(), List.of(), List.of(), Optional.empty(), OutcomeHistory.EMPTY);
 
     /** Returns the prepared batch with the highest view for each sequence number of {@code era} above {@code seq}. */
     public static List<PreparedBatch> preparedAfter(long seq, Era era, List<JournalEntry> entries) {
@@ -64,6 +71,24 @@ public record BackupJournal(
         return List.copyOf(prepared.values());
     }
 
+    /** Returns the outcomes and their certificates above {@code seq}. */
+    public static OutcomeHistory outcomesAfter(long seq, List<JournalEntry> entries) {
+        List<OutcomeRecord> records = new ArrayList<>();
+        List<OutcomeCertificate> certificates = new ArrayList<>();
+        for (JournalEntry entry : entries) {
+            if (entry.seq() > seq && entry.kind() == JournalEntry.Kind.OUTCOME) {
+                records.add(OutcomeRecord.of(entry.content()));
+            } else if (entry.seq() > seq && entry.kind() == JournalEntry.Kind.CONFIRMED) {
+                certificates.add(Codec.decodeOutcomeCertificate(entry.content()));
+            }
+        }
+        return new OutcomeHistory(records, certificates);
+    }
+
+    boolean hasOutcomes() {
+        return !outcomes.equals(OutcomeHistory.EMPTY);
+    }
+
     void write(DataOutputStream out) throws IOException {
         out.writeUTF(String.join(",", services));
         out.writeUTF(ServiceBuild.format(builds));
@@ -77,14 +102,21 @@ public record BackupJournal(
             BackupFile.put(out, Codec.encode(prepared.certificate()));
             BackupFile.put(out, Codec.encode(prepared.batch()));
         }
+        if (hasOutcomes()) {
+            WireWriter section = new WireWriter();
+            outcomes.put(section);
+            byte[] bytes = section.toByteArray();
+            BackupFile.put(out, bytes);
+            out.write(Digest.of(bytes).toBytes().toByteArray());
+        }
     }
 
-    static BackupJournal read(DataInputStream in) throws IOException {
+    static BackupJournal read(DataInputStream in, boolean hasOutcomes) throws IOException {
         String services = in.readUTF();
         Optional<List<ServiceBuild>> builds = ServiceBuild.parse(in.readUTF());
         Optional<EraProofChain.ProofResponse> transition = EraHistory.read(in);
         int count = in.readInt();
-        if (builds.isEmpty() || count < 1 || count > 2 * Limits.WINDOW_MAX) {
+        if (builds.isEmpty() || count < (hasOutcomes ? 0 : 1) || count > 2 * Limits.WINDOW_MAX) {
             throw new BackupFile.InvalidBackupException("its journal is damaged");
         }
         List<PreparedBatch> batches = new ArrayList<>();
@@ -92,7 +124,18 @@ public record BackupJournal(
             PreparedCertificate certificate = Codec.decodePreparedCertificate(Bytes.wrap(BackupFile.readSection(in)));
             batches.add(new PreparedBatch(certificate, Batch.read(new WireReader(BackupFile.readSection(in)))));
         }
+        List<String> names = services.isEmpty() ? List.of() : List.of(services.split(","));
         return new BackupJournal(
-                batches, services.isEmpty() ? List.of() : List.of(services.split(",")), builds.get(), transition);
+                batches, names, builds.get(), transition, hasOutcomes ? readOutcomes(in) : OutcomeHistory.EMPTY);
+    }
+
+    /** The digest reveals corruption, which would otherwise look like an outcome without a certificate. */
+    private static OutcomeHistory readOutcomes(DataInputStream in) throws IOException {
+        // A single migration can exceed the size limit of the other sections.
+        Bytes section = Bytes.wrap(in.readNBytes(Math.max(0, in.readInt())));
+        if (!Digest.of(section).toBytes().equals(Bytes.wrap(in.readNBytes(Digest.SIZE)))) {
+            throw new BackupFile.InvalidBackupException("the outcomes in its journal are corrupt");
+        }
+        return OutcomeHistory.read(WireReader.ofViews(section));
     }
 }

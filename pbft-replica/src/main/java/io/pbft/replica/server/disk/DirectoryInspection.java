@@ -1,7 +1,5 @@
 package io.pbft.replica.server.disk;
 
-import io.pbft.protocol.message.OutcomeCertificate;
-import io.pbft.protocol.message.OutcomeRecord;
 import io.pbft.checkpoint.durable.LmdbStateStore;
 import io.pbft.checkpoint.journal.JournalEntry;
 import io.pbft.checkpoint.journal.JournalEntry.Kind;
@@ -19,10 +17,13 @@ import io.pbft.protocol.message.Checkpoint;
 import io.pbft.protocol.message.CheckpointCertificate;
 import io.pbft.protocol.message.Message;
 import io.pbft.protocol.message.NewView;
+import io.pbft.protocol.message.OutcomeCertificate;
+import io.pbft.protocol.message.OutcomeRecord;
 import io.pbft.protocol.message.PreparedCertificate;
 import io.pbft.protocol.message.Signed;
 import io.pbft.protocol.message.ViewChange;
 import io.pbft.replica.core.Reservation;
+import io.pbft.replica.journal.PromiseSealer;
 import io.pbft.replica.server.DirectoryMarkers;
 import io.pbft.replica.server.EraStore;
 import io.pbft.replica.server.ReplicaFolder;
@@ -139,7 +140,7 @@ public record DirectoryInspection(
             entryRangesByKind.put(
                     entry.kind(),
                     entryRangesByKind.getOrDefault(entry.kind(), none).with(entry.seq()));
-            String name = entry.kind() + " of sequence number " + entry.seq() + " in view " + Era.text(entry.view());
+            String name = entry.describe();
             try {
                 verifyEntry(entry)
                         .ifPresent(rejected -> corruptions.add(name + " does not verify: " + rejected.reason()));
@@ -164,7 +165,9 @@ public record DirectoryInspection(
                     return Era.of(certificate.view()) < era.number() ? Optional.empty() : verifier.verify(certificate);
                 }
                 case OUTCOME -> {
-                    OutcomeRecord.of(entry.content());
+                    if (!entry.equals(PromiseSealer.outcomeEntry(OutcomeRecord.of(entry.content())))) {
+                        corruptions.add(entry.describe() + " does not match its digest");
+                    }
                     return Optional.empty();
                 }
                 case CONFIRMED -> {
