@@ -15,6 +15,7 @@ import io.pbft.cli.service.TestJars;
 import io.pbft.cli.service.UnreproducibleEcho;
 import io.pbft.cli.support.Json;
 import io.pbft.client.PbftClient;
+import io.pbft.client.ReadMode;
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Digest;
 import io.pbft.crypto.Ed25519;
@@ -192,7 +193,7 @@ class UnreproducibleOutcomeTest {
         Path next = found("2", sources, sources, sources.subList(0, 1));
         try (PbftClient client = connect(next)) {
             client.call(echo("fixed"));
-            assertThat(client.query(echo("journaled")).result().toUtf8()).isEqualTo("confirmed");
+            assertThat(client.query(echo("journaled"), ReadMode.FAST_RESULT_ONLY).result().toUtf8()).isEqualTo("confirmed");
         }
         orgs.run("acme2", "backup --id 0", orgs.newMail());
         stop();
