@@ -150,6 +150,8 @@ final class ReplayCommand implements Callable<Integer> {
                 if (firstSeq > checkedSeq) {
                     reportUnreproduced(firstSeq, failure);
                     advance(replay, reader, genesis, head);
+                    PrintWriter err = spec.commandLine().getErr();
+                    repairs.forEach((record, repair) -> err.println(RepairText.line(record, repair)));
                     throw CliException.failed("cannot reproduce "
                             + Failures.pluralize(unreproduced.size(), "range") + " of the history. The replay found no"
                             + " other difference up to sequence number " + head.seq());
