@@ -11,6 +11,7 @@ import io.pbft.protocol.message.Signed;
 import io.pbft.replica.core.Effect;
 import java.util.List;
 import java.util.Map;
+import java.util.OptionalLong;
 import org.jetbrains.annotations.ApiStatus;
 
 /** Receives events from a {@link ReplicaDriver}. Methods run on the driver's thread and must not throw. */
@@ -46,6 +47,16 @@ public interface DriverListener {
      */
     default void onProposalReconstructed(NodeId from, Proposal proposal) {
         throw new IllegalStateException("this listener cannot verify reconstructed proposals");
+    }
+
+    /**
+     * Reports the end of a batch other than a null request, before any reply. Returns false if an earlier execution of the
+     * batch had a different outcome.
+     *
+     * @param checksum the checksum of the outcome, or empty if the batch is chained
+     */
+    default boolean onBatchExecuted(Effect.Execute batch, OptionalLong checksum) {
+        return true;
     }
 
     /** Reports an exception that the application's state machine threw. */

@@ -3,6 +3,7 @@ package io.pbft.replica;
 import io.pbft.crypto.Bytes;
 import io.pbft.protocol.service.Service;
 import java.util.concurrent.atomic.AtomicReference;
+import java.util.function.Consumer;
 import java.util.function.Supplier;
 import org.jetbrains.annotations.ApiStatus;
 import org.jspecify.annotations.Nullable;
@@ -17,6 +18,7 @@ public final class ServiceCallTracker {
     private static final ThreadLocal<ServiceCallTracker> OF_THREAD = ThreadLocal.withInitial(ServiceCallTracker::new);
 
     private final AtomicReference<@Nullable Call> current = new AtomicReference<>();
+    private Consumer<Call> batchCallListener = call -> {};
     private long callCount;
     private @Nullable Call exhausted;
 
@@ -37,11 +39,7 @@ public final class ServiceCallTracker {
     public record Call(long number, Kind kind, int client, long seq, Bytes payload, Bytes target) {
         /** Returns the name of the service, which is empty for the unnamed service. */
         public String service() {
-            if (kind == Kind.MIGRATION) {
-                return target.toUtf8();
-            }
-            int end = target.size() - Service.withoutPrefix(target).size();
-            return end == 0 ? "" : target.view(2, end).toUtf8();
+            return kind == Kind.MIGRATION ? target.toUtf8() : serviceOf(target);
         }
     }
 
@@ -51,21 +49,38 @@ public final class ServiceCallTracker {
         return OF_THREAD.get();
     }
 
+    /** Returns the name of the service that an operation or key belongs to, which is empty for the unnamed service. */
+    public static String serviceOf(Bytes prefixed) {
+        int end = prefixed.size() - Service.withoutPrefix(prefixed).size();
+        return end == 0 ? "" : prefixed.view(2, end).toUtf8();
+    }
+
+    /** Sets the listener that receives each call of a batch before the call starts or continues. */
+    public void setBatchCallListener(Consumer<Call> listener) {
+        batchCallListener = listener;
+    }
+
+    private void publish(Call call) {
+        current.setOpaque(call);
+        if (call.kind != Kind.QUERY) {
+            batchCallListener.accept(call);
+        }
+    }
+
     /** Returns the running call, or null if there is none. Only this method is thread-safe. */
     public @Nullable Call current() {
         return current.getOpaque();
     }
 
     void begin(Kind kind, int client, long seq, Bytes payload) {
-        current.setOpaque(new Call(++callCount, kind, client, seq, payload, payload));
+        publish(new Call(++callCount, kind, client, seq, payload, payload));
     }
 
     /** Marks the running call as the migration of a service. */
     void beginMigration(String service) {
         Call call = current.getPlain();
         if (call != null) {
-            current.setOpaque(
-                    new Call(call.number, Kind.MIGRATION, call.client, call.seq, call.payload, Bytes.utf8(service)));
+            publish(new Call(call.number, Kind.MIGRATION, call.client, call.seq, call.payload, Bytes.utf8(service)));
         }
     }
 
@@ -94,15 +109,15 @@ public final class ServiceCallTracker {
         Bytes payload = part.payloadView();
         // A layer inside a named service sees the payload without the prefix, and its parts stay in that service.
         Bytes target = enclosing.payloadView().size() < outer.payload.size() ? outer.target : payload;
-        current.setOpaque(
-                new Call(outer.number, isTimer ? Kind.TIMER : outer.kind, part.client(), outer.seq, payload, target));
+        publish(new Call(outer.number, isTimer ? Kind.TIMER : outer.kind, part.client(), outer.seq, payload, target));
         try {
             return code.get();
         } catch (VirtualMachineError e) {
             onMachineError();
             throw e;
         } finally {
-            current.setOpaque(outer);
+            // The record of the batch must still name the call that has halted the replica.
+            publish(exhausted == null ? outer : exhausted);
         }
     }
 }

@@ -7,6 +7,7 @@ import io.pbft.cli.cluster.ClusterDirectory;
 import io.pbft.cli.cluster.StatusResult;
 import io.pbft.cli.support.CliException;
 import io.pbft.crypto.Bytes;
+import io.pbft.crypto.Digest;
 import io.pbft.crypto.Ed25519;
 import io.pbft.crypto.NativeProvider;
 import io.pbft.protocol.Administrators;
@@ -15,11 +16,15 @@ import io.pbft.protocol.Verifier;
 import io.pbft.protocol.codec.Codec;
 import io.pbft.protocol.message.Checkpoint;
 import io.pbft.protocol.message.CheckpointCertificate;
+import io.pbft.protocol.message.OutcomeRecord;
 import io.pbft.protocol.message.PreparedBatch;
 import io.pbft.protocol.message.Signed;
 import io.pbft.protocol.repair.KeptState;
+import io.pbft.protocol.repair.OutcomeHistory;
+import io.pbft.protocol.repair.Repair;
 import io.pbft.protocol.repair.RepairFile;
 import io.pbft.protocol.service.JarVersion;
+import io.pbft.replica.core.Concern;
 import io.pbft.replica.core.replicated.RepairRules;
 import io.pbft.replica.core.replicated.StoredSettings;
 import io.pbft.replica.ledger.HeadFrames;
@@ -30,10 +35,12 @@ import io.pbft.replica.ledger.LedgerSource;
 import io.pbft.replica.ledger.SupersededTails;
 import io.pbft.replica.ledger.files.DiskLedgerFiles;
 import io.pbft.replica.ledger.files.LedgerFiles;
+import io.pbft.replica.outcome.BatchOutcome;
 import io.pbft.replica.server.ReplicaFolder;
 import io.pbft.replica.server.ReplicaStatus;
 import io.pbft.replica.server.disk.BackupHeaders;
 import io.pbft.replica.server.disk.BackupJournal;
+import io.pbft.replica.server.disk.ExecutedBatches;
 import io.pbft.replica.server.disk.RepairStore;
 import java.nio.file.Files;
 import java.util.ArrayList;
@@ -42,6 +49,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.TreeMap;
+import java.util.stream.Stream;
 
 /**
  * The history after the stable checkpoint, as the disk of a local replica has it. The replica may be running, stuck or stopped.
@@ -56,7 +64,9 @@ record LocalHistory(
         Optional<ReplicaStatus> status,
         CheckpointCertificate stable,
         List<PreparedBatch> prepared,
-        List<Checkpoint> signed) {
+        List<Checkpoint> signed,
+        OutcomeHistory outcomes,
+        ExecutedBatches executed) {
 
     /** Returns the members whose state is in the directory. */
     static List<Integer> localReplicas(ClusterDirectory directory) {
@@ -77,15 +87,13 @@ record LocalHistory(
         Optional<ReplicaStatus> status =
                 Optional.ofNullable(StatusResult.query(directory, id).status());
         List<JournalEntry> entries = SegmentJournal.readWithoutLock(folder.path(), loss -> {
-            throw CliException.failed(
-                    "cannot read the journal of replica " + id + ": " + loss + ". Use a different replica");
+            throw CliException.failed("cannot read the journal of replica " + id + ": " + loss
+                    + ". Select a different replica with --id");
         });
         CheckpointCertificate stable = BackupHeaders.stableCheckpoint(entries, cluster.era());
-        List<Checkpoint> signed = entries.stream()
-                .filter(entry -> entry.kind() == JournalEntry.Kind.CHECKPOINT && entry.seq() > stable.seq())
-                .map(entry -> ((Signed<?>) Codec.decode(entry.content()))
-                        .as(Checkpoint.class)
-                        .statement())
+        List<Checkpoint> signed = contents(entries, JournalEntry.Kind.CHECKPOINT, stable)
+                .map(content ->
+                        ((Signed<?>) Codec.decode(content)).as(Checkpoint.class).statement())
                 .sorted(Comparator.comparingLong(Checkpoint::seq))
                 .toList();
         return new LocalHistory(
@@ -95,7 +103,62 @@ record LocalHistory(
                 status,
                 stable,
                 BackupJournal.preparedAfter(stable.seq(), cluster.era(), entries),
-                signed);
+                signed,
+                new OutcomeHistory(
+                        contents(entries, JournalEntry.Kind.OUTCOME, stable)
+                                .map(OutcomeRecord::of)
+                                .toList(),
+                        contents(entries, JournalEntry.Kind.CONFIRMED, stable)
+                                .map(Codec::decodeOutcomeCertificate)
+                                .toList()),
+                ExecutedBatches.read(folder));
+    }
+
+    private static Stream<Bytes> contents(
+            List<JournalEntry> entries, JournalEntry.Kind kind, CheckpointCertificate stable) {
+        return entries.stream()
+                .filter(entry -> entry.kind() == kind && entry.seq() > stable.seq())
+                .map(JournalEntry::content);
+    }
+
+    RepairStore repairs() {
+        return new RepairStore(folder);
+    }
+
+    Optional<Digest> signedRoot(long seq) {
+        return signed.stream()
+                .filter(vote -> vote.seq() == seq)
+                .map(Checkpoint::state)
+                .findFirst();
+    }
+
+    /** Returns the peers whose signed votes differ from this replica's, if it is running and no vote has a quorum. */
+    List<Integer> divergedPeers() {
+        return status.stream()
+                .flatMap(running -> running.concerns().stream())
+                .filter(concern -> concern.kind() == Concern.Kind.STATE_DIFFERS)
+                .map(Concern::replica)
+                .toList();
+    }
+
+    /** Returns the settings after the last outcome, or else those of the stable checkpoint. */
+    private StoredSettings settings() {
+        return outcomes.records().stream()
+                .max(Comparator.comparingLong(OutcomeRecord::seq))
+                .flatMap(
+                        last -> BatchOutcome.decode(last).settings().getOrDefault(StoredSettings.KEY, Optional.empty()))
+                .or(() -> systemEntry(stable, StoredSettings.KEY))
+                .map(StoredSettings::decode)
+                .orElseGet(() -> StoredSettings.initial(
+                        cluster.clusterId(), cluster.era().genesisJars()));
+    }
+
+    /** Returns whether the replica reveals the results of its last batches only with a certificate. */
+    boolean confirmsOutcomes() {
+        StoredSettings settings = settings();
+        return outcomes.lastComputedSeq() > outcomes.lastCertifiedSeq()
+                || settings.jars().stream()
+                        .anyMatch(jar -> !jar.isRetired() && settings.confirmsOutcomes(jar.service()));
     }
 
     /** Returns the last sequence number at which a batch other than a null request prepared, or that of the stable checkpoint. */
@@ -107,18 +170,21 @@ record LocalHistory(
                 .orElse(stable.seq());
     }
 
-    /** Returns whether the stable checkpoint pins a jar with this name, or a later batch may have activated one. */
+    /** Returns whether the settings pin a jar with this name, or a later batch may have activated one. */
     boolean mayHavePinnedJar(String service) {
-        List<JarVersion> jars = systemEntry(stable, StoredSettings.KEY)
-                .map(entry -> StoredSettings.decode(entry).jars())
-                .orElse(cluster.era().genesisJars());
-        return JarVersion.find(jars, service).isPresent()
-                || prepared.stream()
-                        .flatMap(each -> each.batch().requests().stream())
-                        .anyMatch(request -> request.statement().client() >= Administrators.FIRST_ID);
+        // Activations have several encodings, each of which contains the name.
+        return JarVersion.find(settings().jars(), service).isPresent()
+                || (!service.isEmpty()
+                        && prepared.stream()
+                                .flatMap(each -> each.batch().requests().stream())
+                                .filter(request -> request.statement().client() >= Administrators.FIRST_ID)
+                                .flatMap(request -> request.statement().operations().stream())
+                                .anyMatch(operation -> operation
+                                        .toHex()
+                                        .contains(Bytes.utf8(service).toHex())));
     }
 
-    /** Returns why the replica would reject the repair, apart from its approvals. */
+    /** Returns why the replica would reject the repair, apart from its approvals and any {@link #loss}. */
     Optional<String> problem(RepairFile file) {
         return RepairRules.fileProblem(
                         file, cluster.era(), cluster.parameters(), new Verifier(cluster, new Ed25519(), 0))
@@ -126,16 +192,32 @@ record LocalHistory(
                         file,
                         stable.seq(),
                         prepared.stream().map(PreparedBatch::certificate).toList(),
-                        signed));
+                        signed))
+                .or(() -> repairs()
+                        .findAccepted()
+                        .flatMap(accepted -> RepairRules.replacementProblem(file.repair(), accepted)));
     }
 
-    /** Returns whether the disk or the status shows that some replica has executed a batch that the repair drops. */
-    boolean showsLoss(RepairFile file) {
+    /** Returns how the repair loses results that clients may have received, whether or not it has the permission. */
+    Optional<String> loss(RepairFile file) {
+        boolean dropsResults = file.repair().dropsOutcome(outcomes.lastCertifiedSeq())
+                || (!confirmsOutcomes() && showsExecution(file));
+        return dropsResults
+                ? Optional.of(RepairStore.DROPS_EXECUTED_BATCHES)
+                : repairs().loss(file, signed);
+    }
+
+    /** Returns whether the repair executes a batch again whose outcome has changed before. */
+    boolean repeatsChangedBatch(Repair repair) {
+        return executed.firstRecomputedCheckpoint(repair.startSeq(), repair.firstDroppedSeq() - 1) < Long.MAX_VALUE;
+    }
+
+    /** Returns whether the journal or the status shows that some replica has executed a batch that the repair drops. */
+    private boolean showsExecution(RepairFile file) {
         // A replica with a pending repair executes null requests in place of the dropped batches.
         long reported = status.filter(running -> !running.state().equals("REJOINING"))
                 .map(ReplicaStatus::lastExecuted)
                 .orElse(0L);
-        long executed = Math.max(reported, new RepairStore(folder).executedBeforeStop());
         long lastPrepared =
                 stable.seq() + RepairFile.digests(stable.seq(), bySeq()).size();
         long checkpoint = signed.stream()
@@ -145,7 +227,7 @@ record LocalHistory(
                 .orElse(0);
         // A primary proposes only a few batches beyond its last executed batch.
         long known = Math.max(
-                Math.max(executed, checkpoint),
+                Math.max(reported, checkpoint),
                 lastPrepared - cluster.parameters().pipelineDepth());
         return file.dropped().stream().anyMatch(each -> each.certificate().seq() <= known);
     }
@@ -164,9 +246,7 @@ record LocalHistory(
                 .flatMap(opened -> {
                     try (StateSnapshot snapshot = opened) {
                         boolean found = snapshot.changesSince(
-                                base.seq(),
-                                base.state(),
-                                (entry, present) -> (entry.system() ? system : application)
+                                base.seq(), base.state(), (entry, present) -> (entry.system() ? system : application)
                                         .put(
                                                 entry.key(),
                                                 Optional.of(entry.value()).filter(any -> present)));
@@ -188,11 +268,10 @@ record LocalHistory(
     /** Returns the ledger's entries between {@code base} and a signed state, even if a restart has replaced them. */
     Optional<List<RepairFile.KeptEntry>> entries(Checkpoint vote, CheckpointCertificate base) {
         LedgerFiles files = new DiskLedgerFiles(folder.ledger());
-        return entries(LedgerSource.of(files), vote, base)
-                .or(() -> new SupersededTails(files)
-                        .sources().stream()
-                                .flatMap(tail -> entries(tail, vote, base).stream())
-                                .findFirst());
+        return entries(LedgerSource.of(files), vote, base).or(() -> new SupersededTails(files)
+                .sources().stream()
+                        .flatMap(tail -> entries(tail, vote, base).stream())
+                        .findFirst());
     }
 
     private static Optional<List<RepairFile.KeptEntry>> entries(

@@ -1,17 +1,20 @@
 package io.pbft.cli.governance;
 
 import io.pbft.cli.cluster.ClusterDirOption;
+import io.pbft.cli.cluster.ClusterDirectory;
 import io.pbft.cli.support.CliException;
 import io.pbft.cli.support.CommandGroup;
 import io.pbft.cli.support.Exit;
 import io.pbft.crypto.Digest;
 import io.pbft.crypto.PublicKey;
 import io.pbft.protocol.ClusterConfig;
+import io.pbft.protocol.repair.Repair;
 import io.pbft.protocol.repair.RepairFile;
 import io.pbft.replica.server.disk.RepairStore;
 import java.io.PrintWriter;
 import java.nio.file.Path;
 import java.util.List;
+import java.util.Optional;
 import java.util.concurrent.Callable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
@@ -27,36 +30,25 @@ import picocli.CommandLine.Spec;
         subcommands = {RepairPrepareCommand.class, RepairCommand.Apply.class})
 public final class RepairCommand extends CommandGroup {
 
-    /** Selects the local replica, and guards against dropping batches that it has executed. */
+    /** Selects the local replicas. */
     static final class ReplicaOptions {
         @Mixin
-        private ClusterDirOption dir;
-
-        @Option(names = "--id", required = true, paramLabel = "I", description = "The ID of a replica on this machine.")
-        private int id;
+        ClusterDirOption dir;
 
         @Option(
-                names = "--allow-loss",
-                description = "Continue even if the repair drops batches that were executed. This loses acknowledged"
-                        + " operations.")
-        private boolean allowLoss;
+                names = "--id",
+                paramLabel = "I",
+                description = "The ID of a replica on this machine (default: all replicas in D).")
+        Optional<Integer> id = Optional.empty();
 
-        LocalHistory read() {
-            return LocalHistory.read(dir.clusterDirectory(), id);
-        }
-
-        boolean allowsLoss() {
-            return allowLoss;
-        }
-
-        void review(RepairFile file, LocalHistory replica, PrintWriter out) {
-            new RepairReview(file, List.of(replica)).printAndCheck(out);
-            if (replica.showsLoss(file) && !allowLoss) {
-                throw CliException.failed(
-                        "the repair would drop batches that were executed. If the cluster has continued, it"
-                                + " needs no repair. Otherwise prepare one with the right --at or with --keep,"
-                                + " or accept the loss with --allow-loss");
+        List<LocalHistory> read() {
+            ClusterDirectory directory = dir.clusterDirectory();
+            List<Integer> ids = id.map(List::of).orElseGet(() -> LocalHistory.localReplicas(directory));
+            if (ids.isEmpty()) {
+                throw CliException.usage("no replica state found in " + directory.path()
+                        + ". Run the command on a replica's machine, as the replica's user");
             }
+            return ids.stream().map(each -> LocalHistory.read(directory, each)).toList();
         }
     }
 
@@ -67,13 +59,19 @@ public final class RepairCommand extends CommandGroup {
                 "Give every replica the same approvals, because the ledger records them. The replica does not"
                         + " vote until a quorum has executed the repair."
             },
-            footer = {"Example:", "  pbft repair apply --dir D --id 2 stuck.repair all.approvals"})
+            footer = {"Example:", "  pbft repair apply --dir D stuck.repair all.approvals"})
     static final class Apply implements Callable<Integer> {
         @Spec
         private CommandSpec spec;
 
         @Mixin
         private ReplicaOptions local;
+
+        @Option(
+                names = "--allow-loss",
+                description =
+                        "Has no effect, because only the approvers can permit a loss. Pass it to 'pbft repair prepare'.")
+        boolean allowLoss;
 
         @Parameters(index = "0", paramLabel = "REPAIR", description = "The repair.")
         private Path repairFile;
@@ -87,27 +85,33 @@ public final class RepairCommand extends CommandGroup {
 
         @Override
         public Integer call() {
-            LocalHistory replica = local.read();
+            local.read().forEach(this::apply);
+            return Exit.OK;
+        }
+
+        private void apply(LocalHistory replica) {
             RepairFile unsigned = RepairReview.read(repairFile, replica.cluster());
             RepairFile file = unsigned.withApprovals(Documents.approvals(
                     approvalFiles, repairFile, unsigned.repair().signingPayload()));
             requireApproved(file, replica.cluster());
-            RepairStore store = new RepairStore(replica.folder());
+            RepairStore store = replica.repairs();
             PrintWriter out = spec.commandLine().getOut();
             if (replica.stable().seq() >= file.repair().resumeSeq() || store.hasAccepted(file)) {
                 out.println("Nothing was changed, because replica " + replica.id()
                         + " has already accepted the repair or has passed its end.");
-                return Exit.OK;
+                return;
             }
-            replica.problem(file).ifPresent(problem -> {
+            Optional<String> unpermittedLoss = replica.loss(file)
+                    .filter(any -> file.repair().permittedLoss() != Repair.Loss.KNOWN)
+                    .map(loss -> loss + ". If the cluster is still stopped, prepare the repair again on this replica");
+            replica.problem(file).or(() -> unpermittedLoss).ifPresent(problem -> {
                 throw CliException.failed("replica " + replica.id() + " cannot accept the repair, because " + problem);
             });
-            local.review(file, replica, out);
+            new RepairReview(file, List.of(replica)).printAndCheck(out);
             store.offer(file);
             out.println("Restart replica " + replica.id()
                     + " to execute the repair. Every replica must print the same digest of the approved repair: "
                     + Digest.of(file.approved().encode()).toHex());
-            return Exit.OK;
         }
 
         /** The replica repeats this check against its state. */

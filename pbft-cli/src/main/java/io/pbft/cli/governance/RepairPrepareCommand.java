@@ -1,30 +1,34 @@
 package io.pbft.cli.governance;
 
-import io.pbft.cli.cluster.LocalAdminClient;
+import io.pbft.cli.cluster.StatusResult;
 import io.pbft.cli.support.CliException;
 import io.pbft.cli.support.Exit;
 import io.pbft.crypto.Digest;
+import io.pbft.crypto.Ed25519;
 import io.pbft.crypto.io.DurableFiles;
 import io.pbft.protocol.ClusterConfig;
+import io.pbft.protocol.Verifier;
+import io.pbft.protocol.message.Checkpoint;
 import io.pbft.protocol.message.CheckpointCertificate;
 import io.pbft.protocol.message.PreparedBatch;
 import io.pbft.protocol.repair.ApprovedRepair;
-import io.pbft.protocol.repair.KeptState;
+import io.pbft.protocol.repair.OutcomeHistory;
 import io.pbft.protocol.repair.Repair;
 import io.pbft.protocol.repair.RepairFile;
-import io.pbft.replica.StuckCall;
 import io.pbft.replica.core.replicated.RepairRules;
+import io.pbft.replica.server.DurableFile;
 import io.pbft.replica.server.ReplicaStatus;
-import io.pbft.replica.server.admin.AdminEndpoint;
-import java.io.IOException;
+import io.pbft.replica.server.disk.ExecutedBatches.UnfinishedCall;
+import java.io.PrintWriter;
 import java.nio.file.Path;
-import java.time.Duration;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.Set;
 import java.util.concurrent.Callable;
-import java.util.stream.LongStream;
+import java.util.function.Supplier;
+import java.util.stream.Stream;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Model.CommandSpec;
@@ -36,18 +40,12 @@ import picocli.CommandLine.Spec;
 @Command(
         name = "prepare",
         description = {
-            "Write a repair from the journal and the state of a local replica, and print its review.",
-            "Nothing changes until enough organizations or administrators approve it with 'pbft proposal approve'."
+            "Find the batch and the service that have stopped the cluster, write a repair, and print its review.",
+            "The local replicas may be running, stuck or stopped. Nothing changes until enough organizations or"
+                    + " administrators approve the repair with 'pbft proposal approve'."
         },
-        footer = {
-            "Examples:",
-            "  pbft repair prepare --dir D --id 0 --suspend bank stuck.repair",
-            "  pbft repair prepare --dir D --id 0 --suspend bank --keep diverged.repair"
-        })
+        footer = {"Example:", "  pbft repair prepare --dir D stuck.repair"})
 final class RepairPrepareCommand implements Callable<Integer> {
-    private static final Duration CHECKPOINT_WAIT = Duration.ofSeconds(60);
-    private static final long POLL_MILLIS = 500;
-
     @Spec
     private CommandSpec spec;
 
@@ -55,21 +53,29 @@ final class RepairPrepareCommand implements Callable<Integer> {
     private RepairCommand.ReplicaOptions local;
 
     @Option(
+            names = "--allow-loss",
+            description = "Ask the approvers for permission to lose acknowledged results, if the repair cannot"
+                    + " complete otherwise.")
+    private boolean allowLoss;
+
+    @Option(
             names = "--suspend",
             paramLabel = "SERVICE",
-            description = "Suspend this pinned jar until its next version is activated (default: the service that the"
-                    + " replica is stuck in, if any).")
+            description = "Suspend this pinned jar until its next version is activated (default: the jar that has"
+                    + " stopped the cluster, if any). An empty name suspends nothing.")
     private Optional<String> service = Optional.empty();
 
     @Option(
             names = "--at",
             paramLabel = "SEQ",
-            description = "Drop the batch with this sequence number and all later batches. A halted replica logs the"
-                    + " number. By default, the repair drops the batch in which the replica is stuck or, with"
-                    + " --keep, the batches after the kept state.")
+            description = "Drop the batch with this sequence number and all later batches (default: the batch that"
+                    + " has stopped the cluster).")
     private Optional<Long> at = Optional.empty();
 
-    @Option(names = "--keep", description = "After a divergence, make this replica's state the state of the cluster.")
+    @Option(
+            names = "--keep",
+            description = "Make a local replica's state the state of the cluster, which is the default after a"
+                    + " divergence. Ignored if the cluster confirms outcomes.")
     private boolean keep;
 
     @Option(
@@ -82,113 +88,209 @@ final class RepairPrepareCommand implements Callable<Integer> {
     @Parameters(
             index = "0",
             paramLabel = "FILE",
-            description = "The new file for the repair. It contains recent operations and data.")
+            description = "The file for the repair, which contains recent operations and data. If it is a pending"
+                    + " repair of this cluster, it is updated with the local batches and outcomes.")
     private Path output;
 
-    private record Kept(KeptState state, List<RepairFile.KeptEntry> entries) {}
+    /** @param suspects supplies the services that may be the cause */
+    private record Plan(long firstDroppedSeq, Optional<RepairState> kept, Supplier<Set<String>> suspects) {}
 
     @Override
     public Integer call() throws InterruptedException {
-        LocalHistory replica = keep && at.isEmpty() ? awaitCheckpoint() : local.read();
-        if (!replica.cluster().administrators().exist()
-                || replica.cluster().parameters().checkpointInterval() == 1) {
+        List<LocalHistory> replicas = local.read();
+        LocalHistory latest = RepairEvidence.latestOf(replicas);
+        if (!latest.cluster().administrators().exist()
+                || latest.cluster().parameters().checkpointInterval() == 1) {
             throw CliException.failed("cannot repair a cluster without administrators, or with a checkpoint"
                     + " interval of 1. Back it up, and restore a new one");
         }
-        Optional<RepairFile> earlier = earlierFile.map(path -> RepairReview.read(path, replica.cluster()));
-        RepairFile file = build(replica, earlier);
-        if (file.approved().encode().size() > Repair.BYTES_MAX - (1 << 20)) {
-            throw CliException.failed("cannot keep this state, because its changes exceed " + (Repair.BYTES_MAX >> 20)
-                    + " MiB. Keep an earlier checkpoint with --at and --allow-loss, which drops the later batches");
+        Optional<RepairFile> given = earlierFile
+                .or(() -> Optional.of(output).filter(RepairReview::isRepair))
+                .map(path -> readPending(path, latest));
+        List<RepairFile> earlier = Stream.concat(
+                        given.stream(),
+                        replicas.stream()
+                                .flatMap(each -> each.repairs().findReceived().stream())
+                                .filter(file -> problem(file, latest).isEmpty())
+                                .sorted(Comparator.comparingLong(
+                                        file -> -file.repair().resumeSeq())))
+                .toList();
+        RepairEvidence evidence = collect(replicas, earlier);
+        Optional<RepairFile> previous = earlier.stream().findFirst();
+        Plan plan = planWithoutNewState(evidence, previous).orElse(null);
+        if (plan == null) {
+            if (at.isEmpty()) {
+                RepairState.awaitCheckpoints(local);
+                evidence = collect(local.read(), earlier);
+            }
+            plan = keeping(RepairState.choose(evidence, at.orElse(Long.MAX_VALUE)), evidence);
         }
-        if (!local.allowsLoss()) {
-            requireKeptStateToCoverBatches(file, earlier);
+        RepairFile file = build(plan, evidence, earlier);
+        file = file.permitting(permission(file, evidence, previous));
+        PrintWriter out = spec.commandLine().getOut();
+        new RepairReview(file, evidence.replicas).printAndCheck(out);
+        if (RepairRules.needsEveryMember(file.repair(), evidence.outcomes)
+                && !evidence.absentMembers().isEmpty()) {
+            out.println(
+                    "Warning: The replicas " + evidence.absentMembers() + " are offline or rejoining. If one of them"
+                            + " cannot apply the repair with its journal intact, prepare it again with --allow-loss.");
         }
-        local.review(file, replica, spec.commandLine().getOut());
+        if (given.isPresent() && earlierFile.isEmpty()) {
+            DurableFile.delete(output);
+        }
         TextBlock.writeNew(output, file.encode().toByteArray(), DurableFiles.OWNER_ONLY);
-        spec.commandLine()
-                .getOut()
-                .println("Wrote " + output + ". Each approver runs: pbft proposal approve --dir D "
-                        + output.getFileName() + " > NAME.approval");
+        out.println("Wrote " + output + ". Each approver runs: pbft proposal approve --dir D " + output.getFileName()
+                + " > NAME.approval");
         return Exit.OK;
     }
 
-    /**
-     * A diverged cluster keeps executing, so any batch after the kept state may have been acknowledged. A killed replica
-     * does not know which ones it executed, and a call that is stuck here may have returned in a different state.
-     */
-    private static void requireKeptStateToCoverBatches(RepairFile file, Optional<RepairFile> earlier) {
-        List<Long> droppedBefore =
-                earlier.map(RepairPrepareCommand::droppedSeqs).orElse(List.of());
-        if (file.repair().kept().isPresent() && !droppedBefore.containsAll(droppedSeqs(file))) {
-            throw CliException.failed("cannot prepare the repair, because it would drop batches after the kept state,"
-                    + " which may have been acknowledged. Retry with --keep and without --at, on a replica that is"
-                    + " still running. If all replicas are stopped, start them first. If no replica can execute"
-                    + " those batches, accept their loss with --allow-loss");
+    private static RepairFile readPending(Path path, LocalHistory replica) {
+        RepairFile file = RepairReview.read(path, replica.cluster());
+        problem(file, replica).ifPresent(problem -> {
+            throw CliException.failed(
+                    "cannot continue the repair " + path + ", because " + problem + ". Prepare a new file");
+        });
+        return file;
+    }
+
+    private static Optional<String> problem(RepairFile file, LocalHistory replica) {
+        ClusterConfig cluster = replica.cluster();
+        return file.repair().resumeSeq() <= replica.stable().seq()
+                ? Optional.of("the cluster has passed its end")
+                : RepairRules.certificateProblem(file, cluster.era(), new Verifier(cluster, new Ed25519(), 0));
+    }
+
+    private RepairEvidence collect(List<LocalHistory> replicas, List<RepairFile> earlier) {
+        ClusterConfig cluster = RepairEvidence.latestOf(replicas).cluster();
+        List<ReplicaStatus> reports = StatusResult.queryAll(local.dir.clusterDirectory(), cluster).stream()
+                .flatMap(result -> Stream.ofNullable(result.status()).filter(status -> status.id() == result.id()))
+                .toList();
+        return new RepairEvidence(replicas, earlier, reports);
+    }
+
+    /** Returns empty if the repair must keep the state of a local replica. */
+    private Optional<Plan> planWithoutNewState(RepairEvidence evidence, Optional<RepairFile> previous) {
+        Optional<Long> unconfirmed =
+                evidence.unconfirmedSeqs().findFirst().filter(any -> evidence.latest.confirmsOutcomes());
+        if (keep && unconfirmed.isEmpty()) {
+            return Optional.empty();
         }
+        Optional<RepairState> keptBefore = previous.flatMap(RepairState::of);
+        Optional<Long> seqBefore = previous.map(file -> file.repair().firstDroppedSeq());
+        // A replica may have been killed in a harmless call, so the proof of a divergence takes precedence.
+        Optional<UnfinishedCall> call = evidence.unfinishedCall().filter(any -> !evidence.hasDiverged());
+        Supplier<Set<String>> suspects =
+                () -> call.map(found -> Set.of(found.service())).orElseGet(evidence::unconfirmedSuspects);
+        if (earlierFile.isPresent() && !keep) {
+            return Optional.of(new Plan(seqBefore.orElseThrow(), keptBefore, suspects));
+        }
+        if (keptBefore.isPresent() && unconfirmed.isEmpty()) {
+            return keptBefore
+                    .filter(kept -> kept.base().seq() == evidence.stable.seq()
+                            && evidence.requestsAfter(kept.state().seq())
+                                    .findAny()
+                                    .isEmpty())
+                    .map(kept -> keeping(kept, evidence));
+        }
+        Optional<Long> seq = at.or(() -> call.map(UnfinishedCall::seq))
+                .or(() -> seqBefore.filter(before -> before > evidence.certifiedSeq() && !evidence.hasDiverged()))
+                .or(() -> unconfirmed);
+        if (seq.isEmpty() && evidence.latest.signed().isEmpty()) {
+            throw CliException.usage(
+                    "replica " + evidence.latest.id() + " does not report a stuck call or a divergence."
+                            + " If 'pbft doctor' names a stuck or halted replica, run this command on its machine");
+        }
+        return seq.map(first -> new Plan(first, Optional.empty(), suspects));
     }
 
-    private static List<Long> droppedSeqs(RepairFile file) {
-        return file.dropped().stream().map(each -> each.certificate().seq()).toList();
+    private static Plan keeping(RepairState kept, RepairEvidence evidence) {
+        return new Plan(kept.state().seq() + 1, Optional.of(kept), () -> kept.suspects(evidence));
     }
 
-    private RepairFile build(LocalHistory replica, Optional<RepairFile> earlier) {
-        Optional<Repair> before = earlier.map(RepairFile::repair);
-        Optional<Kept> kept = keep
-                ? Optional.of(ownState(replica))
-                : earlier.flatMap(file -> file.repair().kept().map(state -> new Kept(state, file.keptEntries())));
-        // An earlier kept state consists of the changes since its own base.
-        CheckpointCertificate base = earlier.map(RepairFile::base)
-                .filter(other -> !keep
-                        && (kept.isPresent() || other.seq() > replica.stable().seq()))
-                .orElse(replica.stable());
-        Map<Long, PreparedBatch> batches = replica.bySeq();
-        earlier.ifPresent(
-                file -> file.batches().forEach((seq, batch) -> batches.merge(seq, batch, PreparedBatch::orHigherView)));
-        batches.keySet().removeIf(seq -> seq <= base.seq());
+    private RepairFile build(Plan plan, RepairEvidence evidence, List<RepairFile> earlier) {
+        ClusterConfig cluster = evidence.latest.cluster();
+        CheckpointCertificate base = plan.kept.map(RepairState::base).orElse(evidence.stable);
+        Map<Long, PreparedBatch> batches = evidence.batches.tailMap(base.seq(), false);
         List<Digest> digests = RepairFile.digests(base.seq(), batches);
-
-        Optional<StuckCall> stuck = replica.status().map(ReplicaStatus::stuck);
-        long firstDropped = at.or(() -> before.filter(any -> !keep).map(Repair::firstDroppedSeq))
-                .or(() -> kept.map(own -> own.state().seq() + 1))
-                .or(() -> stuck.map(call -> call.kind().equals("query") ? call.seq() + 1 : call.seq()))
-                .orElseThrow(() -> CliException.usage("replica " + replica.id()
-                        + " does not report a stuck call. Pass the sequence number from its log"
-                        + " as --at or, if the states differ, pass --keep"));
-
-        long last = RepairRules.resumeSeqMax(base, replica.cluster().parameters());
-        long used = LongStream.concat(
-                        LongStream.of(
-                                base.seq() + digests.size(),
-                                before.map(Repair::resumeSeq).orElse(0L)),
-                        replica.signed().stream().mapToLong(vote -> vote.seq()))
-                .max()
-                .orElseThrow();
-        long resume = resumeSeq(replica.cluster(), firstDropped, used, last);
-        if (firstDropped <= kept.map(own -> own.state().seq()).orElse(base.seq()) || resume > last) {
+        long firstDropped = at.orElse(plan.firstDroppedSeq);
+        long last = RepairRules.resumeSeqMax(base, cluster.parameters());
+        long used = Stream.concat(
+                        earlier.stream().map(file -> file.repair().resumeSeq()),
+                        evidence.replicas.stream()
+                                .flatMap(each -> each.signed().stream())
+                                .map(Checkpoint::seq))
+                .reduce(base.seq() + digests.size(), Math::max);
+        long resume = resumeSeq(cluster, firstDropped, used, last);
+        long start = plan.kept.map(kept -> kept.state().seq()).orElse(base.seq());
+        if (firstDropped <= start || resume > last) {
             throw CliException.failed("cannot prepare a repair that drops the batches from " + firstDropped
                     + " and ends at " + resume + ", because only the sequence numbers after the checkpoint "
-                    + kept.map(own -> own.state().seq()).orElse(base.seq()) + " and up to " + last
-                    + " are available. Check --at");
+                    + start + " and up to " + last + " are available. Check --at");
         }
-        String name = service.or(() -> before.map(Repair::service))
-                .or(() -> stuck.map(StuckCall::service))
-                .orElse("");
-        requireKnownService(name, replica);
+        String name = service.orElseGet(() -> chooseService(plan, evidence.latest, earlier));
+        requireKnownService(name, evidence.latest);
         Repair repair = new Repair(
-                replica.cluster().clusterId(),
-                replica.cluster().era().number(),
+                cluster.clusterId(),
+                cluster.era().number(),
                 base.seq(),
                 firstDropped,
                 resume,
                 name,
                 digests,
-                kept.map(Kept::state));
+                plan.kept.map(RepairState::state));
+        ApprovedRepair unsigned = new ApprovedRepair(repair, List.of());
+        if (unsigned.encode().size() > Repair.BYTES_MAX - (1 << 20)) {
+            throw CliException.failed(
+                    "cannot keep this state, because its changes exceed " + (Repair.BYTES_MAX >> 20)
+                            + " MiB. Keep an earlier checkpoint with --keep, --at and --allow-loss, which drops the later batches");
+        }
         return new RepairFile(
-                new ApprovedRepair(repair, List.of()),
+                unsigned,
                 base,
                 batches,
-                kept.map(Kept::entries).orElse(List.of()));
+                plan.kept.map(RepairState::entries).orElse(List.of()),
+                new OutcomeHistory(evidence.outcomes.certifiedRecords(), evidence.outcomes.certificates()));
+    }
+
+    private String chooseService(Plan plan, LocalHistory replica, List<RepairFile> earlier) {
+        List<String> jars =
+                plan.suspects.get().stream().filter(replica::mayHavePinnedJar).toList();
+        if (!earlier.isEmpty()
+                && (earlierFile.isPresent()
+                        || jars.size() != 1
+                        || earlier.get(0).repair().firstDroppedSeq() == plan.firstDroppedSeq)) {
+            return earlier.get(0).repair().service();
+        }
+        if (jars.size() > 1) {
+            throw CliException.usage("cannot determine which of the services " + jars
+                    + " has stopped the cluster. Find it" + " with 'pbft doctor', and pass it as --suspend");
+        }
+        return jars.isEmpty() ? "" : jars.get(0);
+    }
+
+    /** Returns the weakest permission with which the repair can complete, or fails if it needs --allow-loss. */
+    private Repair.Loss permission(RepairFile file, RepairEvidence evidence, Optional<RepairFile> previous) {
+        Repair repair = file.repair();
+        Repair.Loss before = previous.filter(any -> allowLoss || earlierFile.isPresent())
+                .map(each -> each.repair().permittedLoss())
+                .orElse(Repair.Loss.NONE);
+        Optional<String> loss = evidence.loss(file);
+        if (!allowLoss) {
+            if (loss.isPresent() && before != Repair.Loss.KNOWN) {
+                throw CliException.failed(
+                        "cannot prepare the repair, because " + loss.get() + ". If the cluster has continued,"
+                                + " it needs no repair. Otherwise start the replicas, and retry without options or on a different"
+                                + " replica. As a last resort, accept the loss with --allow-loss");
+            }
+            return before;
+        }
+        if (loss.isPresent()
+                || before == Repair.Loss.KNOWN
+                || evidence.replicas.stream().anyMatch(each -> each.repeatsChangedBatch(repair))) {
+            return Repair.Loss.KNOWN;
+        }
+        // Even a member that responds may refuse to apply the repair.
+        return RepairRules.needsEveryMember(repair, evidence.outcomes) ? Repair.Loss.UNKNOWN : before;
     }
 
     /** Chooses the end of a repair after the sequence number {@code used}. Only a wrong --at puts it after {@code last}. */
@@ -227,46 +329,6 @@ final class RepairPrepareCommand implements Callable<Integer> {
                 .isPresent()) {
             throw CliException.usage("--suspend: replica " + replica.id() + " runs no service " + name
                     + ". List the services with 'pbft status'");
-        }
-    }
-
-    /** Prefers the first checkpoint that covers all requests, because a later one may come from a second execution. */
-    private Kept ownState(LocalHistory replica) {
-        long end = replica.stable().seq()
-                + RepairFile.digests(replica.stable().seq(), replica.bySeq()).size();
-        long needed = replica.lastRequestSeq();
-        return replica.signed().stream()
-                .filter(vote -> vote.seq() < at.orElse(Long.MAX_VALUE) && vote.seq() <= end)
-                .sorted(Comparator.comparingLong(vote -> vote.seq() >= needed ? vote.seq() - end : needed - vote.seq()))
-                .flatMap(vote -> replica
-                        .entries(vote, replica.stable())
-                        .flatMap(
-                                entries -> replica.state(vote, replica.stable()).map(state -> new Kept(state, entries)))
-                        .stream())
-                .findFirst()
-                .orElseThrow(() -> CliException.failed("cannot keep the state of replica " + replica.id()
-                        + ", because it has no checkpoint after the stable one. Use a different replica"));
-    }
-
-    /** The effects of the batches after the last checkpoint exist only in memory, so a running replica must store them. */
-    private LocalHistory awaitCheckpoint() throws InterruptedException {
-        long deadline = System.nanoTime() + CHECKPOINT_WAIT.toNanos();
-        while (true) {
-            LocalHistory replica = local.read();
-            long needed = replica.lastRequestSeq();
-            if (needed == replica.stable().seq()
-                    || replica.signed().stream().anyMatch(vote -> vote.seq() >= needed)
-                    || System.nanoTime() - deadline > 0) {
-                return replica;
-            }
-            try {
-                LocalAdminClient.getText(
-                        AdminEndpoint.readAddress(replica.folder().admin()).port(), "/checkpoint", CHECKPOINT_WAIT);
-            } catch (IOException e) {
-                // The replica is stopped or unresponsive. The caller rejects a state that lacks batches.
-                return replica;
-            }
-            Thread.sleep(POLL_MILLIS);
         }
     }
 }

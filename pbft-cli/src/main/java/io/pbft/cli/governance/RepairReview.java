@@ -19,6 +19,7 @@ import io.pbft.protocol.repair.KeptState;
 import io.pbft.protocol.repair.Repair;
 import io.pbft.protocol.repair.RepairFile;
 import io.pbft.protocol.service.Service;
+import io.pbft.replica.core.replicated.RepairRules;
 import io.pbft.replica.core.replicated.StoredSettings;
 import io.pbft.replica.core.replicated.SystemEntry;
 import java.io.IOException;
@@ -58,19 +59,29 @@ final class RepairReview {
         text.value("resumes", "after sequence number " + repair.resumeSeq());
         text.warn(
                 repair.service().isEmpty()
-                        ? "No service is suspended, so the cluster may stop again unless the replicas restart"
-                                + " with a corrected build."
+                        ? "No service is suspended, so the cluster may stop again until you install a corrected"
+                                + " build. Keep the current build until the cluster has resumed."
                         : "Operations and queries of " + repair.service()
                                 + " fail until its next jar is activated. If it is not a pinned jar, nothing is"
                                 + " suspended.");
+        describePermission();
         listDropped();
         for (LocalHistory replica : replicas) {
             replica.problem(file)
                     .ifPresent(problem -> text.warn(
                             "Replica " + replica.id() + " cannot accept this repair, because " + problem + "."));
-            if (replica.showsLoss(file)) {
-                text.warn("A dropped batch has been executed, so its operations may have been acknowledged. They"
-                        + " are lost.");
+            replica.loss(file)
+                    .ifPresent(loss -> text.warn(
+                            repair.permittedLoss() == Repair.Loss.KNOWN
+                                    ? "The repair loses data, because " + loss + "."
+                                    : "Replica " + replica.id() + " cannot accept this repair, because " + loss + "."));
+            if (RepairRules.needsEveryMember(repair, replica.outcomes())) {
+                text.warn(
+                        "Every replica must apply this repair, because any of them may have acknowledged a dropped batch.");
+            }
+            if (replica.repeatsChangedBatch(repair)) {
+                text.warn("A surviving batch had a different outcome when it was executed again. If that happens in the"
+                        + " repair, it completes only with permission to lose acknowledged results.");
             }
             repair.kept().ifPresent(kept -> compare(kept, replica));
         }
@@ -159,6 +170,20 @@ final class RepairReview {
         return repair.kept().isPresent() && !compared;
     }
 
+    private void describePermission() {
+        text.value(
+                "may lose",
+                switch (repair.permittedLoss()) {
+                    case NONE -> "no result that a replica knows to be acknowledged";
+                    case UNKNOWN -> "acknowledged results that only an absent replica knows of";
+                    case KNOWN -> "any acknowledged result after the stable checkpoint";
+                });
+        if (repair.permittedLoss() != Repair.Loss.NONE) {
+            text.warn("Your approval permits the loss of acknowledged results. Release 0.6.0 can read neither this"
+                    + " repair nor a ledger that contains it.");
+        }
+    }
+
     private void listDropped() {
         if (!file.dropped().isEmpty()) {
             text.line("Dropped operations. A client that is still waiting sends them again, and any earlier reply"
@@ -235,7 +260,7 @@ final class RepairReview {
         return kept.system().getOrDefault(key, Optional.of(base.encode())).equals(Optional.of(reached.encode()));
     }
 
-    private static Stream<Bytes> differingKeys(Map<Bytes, Optional<Bytes>> kept, Map<Bytes, Optional<Bytes>> own) {
+    static Stream<Bytes> differingKeys(Map<Bytes, Optional<Bytes>> kept, Map<Bytes, Optional<Bytes>> own) {
         return Stream.concat(kept.keySet().stream(), own.keySet().stream())
                 .distinct()
                 .sorted()

@@ -30,9 +30,11 @@ public final class RepairText {
                 .put("service", repair.service())
                 .put("baseSeq", repair.baseSeq())
                 .put("firstDroppedSeq", repair.firstDroppedSeq());
-        repair.kept()
-                .ifPresent(kept -> fields.put("keptSeq", kept.seq())
-                        .put("keptRoot", kept.root().toHex()));
+        repair.kept().ifPresent(kept -> fields.put("keptSeq", kept.seq())
+                .put("keptRoot", kept.root().toHex()));
+        if (repair.permittedLoss() != Repair.Loss.NONE) {
+            fields.put("permittedLoss", repair.permittedLoss().name());
+        }
         signers(approved).forEach(fields.putArray("approvedBy")::add);
         return document;
     }

@@ -46,6 +46,7 @@ import org.junit.jupiter.api.io.TempDir;
 @Tag("long")
 class ServiceBugsIT {
     private static final List<String> ORGS = FourFounders.NAMES;
+    private static final int NO_REPLICA = -1;
     private static final String EXCEEDED = "the service exceeded its limit";
 
     private final Map<Integer, PbftProcess> replicas = new TreeMap<>();
@@ -135,32 +136,22 @@ class ServiceBugsIT {
         CompletableFuture<?> payment = load.pay(Bug.ALLOCATION);
         int halted = awaitLostQuorum(id -> !replicas.get(id).handle().isAlive());
         String log = replicas.get(halted).result().err();
-        Matcher advice = Pattern.compile("pbft repair prepare .*--at (\\d+) --suspend payments")
-                .matcher(log);
-        assertThat(advice.find()).as(log).isTrue();
-        assertThat(log).contains("OutOfMemoryError", "BuggyPayments.route").doesNotContain("bug report");
+        assertThat(log)
+                .contains("OutOfMemoryError", "pbft repair prepare", "BuggyPayments.route")
+                .doesNotContain("bug report");
 
-        repair(prepare(halted, "--at", advice.group(1), "--suspend", BuggyPayments.NAME), 0);
+        repair(prepare(halted), 0);
 
         assertFails(() -> PbftClient.await(payment), PaymentLoad.SUSPENDED);
         activateNextJar();
     }
 
     private void repairDivergence() throws Exception {
-        PbftClient.await(load.pay(Bug.SET_ORDER));
-        // The load does not stop, so the replicas acknowledge writes until their logs are full.
-        var parameters =
-                new ClusterDirectory(orgs.dir("acme")).readNewestConfig().parameters();
-        int capacity = parameters.window() - parameters.checkpointInterval();
-        awaitAll("the logs are full", status -> status.lastExecuted() >= status.stableCheckpoint() + capacity);
-        assertThat(orgs.attempt("birch", "doctor").out()).contains("STATES_DIFFER");
-
-        Path repair = prepare(1, "--keep", "--suspend", BuggyPayments.NAME);
-        assertThat(orgs.run("cedar", "proposal show", repair))
-                .contains("Differences from the state of replica 2", "route")
-                .doesNotContain("Dropped operations");
-        repair(repair, 2);
-
+        CompletableFuture<?> payment = load.pay(Bug.SET_ORDER);
+        awaitAll("the outcomes differ", status -> status.events().getOrDefault("STATES_DIFFER", 0L) > 0);
+        assertThat(payment).isNotDone();
+        repair(prepare(1), NO_REPLICA);
+        assertFails(() -> PbftClient.await(payment), PaymentLoad.SUSPENDED);
         activateNextJar();
     }
 
@@ -170,20 +161,19 @@ class ServiceBugsIT {
         return ids().filter(hasStopped).findFirst().orElseThrow();
     }
 
-    private Path prepare(int id, Object... options) throws Exception {
+    private Path prepare(int id) throws Exception {
         Path repair = orgs.newMail();
-        System.out.println(orgs.run(ORGS.get(id), "repair prepare --id " + id, List.of(options), repair));
+        System.out.println(orgs.run(ORGS.get(id), "repair prepare", repair));
         return repair;
     }
 
     /** Approves and applies a repair. The organization of the replica {@code absent} only restarts it afterwards. */
-    private void repair(Path prepared, int absent) throws Exception {
+    private void repair(Path repair, int absent) throws Exception {
         int[] present = ids().filter(id -> id != absent).toArray();
-        Path repair = prepared;
         for (int id : present) {
             // Under load, a replica may have voted for more batches than the repair lists.
             if (orgs.run(ORGS.get(id), "proposal show", repair).contains("cannot accept this repair")) {
-                repair = prepare(id, "--from", repair);
+                orgs.run(ORGS.get(id), "repair prepare", repair);
             }
         }
         StringBuilder approvals = new StringBuilder();
@@ -192,13 +182,14 @@ class ServiceBugsIT {
         }
         Path all = orgs.mail(approvals.toString());
         for (int id : present) {
-            assertThat(orgs.run(ORGS.get(id), "repair apply --id " + id, repair, all))
-                    .contains("Restart replica " + id);
+            assertThat(orgs.run(ORGS.get(id), "repair apply", repair, all)).contains("Restart replica " + id);
             restart(id);
         }
         load.awaitIncrements();
         assertFails(() -> load.payments().query(new Quote(Bug.NONE)), PaymentLoad.SUSPENDED);
-        restart(absent);
+        if (absent != NO_REPLICA) {
+            restart(absent);
+        }
     }
 
     private void activateNextJar() throws Exception {
@@ -208,7 +199,7 @@ class ServiceBugsIT {
         awaitAll("all replicas follow", status -> status.lastExecuted() >= reached);
     }
 
-    /** Replays the ledger of replica 2, which had its own results after the divergence and missed that repair. */
+    /** Replays the ledger of replica 2, which had its own results after the divergence. */
     private void auditLedgers() throws Exception {
         orgs.run("birch", "backup", orgs.newMail());
         long stable = status(1).orElseThrow().stableCheckpoint();
@@ -228,7 +219,7 @@ class ServiceBugsIT {
                 .matcher(replay);
         assertThat(end.find()).as(replay).isTrue();
         assertThat(Long.parseLong(end.group(1))).isGreaterThanOrEqualTo(stable);
-        assertThat(replay).containsOnlyOnce("keeps the state");
+        assertThat(replay).doesNotContain("keeps the state", "with permission");
         assertThat(replay.lines().filter(line -> line.contains("suspends the service payments")))
                 .hasSize(3);
     }
@@ -255,9 +246,8 @@ class ServiceBugsIT {
     }
 
     private void awaitAll(String description, Predicate<ReplicaStatus> condition) {
-        Eventually.holds(
-                description,
-                () -> ids().allMatch(id -> status(id).filter(condition).isPresent()));
+        Eventually.holds(description, () -> ids().allMatch(
+                        id -> status(id).filter(condition).isPresent()));
     }
 
     private Optional<ReplicaStatus> status(int id) {

@@ -30,6 +30,9 @@ public final class BuggyEcho implements ServiceProvider, StateMachine {
         if (operation.payload().toUtf8().equals("differ")) {
             state.put(Bytes.utf8("order"), Bytes.utf8(UUID.randomUUID().toString()));
         }
+        if (operation.payload().toUtf8().equals("store")) {
+            state.put(Bytes.utf8("released"), Bytes.utf8(String.valueOf(Boolean.getBoolean(RELEASED))));
+        }
         if (operation.payload().toUtf8().equals("exhaust")) {
             throw new OutOfMemoryError("simulated");
         }

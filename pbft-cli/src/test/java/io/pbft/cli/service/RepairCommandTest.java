@@ -10,13 +10,13 @@ import io.pbft.cli.ClusterFixture;
 import io.pbft.cli.CommandRun;
 import io.pbft.cli.Eventually;
 import io.pbft.cli.PbftProcess;
-import io.pbft.cli.cluster.ClusterDirectory;
 import io.pbft.cli.run.BuiltInServices;
 import io.pbft.cli.support.Exit;
 import io.pbft.client.ClientConfig;
 import io.pbft.client.PbftClient;
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Digest;
+import io.pbft.crypto.Ed25519;
 import io.pbft.protocol.ClusterConfig;
 import io.pbft.protocol.codec.Codec;
 import io.pbft.protocol.repair.ApprovedRepair;
@@ -28,9 +28,11 @@ import io.pbft.replica.ReplayDriver;
 import io.pbft.replica.core.replicated.RepairRules;
 import io.pbft.replica.core.replicated.SystemEntry;
 import io.pbft.replica.kv.KvStateMachine;
+import io.pbft.replica.server.ReplicaFolder;
 import io.pbft.replica.server.ReplicaServer;
 import io.pbft.replica.server.ReplicaStatus;
 import io.pbft.replica.server.disk.BackupJournal;
+import io.pbft.replica.server.disk.ExecutedBatches;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -39,9 +41,9 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.TreeMap;
+import java.util.function.BooleanSupplier;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.AfterEach;
-import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
@@ -51,6 +53,9 @@ import org.junit.jupiter.api.io.TempDir;
 @Tag("slow")
 @Timeout(PbftProcess.TIMEOUT_SECONDS)
 class RepairCommandTest {
+    private static final int UNCONFIRMED = 4;
+    private static final int CONFIRMED = 5;
+
     private final Map<Integer, ReplicaServer> replicas = new TreeMap<>();
 
     @TempDir
@@ -61,24 +66,26 @@ class RepairCommandTest {
     private Path repair;
     private ClusterConfig cluster;
 
-    @BeforeEach
-    void reachAStableCheckpoint() throws IOException {
+    /** Starts a cluster at a feature level, and waits for a stable checkpoint. */
+    private void start(int level, boolean hasLedger) throws IOException {
         dir = temp.resolve("cluster");
         repair = temp.resolve("repair");
         jars = Files.createDirectory(temp.resolve("jars"));
         Path buggy = TestJars.buggy(jars);
         TestJars.pinned(jars, 2, "corrected");
-        run("init", "--dir", dir, "--base-port", ClusterFixture.reserveFourPorts(), "--ledger");
-        cluster = new ClusterDirectory(dir).readNewestConfig();
+        run("init", "--dir", dir, "--base-port", ClusterFixture.reserveFourPorts(), "--ledger=" + hasLedger);
+        Path file = dir.resolve("cluster.json");
+        String id = ClusterConfig.read(file, new Ed25519()).clusterId().toHex();
+        Files.writeString(file, Files.readString(file).replace(id, id.substring(0, id.length() - 1) + level));
+        cluster = ClusterConfig.read(file, new Ed25519());
+        IntStream.range(0, 4).forEach(each -> ReplicaFolder.of(dir, each).keepFirstCluster(cluster));
         IntStream.range(0, 4).forEach(this::restart);
         run("service", "activate", "--dir", dir, buggy);
         run("put", "--dir", dir, "deleted", "1");
         run("backup", "--dir", dir, temp.resolve("early.backup"));
         long stable = cluster.parameters().checkpointInterval();
-        Eventually.holds(
-                "a stable checkpoint",
-                () -> replicas.values().stream()
-                        .allMatch(replica -> replica.status().stableCheckpoint() >= stable));
+        Eventually.holds("a stable checkpoint", () -> replicas.values().stream()
+                .allMatch(replica -> replica.status().stableCheckpoint() >= stable));
     }
 
     @AfterEach
@@ -90,6 +97,7 @@ class RepairCommandTest {
 
     @Test
     void divergedClusterKeepsOneStateAndItsLedgerReplays() throws IOException {
+        start(UNCONFIRMED, true);
         try (PbftClient client = PbftClient.connect(ClientConfig.fromDirectory(dir, 0))) {
             client.submit(Service.prefix("echo").concat(Bytes.utf8("differ"))).join();
         }
@@ -103,8 +111,8 @@ class RepairCommandTest {
         long next = replicas.get(0).status().stableCheckpoint() + 1;
         assertThat(failure("repair", "prepare", "--dir", dir, "--id", 0, "--at", next, repair))
                 .contains("would drop batches that were executed");
-        assertThat(run("repair", "prepare", "--dir", dir, "--id", 0, "--suspend", "echo", "--keep", repair))
-                .contains("Replica 0 has the kept state")
+        assertThat(run("repair", "prepare", "--dir", dir, "--id", 0, repair))
+                .contains("Replica 0 has the kept state", "the service echo")
                 .doesNotContain("Dropped operations");
         Eventually.holds(
                 "the review compares with all replicas",
@@ -158,6 +166,7 @@ class RepairCommandTest {
 
     @Test
     void restartedReplicaKeepsTheStateOfItsFirstExecution() throws IOException {
+        start(UNCONFIRMED, true);
         run("put", "--dir", dir, "acknowledged", "kept");
         try (PbftClient client = PbftClient.connect(ClientConfig.fromDirectory(dir, 0))) {
             client.submit(Service.prefix("echo").concat(Bytes.utf8("released"))).join();
@@ -179,14 +188,12 @@ class RepairCommandTest {
         assertThat(run("repair", "prepare", "--dir", dir, "--id", 1, "--suspend", "echo", "--keep", repair))
                 .contains("If replicas were restarted");
         assertThat(keptState(repair).root()).isEqualTo(before.root());
-        Path approval = Files.writeString(temp.resolve("approval"), run("proposal", "approve", "--dir", dir, repair));
-        IntStream.range(0, 3).forEach(id -> apply(id, approval));
-        assertThat(run("get", "--dir", dir, "--timeout", PbftProcess.TIMEOUT_SECONDS, "acknowledged"))
-                .isEqualTo("kept");
+        completeRepair();
     }
 
     @Test
     void stoppedReplicaCannotDropWritesAfterItsLastCheckpoint() throws IOException {
+        start(UNCONFIRMED, true);
         try (PbftClient client = PbftClient.connect(ClientConfig.fromDirectory(dir, 0))) {
             client.submit(Service.prefix("echo").concat(Bytes.utf8("differ"))).join();
         }
@@ -200,8 +207,8 @@ class RepairCommandTest {
 
         assertThat(failure("repair", "prepare", "--dir", dir, "--id", 1, "--at", write, repair))
                 .contains("would drop batches that were executed");
-        // A killed replica has no record of its last executed batch.
-        Files.delete(dir.resolve("replica-1/repair.executed"));
+        // A power failure can lose the record of the last executed batches.
+        Path record = Files.move(dir.resolve("replica-1/repair.batches"), temp.resolve("record"));
         assertThat(List.of(
                         failure("repair", "prepare", "--dir", dir, "--id", 1, "--keep", repair),
                         failure("repair", "prepare", "--dir", dir, "--id", 1, "--keep", "--at", write, repair),
@@ -211,24 +218,133 @@ class RepairCommandTest {
         assertThat(run("repair", "prepare", "--dir", dir, "--id", 1, "--keep", "--allow-loss", temp.resolve("lossy")))
                 .contains("Dropped operations");
 
+        Files.move(record, dir.resolve("replica-1/repair.batches"));
         IntStream.range(0, 4).forEach(this::restart);
         Eventually.holds("the rollback", () -> replicas.get(1).status().events().getOrDefault("WENT_BACK", 0L) > 0);
         awaitExecution(1, "acknowledged");
-        assertThat(run("repair", "prepare", "--dir", dir, "--id", 1, "--suspend", "echo", "--keep", repair))
+        assertThat(failure("repair", "prepare", "--dir", dir, "--id", 1, repair))
+                .contains("changed when a restart");
+        assertThat(run("repair", "prepare", "--dir", dir, "--id", 1, "--allow-loss", repair))
                 .doesNotContain("Dropped operations");
-        Path approval = Files.writeString(temp.resolve("approval"), run("proposal", "approve", "--dir", dir, repair));
+        completeRepair();
+    }
+
+    @Test
+    void repairOfDivergedOutcomesNeedsEveryMemberOrASignedPermission() throws IOException {
+        start(CONFIRMED, false);
+        run("put", "--dir", dir, "acknowledged", "kept");
+        awaitCertificates("acknowledged");
+        submitUntil("differ", () -> replicas.keySet().stream().allMatch(id -> events(id, "STATES_DIFFER") > 0));
+        replicas.values().forEach(ReplicaServer::close);
+
+        assertThat(run("repair", "prepare", "--dir", dir, "--id", 0, "--keep", repair))
+                .contains("the service echo", "Every replica must apply", "3] are offline");
+        Repair first = prepared();
+        assertThat(first.kept()).isEmpty();
+        assertThat(preparedSeq(0, "differ")).contains(first.firstDroppedSeq());
+        apply(1, approve());
+
+        Files.delete(repair);
+        assertThat(run("repair", "prepare", "--dir", dir, "--allow-loss", repair))
+                .contains("only an absent replica");
+        assertThat(prepared().resumeSeq()).isGreaterThan(first.resumeSeq());
+        completeRepair();
+    }
+
+    @Test
+    void replicaRejectsARepairIfTheSlowCallHasReturned() throws IOException {
+        start(UNCONFIRMED, false);
+        submitUntil("loop", () -> replicaInCall("loop").isPresent());
+        int id = replicaInCall("loop").orElseThrow();
+        assertThat(run("repair", "prepare", "--dir", dir, "--id", id, repair)).contains("the service echo");
+        run("repair", "apply", "--dir", dir, "--id", id, repair, approve());
+        System.setProperty(BuggyEcho.RELEASED, "true");
+        awaitExecution(id, "loop");
+
+        restart(id);
+
+        assertThat(dir.resolve("replica-" + id + "/repair.rejected")).exists();
+    }
+
+    @Test
+    void changedWriteStopsARepairWithoutPermission() throws IOException {
+        start(UNCONFIRMED, false);
+        run("put", "--dir", dir, "acknowledged", "kept");
+        run("call", "--dir", dir, "--service", "echo", "--encoding", "text", "store");
+        awaitExecution(0, "store");
+        submitUntil("exhaust", () -> haltedReplica().isPresent());
+        replicas.values().forEach(ReplicaServer::close);
+        run("repair", "prepare", "--dir", dir, "--allow-loss", repair);
+        assertThat(prepared().permittedLoss()).isEqualTo(Repair.Loss.NONE);
+
+        // The property has the effect of a corrected build.
+        System.setProperty(BuggyEcho.RELEASED, "true");
+        apply(0, approve());
+        Eventually.holds("the end of the attempt", () -> events(0, "REPAIR") == 2);
+        long changed = awaitExecution(0, "store");
+        assertThat(replicas.get(0).status().lastExecuted()).isEqualTo(changed);
+
+        assertThat(run("repair", "prepare", "--dir", dir, "--allow-loss", repair))
+                .contains("any acknowledged result");
+        completeRepair();
+    }
+
+    private void completeRepair() throws IOException {
+        Path approval = approve();
         IntStream.range(0, 3).forEach(id -> apply(id, approval));
         assertThat(run("get", "--dir", dir, "--timeout", PbftProcess.TIMEOUT_SECONDS, "acknowledged"))
                 .isEqualTo("kept");
     }
 
+    private Path approve() throws IOException {
+        return Files.writeString(temp.resolve("approval"), run("proposal", "approve", "--dir", dir, repair));
+    }
+
+    private Repair prepared() throws IOException {
+        return RepairFile.decode(Bytes.wrap(Files.readAllBytes(repair))).repair();
+    }
+
+    private long events(int id, String name) {
+        return replicas.get(id).status().events().getOrDefault(name, 0L);
+    }
+
+    private void submitUntil(String operation, BooleanSupplier hasEffect) {
+        try (PbftClient client = PbftClient.connect(ClientConfig.fromDirectory(dir, 0))) {
+            var unused = client.submit(Service.prefix("echo").concat(Bytes.utf8(operation)));
+            Eventually.holds("the effect of " + operation, hasEffect);
+            client.close(Duration.ofMillis(1));
+        }
+    }
+
+    private Optional<Integer> replicaInCall(String text) {
+        return replicas.keySet().stream()
+                .filter(id -> preparedSeq(id, text)
+                        .flatMap(ExecutedBatches.read(ReplicaFolder.of(dir, id))::unfinishedCall)
+                        .isPresent())
+                .findFirst();
+    }
+
+    /** A reply shows only that f + 1 replicas have the certificate of its batch. */
+    private void awaitCertificates(String text) {
+        long seq = replicas.keySet().stream()
+                .flatMap(id -> preparedSeq(id, text).stream())
+                .findFirst()
+                .orElse(0L);
+        for (int id : replicas.keySet()) {
+            Eventually.holds(
+                    "the certificate",
+                    () -> replicas.get(id).status().stableCheckpoint() >= seq
+                            || SegmentJournal.readWithoutLock(dir.resolve("replica-" + id), loss -> {}).stream()
+                                    .anyMatch(entry ->
+                                            entry.kind() == JournalEntry.Kind.CONFIRMED && entry.seq() >= seq));
+        }
+    }
+
     /** Returns the sequence number of the batch that contains the text, once the replica has executed it. */
     private long awaitExecution(int id, String text) {
-        Eventually.holds(
-                "replica " + id + " has executed " + text,
-                () -> preparedSeq(id, text)
-                        .filter(seq -> seq <= replicas.get(id).status().lastExecuted())
-                        .isPresent());
+        Eventually.holds("replica " + id + " has executed " + text, () -> preparedSeq(id, text)
+                .filter(seq -> seq <= replicas.get(id).status().lastExecuted())
+                .isPresent());
         return preparedSeq(id, text).orElseThrow();
     }
 
@@ -241,12 +357,10 @@ class RepairCommandTest {
 
     @Test
     void haltedReplicaRejectsAnEarlyPositionAndAMisspelledService() throws IOException {
+        start(CONFIRMED, true);
         run("put", "--dir", dir, "acknowledged", "kept");
-        try (PbftClient client = PbftClient.connect(ClientConfig.fromDirectory(dir, 0))) {
-            var unused = client.submit(Service.prefix("echo").concat(Bytes.utf8("exhaust")));
-            Eventually.holds("the halt", () -> haltedReplica().isPresent());
-            client.close(Duration.ofMillis(1));
-        }
+        awaitCertificates("acknowledged");
+        submitUntil("exhaust", () -> haltedReplica().isPresent());
         int id = haltedReplica().orElseThrow();
         replicas.values().forEach(ReplicaServer::close);
 
@@ -257,7 +371,9 @@ class RepairCommandTest {
         long at = preparedSeq(id, "exhaust").orElseThrow();
         assertThat(failure("repair", "prepare", "--dir", dir, "--id", id, "--at", at, "--suspend", "ecko", repair))
                 .contains("no pinned jar ecko");
-        run("repair", "prepare", "--dir", dir, "--id", id, "--at", at, "--suspend", "echo", repair);
+        run("repair", "prepare", "--dir", dir, "--id", id, repair);
+        assertThat(prepared().firstDroppedSeq()).isEqualTo(at);
+        assertThat(prepared().service()).isEqualTo("echo");
         requireBackupToNameTheDroppedBatches(id, at);
     }
 

@@ -44,7 +44,6 @@ public record Repair(
         KNOWN
     }
 
-
     /** The size limit of a repair with its approvals, which is one entry of the ledger. */
     public static final int BYTES_MAX = 64 << 20;
 
@@ -67,7 +66,15 @@ public record Repair(
     }
 
     /** Creates a repair that permits no loss. */
-    public Repair(Digest clusterId, long era, long baseSeq, long firstDroppedSeq, long resumeSeq, String service, List<Digest> batches, Optional<KeptState> kept) {
+    public Repair(
+            Digest clusterId,
+            long era,
+            long baseSeq,
+            long firstDroppedSeq,
+            long resumeSeq,
+            String service,
+            List<Digest> batches,
+            Optional<KeptState> kept) {
         this(clusterId, era, baseSeq, firstDroppedSeq, resumeSeq, service, batches, kept, Loss.NONE);
     }
 
@@ -103,7 +110,8 @@ public record Repair(
                                 + (baseSeq + 1) + " to " + state.seq() + ",")
                         .orElse("")
                 + " drops the batches from sequence number " + firstDroppedSeq + ", suspends "
-                + (service.isEmpty() ? "no service" : "the service " + service) + ", and resumes after " + resumeSeq;
+                + (service.isEmpty() ? "no service" : "the service " + service) + ", and resumes after " + resumeSeq
+                + (permittedLoss == Loss.NONE ? "" : ", with permission to lose acknowledged results");
     }
 
     void put(WireWriter out) {
@@ -128,7 +136,16 @@ public record Repair(
             List<Digest> batches = readList(in, each -> each.digest("batch"));
             int flags = in.u8("flags", 2 * Loss.values().length - 1);
             Optional<KeptState> kept = flags % 2 == 1 ? Optional.of(KeptState.read(in)) : Optional.empty();
-            return new Repair(clusterId, era, baseSeq, firstDroppedSeq, resumeSeq, service, batches, kept, Loss.values()[flags / 2]);
+            return new Repair(
+                    clusterId,
+                    era,
+                    baseSeq,
+                    firstDroppedSeq,
+                    resumeSeq,
+                    service,
+                    batches,
+                    kept,
+                    Loss.values()[flags / 2]);
         } catch (IllegalArgumentException e) {
             throw new MalformedMessage(MalformedMessage.Reason.OUT_OF_RANGE, String.valueOf(e.getMessage()));
         }

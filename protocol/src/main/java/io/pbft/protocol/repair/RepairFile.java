@@ -56,7 +56,11 @@ public record RepairFile(
         keptEntries = List.copyOf(keptEntries);
     }
 
-    public RepairFile(ApprovedRepair approved, CheckpointCertificate base, Map<Long, PreparedBatch> batches, List<KeptEntry> keptEntries) {
+    public RepairFile(
+            ApprovedRepair approved,
+            CheckpointCertificate base,
+            Map<Long, PreparedBatch> batches,
+            List<KeptEntry> keptEntries) {
         this(approved, base, batches, keptEntries, OutcomeHistory.EMPTY);
     }
 
@@ -76,6 +80,12 @@ public record RepairFile(
 
     public RepairFile withApprovals(List<Approval> approvals) {
         return new RepairFile(new ApprovedRepair(repair(), approvals), base, batches, keptEntries, outcomes);
+    }
+
+    /** Returns this repair with a different permission, and therefore without approvals. */
+    public RepairFile permitting(Repair.Loss loss) {
+        return new RepairFile(
+                new ApprovedRepair(repair().permitting(loss), List.of()), base, batches, keptEntries, outcomes);
     }
 
     /** Returns the batches, other than null requests, that the repair replaces with null requests. */

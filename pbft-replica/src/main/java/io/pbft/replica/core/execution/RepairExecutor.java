@@ -54,6 +54,20 @@ final class RepairExecutor {
         }
     }
 
+    /** Clients may have received the first outcome of the batch (rule: repair keeps executed batches). */
+    void onOutcomeDiffered(long seq, Effects out) {
+        RepairFile file = state.pendingRepair();
+        if (file != null && phase == Phase.RUNNING && file.repair().permittedLoss() != Repair.Loss.KNOWN) {
+            end(
+                    file,
+                    "cannot execute the repair, because the batch at sequence number " + seq
+                            + " now has a different outcome than clients may have received. If you have changed a service's build,"
+                            + " restart with the earlier build until the cluster has resumed. Otherwise prepare the repair again"
+                            + " on this replica, with --allow-loss",
+                    out);
+        }
+    }
+
     /** Takes the next step of the repair. Returns false if no repair governs the execution. */
     boolean executeNext(Effects out) {
         RepairFile file = state.pendingRepair();

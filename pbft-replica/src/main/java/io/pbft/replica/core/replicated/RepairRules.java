@@ -1,6 +1,5 @@
 package io.pbft.replica.core.replicated;
 
-import io.pbft.protocol.repair.OutcomeHistory;
 import io.pbft.checkpoint.StateView;
 import io.pbft.checkpoint.store.StateLimits;
 import io.pbft.crypto.Bytes;
@@ -14,6 +13,7 @@ import io.pbft.protocol.message.PreparedCertificate;
 import io.pbft.protocol.message.Signed;
 import io.pbft.protocol.repair.ApprovedRepair;
 import io.pbft.protocol.repair.KeptState;
+import io.pbft.protocol.repair.OutcomeHistory;
 import io.pbft.protocol.repair.Repair;
 import io.pbft.protocol.repair.RepairFile;
 import io.pbft.replica.core.Config;
@@ -39,7 +39,8 @@ public final class RepairRules {
      *
      * @param accepted the repair that the replica has accepted last
      */
-    public static Optional<String> refusal(Config config, Recovered recovered, Verifier verifier, RepairFile file, Optional<Repair> accepted) {
+    public static Optional<String> refusal(
+            Config config, Recovered recovered, Verifier verifier, RepairFile file, Optional<Repair> accepted) {
         if (recovered.rejoining() || !config.era().members().has(config.self())) {
             return Optional.of("this replica does not vote. It will fetch the repaired state from its peers");
         }
@@ -79,15 +80,24 @@ public final class RepairRules {
     /** Checks the certificates, and that the repair ends within the window and the era of its base. */
     public static Optional<String> fileProblem(
             RepairFile file, Era era, ProtocolParameters parameters, Verifier verifier) {
+        return certificateProblem(file, era, verifier).or(() -> rangeProblem(file, era, parameters));
+    }
+
+    public static Optional<String> certificateProblem(RepairFile file, Era era, Verifier verifier) {
         if (file.repair().era() != era.number()) {
             return Optional.of("it is for era " + file.repair().era() + ", and this replica is in era " + era.number());
         }
         if (verifier.verify(file.base()).isPresent()
-                || file.outcomes().certificates().stream().anyMatch(each -> verifier.verify(each).isPresent())
+                || file.outcomes().certificates().stream()
+                        .anyMatch(each -> verifier.verify(each).isPresent())
                 || file.batches().values().stream()
                         .anyMatch(each -> verifier.verify(each.certificate()).isPresent())) {
             return Optional.of("it contains a certificate that the replicas did not sign");
         }
+        return Optional.empty();
+    }
+
+    private static Optional<String> rangeProblem(RepairFile file, Era era, ProtocolParameters parameters) {
         if (file.repair().resumeSeq() > resumeSeqMax(file.base(), parameters)) {
             return Optional.of("it ends beyond the window or the era of its stable checkpoint");
         }
@@ -95,8 +105,8 @@ public final class RepairRules {
             return Optional.of("it ends at a regular checkpoint");
         }
         return file.firstGap().stream()
-                .mapToObj(seq -> "it lacks the batch at sequence number " + seq
-                        + ". Prepare it again on a different replica, with --from")
+                .mapToObj(seq ->
+                        "it lacks the batch at sequence number " + seq + ". Prepare it again on a different replica")
                 .findFirst();
     }
 
@@ -122,7 +132,7 @@ public final class RepairRules {
         if (stableSeq >= (repair.kept().isPresent() ? repair.baseSeq() + 1 : repair.firstDroppedSeq())) {
             return Optional.of("it is outdated, because the later checkpoint " + stableSeq + " has become stable");
         }
-        String remedy = ". Prepare it again on this replica, with --from";
+        String remedy = ". Prepare it again on this replica";
         if (signed.stream().anyMatch(vote -> vote.seq() >= repair.resumeSeq())) {
             return Optional.of("this replica has already signed a state at or after " + repair.resumeSeq() + remedy);
         }

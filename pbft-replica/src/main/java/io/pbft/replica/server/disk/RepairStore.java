@@ -7,6 +7,9 @@ import io.pbft.crypto.Ed25519;
 import io.pbft.crypto.io.DurableFiles;
 import io.pbft.protocol.MalformedMessage;
 import io.pbft.protocol.Verifier;
+import io.pbft.protocol.message.Checkpoint;
+import io.pbft.protocol.message.PreparedBatch;
+import io.pbft.protocol.message.Signed;
 import io.pbft.protocol.repair.Repair;
 import io.pbft.protocol.repair.RepairFile;
 import io.pbft.replica.core.Config;
@@ -17,7 +20,9 @@ import io.pbft.replica.server.ReplicaFolder;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.List;
 import java.util.Optional;
+import java.util.stream.Stream;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -28,6 +33,9 @@ import org.slf4j.LoggerFactory;
 public record RepairStore(ReplicaFolder folder) {
     private static final Logger LOG = LoggerFactory.getLogger(RepairStore.class);
 
+    public static final String DROPS_EXECUTED_BATCHES =
+            "it would drop batches that were executed, and that may have been acknowledged";
+
     private Path offered() {
         return folder.path().resolve("repair.offered");
     }
@@ -36,28 +44,38 @@ public record RepairStore(ReplicaFolder folder) {
         return folder.journal().resolve("repair");
     }
 
-    private Path executed() {
-        return folder.path().resolve("repair.executed");
+    private Path rejected() {
+        return folder.path().resolve("repair.rejected");
     }
 
-    /** Records the last executed batch when the replica stops or is stuck, because the journal has only its votes. */
-    public void recordStop(long lastExecuted) {
+    /** Returns the last executed batch that release 0.6.0 recorded, or 0. */
+    private long executedBeforeUpgrade() {
         try {
-            if (lastExecuted > executedBeforeStop()) {
-                DurableFile.write(executed(), Bytes.utf8(lastExecuted + "\n").toByteArray());
-            }
-        } catch (StorageFailure e) {
-            LOG.warn("cannot record the last executed batch for a repair: {}", e.getMessage());
-        }
-    }
-
-    /** Returns the highest argument of {@link #recordStop}, or 0 if there is no readable one. */
-    public long executedBeforeStop() {
-        try {
-            return Long.parseLong(Files.readString(executed()).strip());
+            return Long.parseLong(
+                    Files.readString(folder.path().resolve("repair.executed")).strip());
         } catch (IOException | NumberFormatException e) {
             return 0;
         }
+    }
+
+    /**
+     * Returns how the repair loses results that are not chained (rule: repair keeps executed batches).
+     *
+     * @param signed the CHECKPOINTs of this replica
+     */
+    public Optional<String> loss(RepairFile file, List<Checkpoint> signed) {
+        ExecutedBatches executed = ExecutedBatches.read(folder);
+        long earlier = executedBeforeUpgrade();
+        if (file.dropped().stream()
+                .map(PreparedBatch::certificate)
+                .anyMatch(each -> each.seq() <= earlier || executed.contains(each.seq(), each.digest()))) {
+            return Optional.of(DROPS_EXECUTED_BATCHES);
+        }
+        return file.repair()
+                .kept()
+                .filter(kept -> signed.stream().anyMatch(vote -> vote.state().equals(kept.root())))
+                .filter(kept -> executed.firstRecomputedCheckpoint(file.base().seq(), kept.seq()) <= kept.seq())
+                .map(kept -> "it would keep results that changed when a restart executed their batches again");
     }
 
     public void offer(RepairFile file) {
@@ -71,8 +89,19 @@ public record RepairStore(ReplicaFolder folder) {
 
     /** Returns the accepted repair, unless it is archived or unreadable. The replica may be running. */
     public Optional<Repair> findAccepted() {
+        return find(accepted()).map(RepairFile::repair);
+    }
+
+    /** Returns the repairs that this replica has received, and that its peers may therefore have accepted. */
+    public List<RepairFile> findReceived() {
+        return Stream.of(accepted(), offered(), rejected())
+                .flatMap(file -> find(file).stream())
+                .toList();
+    }
+
+    private static Optional<RepairFile> find(Path file) {
         try {
-            return Optional.of(read(accepted()).repair());
+            return Optional.of(read(file));
         } catch (StorageFailure e) {
             return Optional.empty();
         }
@@ -107,6 +136,7 @@ public record RepairStore(ReplicaFolder folder) {
             RepairFile file = RepairFile.decode(Bytes.wrap(Files.readAllBytes(offered())));
             refusal = file.approved().isSigned(clusterId, new Ed25519())
                     ? RepairRules.refusal(config, recovered, verifier, file, findAccepted())
+                            .or(() -> unpermittedLoss(file, recovered))
                     : Optional.of("it is for a different cluster or has an invalid signature");
         } catch (MalformedMessage e) {
             refusal = Optional.of(String.valueOf(e.getMessage()));
@@ -115,8 +145,16 @@ public record RepairStore(ReplicaFolder folder) {
             DurableFiles.rename(offered(), accepted());
         } else {
             LOG.error("replica {} rejects the offered repair, because {}", config.self(), refusal.get());
-            DurableFile.delete(offered());
+            DurableFiles.rename(offered(), rejected());
         }
+    }
+
+    private Optional<String> unpermittedLoss(RepairFile file, Recovered recovered) {
+        return loss(
+                        file,
+                        recovered.checkpoints().stream().map(Signed::statement).toList())
+                .filter(any -> file.repair().permittedLoss() != Repair.Loss.KNOWN)
+                .map(loss -> loss + ". If the cluster is still stopped, prepare the repair again on this replica");
     }
 
     private static RepairFile read(Path file) {

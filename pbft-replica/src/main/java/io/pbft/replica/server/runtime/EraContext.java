@@ -2,13 +2,13 @@ package io.pbft.replica.server.runtime;
 
 import io.pbft.protocol.ClusterConfig;
 import io.pbft.replica.ReplicaDriver;
+import io.pbft.replica.ServiceCallTracker;
 import io.pbft.replica.core.Input;
-import io.pbft.replica.core.ReplicaReport;
 import io.pbft.replica.ledger.VoterLedger;
 import io.pbft.replica.server.ReplicaFolder;
 import io.pbft.replica.server.ServerOptions;
 import io.pbft.replica.server.admin.RecentEvents;
-import io.pbft.replica.server.disk.RepairStore;
+import io.pbft.replica.server.disk.ExecutedBatches;
 import io.pbft.replica.server.net.Inbox;
 import io.pbft.replica.server.net.MessageCounters;
 import io.pbft.replica.server.status.LocalStatus;
@@ -43,6 +43,9 @@ final class EraContext {
     /** The ledger, if this era has one. It is set before the network and the core start. */
     volatile Optional<VoterLedger> ledger = Optional.empty();
 
+    /** The record for repairs. It is set once the directory is locked, before the core starts. */
+    volatile Optional<ExecutedBatches> executedBatches = Optional.empty();
+
     private final Supplier<ReplicaDriver> driver;
 
     /** @param driver supplies the driver, which is created after the storage and the network that report to it */
@@ -60,7 +63,7 @@ final class EraContext {
         this.services = services;
         this.driver = driver;
         this.resources = new OpenResources(id);
-        this.watchdog = resources.add(new ServiceWatchdog(id, new RepairStore(directory)::recordStop));
+        this.watchdog = resources.add(new ServiceWatchdog(id, this::syncExecutedBatches));
         this.localStatus = new LocalStatus(id, cluster, counters, connectedMembers);
     }
 
@@ -79,13 +82,15 @@ final class EraContext {
         return driver.get();
     }
 
-    /** Records the last executed batch, so that a repair cannot drop it by mistake. No other thread may run the core. */
-    void recordStop() {
-        ReplicaReport report = driver().report();
-        // A replica with a pending repair executes null requests in place of the dropped batches.
-        if (report.status() != ReplicaReport.Status.REJOINING && report.lastExecuted() > report.stableCheckpoint()) {
-            new RepairStore(directory).recordStop(report.lastExecuted());
-        }
+    /** Runs when the replica stops or is stuck, because an operator may then reset the machine. */
+    void syncExecutedBatches() {
+        executedBatches.ifPresent(ExecutedBatches::sync);
+    }
+
+    /** Starts to report and record the service calls of the core's thread. */
+    void watchThisThread() {
+        watchdog.watchThisThread();
+        ServiceCallTracker.ofThisThread().setBatchCallListener(executedBatches.orElseThrow()::recordCall);
     }
 
     /** Queues an input for the core's thread. */

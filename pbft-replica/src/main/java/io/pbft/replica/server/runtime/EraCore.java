@@ -132,7 +132,7 @@ final class EraCore {
             public boolean runPass(boolean mayWait) {
                 if (!begun) {
                     begun = true;
-                    runOrHalt(context.watchdog::watchThisThread);
+                    runOrHalt(context::watchThisThread);
                     runOrHalt(EraCore.this::sendInitialInputs);
                 }
                 runOrHalt(mayWait ? loop::waitAndRunPass : loop::runPass);
@@ -220,7 +220,7 @@ final class EraCore {
             closeResources.run();
         };
         if (stopCoreThread()) {
-            runOrHalt(context::recordStop);
+            context.syncExecutedBatches();
             finish.run();
             return;
         }

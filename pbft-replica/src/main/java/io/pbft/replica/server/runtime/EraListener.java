@@ -16,14 +16,17 @@ import io.pbft.replica.OperationFailure;
 import io.pbft.replica.Stage;
 import io.pbft.replica.core.CoreEvent;
 import io.pbft.replica.core.Effect;
+import io.pbft.replica.core.Recovered;
 import io.pbft.replica.core.ReplicaReport;
 import io.pbft.replica.server.EraStore;
 import io.pbft.replica.server.disk.EvidenceStore;
+import io.pbft.replica.server.disk.ExecutedBatches;
 import io.pbft.replica.server.net.ConnectionFlow;
 import io.pbft.replica.server.net.TransportOutbox;
 import io.pbft.replica.server.status.HaltCause;
 import java.util.List;
 import java.util.Map;
+import java.util.OptionalLong;
 import java.util.function.Consumer;
 import java.util.function.Supplier;
 
@@ -40,6 +43,8 @@ final class EraListener implements DriverListener {
     private final Supplier<EraMonitoring> monitoring;
     private final Consumer<Link> eraEndHandler;
     private final FailureLog failureLog;
+    private final long signedSeqAtStart;
+    private final long repairEndSeq;
 
     /**
      * @param monitoring supplies the monitoring, which is created after the driver
@@ -47,6 +52,7 @@ final class EraListener implements DriverListener {
      */
     EraListener(
             EraContext context,
+            Recovered recovered,
             EraStorage eraStorage,
             EraNetwork network,
             TransportOutbox outbox,
@@ -65,6 +71,22 @@ final class EraListener implements DriverListener {
         this.monitoring = monitoring;
         this.eraEndHandler = eraEndHandler;
         this.failureLog = new FailureLog(context.id, System::nanoTime);
+        this.signedSeqAtStart = recovered.checkpoints().stream()
+                .mapToLong(vote -> vote.statement().seq())
+                .max()
+                .orElse(0);
+        this.repairEndSeq =
+                recovered.repair().map(file -> file.repair().resumeSeq()).orElse(0L);
+    }
+
+    @Override
+    public boolean onBatchExecuted(Effect.Execute batch, OptionalLong checksum) {
+        ExecutedBatches executed = context.executedBatches.orElseThrow();
+        executed.recordEndOfCalls(batch.seq());
+        // No client sees an outcome that a pending repair computes for the first time.
+        return checksum.isEmpty()
+                || (batch.seq() < repairEndSeq && !executed.contains(batch.seq(), batch.orderedDigest()))
+                || executed.recordOutcome(batch.seq(), batch.orderedDigest(), checksum.getAsLong(), signedSeqAtStart);
     }
 
     @Override
@@ -148,7 +170,7 @@ final class EraListener implements DriverListener {
         context.localStatus.recordHalt(cause);
         outbox.stop();
         if (cause instanceof VirtualMachineError) {
-            context.recordStop();
+            context.syncExecutedBatches();
         }
         if (cause instanceof StorageFailure failure && failure.isDamageOf(StorageFailure.Part.STATE)) {
             eraStorage.recordStateCorrupt();

@@ -56,7 +56,6 @@ public final class HaltCause {
             return "Stop that client, because it would resend the query as an ordered call. Then restart the replica";
         }
         return "Restart it with a larger heap or stack. If no size suffices, repair the cluster with: pbft repair"
-                + " prepare --dir D --id " + replica + " --at " + call.seq()
-                + (call.service().isEmpty() ? "" : " --suspend " + call.service()) + " FILE";
+                + " prepare --dir D --id " + replica + " FILE";
     }
 }

@@ -10,7 +10,6 @@ import java.util.Optional;
 import java.util.concurrent.Executors;
 import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.TimeUnit;
-import java.util.function.LongConsumer;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
@@ -30,7 +29,7 @@ public final class ServiceWatchdog implements AutoCloseable {
             "(java|jdk|sun|jnr|com\\.kenai|org\\.lmdbjava|io\\.pbft\\.(checkpoint|crypto|protocol|replica))\\.");
 
     private final int id;
-    private final LongConsumer onStuck;
+    private final Runnable onStuck;
     private final ScheduledExecutorService scheduler;
     private volatile @Nullable Report report;
 
@@ -40,8 +39,7 @@ public final class ServiceWatchdog implements AutoCloseable {
 
     private record Report(ServiceCallTracker tracker, Call call, StuckCall stuck) {}
 
-    /** @param onStuck receives the last sequence number that was executed before a stuck call */
-    public ServiceWatchdog(int id, LongConsumer onStuck) {
+    public ServiceWatchdog(int id, Runnable onStuck) {
         this.id = id;
         this.onStuck = onStuck;
         this.scheduler = Executors.newSingleThreadScheduledExecutor(task -> {
@@ -95,7 +93,7 @@ public final class ServiceWatchdog implements AutoCloseable {
         StuckCall stuck = describe(call, thread.getStackTrace());
         // The stack belongs to the call only if the call is still running.
         if (isRunning(tracker, call)) {
-            onStuck.accept(call.kind() == ServiceCallTracker.Kind.QUERY ? call.seq() : call.seq() - 1);
+            onStuck.run();
             report = new Report(tracker, call, stuck);
             LOG.error(
                     "replica {} is stuck: {}. It cannot vote or reply until the call returns. Stack: {}",

@@ -31,8 +31,8 @@ class ServiceWatchdogTest {
     private static final Bytes SLOW = Bytes.utf8("slow secret");
     private static final Bytes SLOW_IN_BANK = Service.prefix("bank").concat(SLOW);
 
-    private final List<Long> executedSeqs = new ArrayList<>();
-    private final ServiceWatchdog watchdog = new ServiceWatchdog(0, executedSeqs::add);
+    private int notifications;
+    private final ServiceWatchdog watchdog = new ServiceWatchdog(0, () -> notifications++);
     private final List<StuckCall> reports = new ArrayList<>();
     private Runnable slowWork = () -> sample(ServiceWatchdog.STUCK_SAMPLES + 1);
 
@@ -83,7 +83,7 @@ class ServiceWatchdogTest {
         assertThat(reported()).containsExactly("operation of 7 in bank");
         StuckCall call = reports.get(0);
         assertThat(call.seq()).isEqualTo(1);
-        assertThat(executedSeqs).containsExactly(0L);
+        assertThat(notifications).isOne();
         assertThat(call.bytes()).isEqualTo(SLOW_IN_BANK.size());
         assertThat(call.digest()).isEqualTo(Digest.of(SLOW_IN_BANK).toHex());
         assertThat(call.stack()).anyMatch(frame -> frame.contains("ServiceWatchdogTest$1.query"));

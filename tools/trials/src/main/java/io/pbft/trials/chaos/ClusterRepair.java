@@ -92,10 +92,17 @@ final class ClusterRepair {
         load.allowSuspension(true);
         stopCluster(bug);
         Path repair = prepare(bug);
-        // In every second repair, one operator takes no part.
+        // In every second repair, one operator takes no part, unless the repair drops an outcome.
         Machine absent = cluster.members.get(repaired.size() % cluster.members.size());
         List<Machine> present = repaired.size() % 2 == 0 ? cluster.members : cluster.operators.without(absent);
-        apply(review(repair, present), present);
+        boolean needsEveryMember = false;
+        for (Machine machine : cluster.members) {
+            if (run(machine, "proposal show", repair).contains("cannot accept this repair")) {
+                run(machine, "repair prepare", repair);
+            }
+            needsEveryMember |= run(machine, "proposal show", repair).contains("Every replica must apply");
+        }
+        apply(repair, needsEveryMember ? cluster.members : present);
         Set<String> findings = new HashSet<>();
         try {
             await("the doctor finds nothing new", () -> {
@@ -140,24 +147,21 @@ final class ClusterRepair {
         await(
                 "the doctor reports " + code,
                 () -> doctor(machine).findValuesAsText("code").contains(code));
-        return prepare(machine, diverged ? List.of("--keep", "--suspend", BuggyService.NAME) : List.of());
-    }
-
-    private Path prepare(Machine machine, List<?> options) throws IOException {
-        Path repair = cluster.operators.newMail();
-        run(machine, "repair prepare --id", machine.id(), options, repair);
-        return repair;
-    }
-
-    /** Returns a repair that no reviewer's replica rejects. A repair that continues an earlier one keeps all its batches. */
-    private Path review(Path prepared, List<Machine> reviewers) throws IOException {
-        Path repair = prepared;
-        for (Machine machine : reviewers) {
-            if (run(machine, "proposal show", repair).contains("cannot accept this repair")) {
-                repair = prepare(machine, List.of("--from", repair));
+        if (diverged) {
+            // A new JVM iterates over the set in a new order, so it must not execute the batch again.
+            for (Machine member : cluster.members) {
+                killAndRestart(member);
             }
         }
+        Path repair = cluster.operators.newMail();
+        run(machine, "repair prepare", repair);
         return repair;
+    }
+
+    private void killAndRestart(Machine member) throws IOException, InterruptedException {
+        member.server.kill();
+        member.start();
+        await(member.name + " starts", () -> member.status().isPresent());
     }
 
     private void apply(Path repair, List<Machine> present) throws IOException, InterruptedException {
@@ -168,13 +172,20 @@ final class ClusterRepair {
         Path all = cluster.operators.mail(String.join("\n", approvals));
         for (Machine member : cluster.members) {
             if (present.contains(member)) {
-                run(member, "repair apply --id", member.id(), repair, all);
+                run(member, "repair apply", repair, all);
             }
             member.server.allowExit();
             member.server.signal("TERM");
             await(member.name + " stops on SIGTERM", () -> !member.server.isAlive());
             if (present.contains(member)) {
                 member.start();
+            }
+            // Two replicas are no quorum, so the repair is still pending when they are killed.
+            if (present.subList(0, 2).contains(member)) {
+                await(
+                        member.name + " accepts the repair",
+                        () -> member.server.logSinceStart().contains("not voting until a quorum"));
+                killAndRestart(member);
             }
         }
         for (Machine member : present) {
@@ -200,8 +211,8 @@ final class ClusterRepair {
         load.allowSuspension(false);
         try (PbftClient client = cluster.operators.connect(0, settings.catchUpLimit())) {
             TypedClient service = new TypedClient(client, BuggyService.NAME);
-            // The application submits the dropped command again. The timer has waited, and a kept state has its write.
-            if (bug == Bug.STUCK_COMMAND) {
+            // The application submits the dropped command again. The timer has waited.
+            if (bug != Bug.STUCK_TIMER) {
                 service.call(new BuggyService.Increment(bug));
             }
             expectCount(service, bug, 1);

@@ -1,0 +1,231 @@
+package io.pbft.cli.governance;
+
+import io.pbft.crypto.Bytes;
+import io.pbft.protocol.Administrators;
+import io.pbft.protocol.ledger.FiredTimer;
+import io.pbft.protocol.message.CheckpointCertificate;
+import io.pbft.protocol.message.OutcomeCertificate;
+import io.pbft.protocol.message.OutcomeRecord;
+import io.pbft.protocol.message.PreparedBatch;
+import io.pbft.protocol.message.Signed;
+import io.pbft.protocol.message.client.Request;
+import io.pbft.protocol.repair.KeptState;
+import io.pbft.protocol.repair.OutcomeHistory;
+import io.pbft.protocol.repair.RepairFile;
+import io.pbft.replica.ServiceCallTracker;
+import io.pbft.replica.outcome.BatchOutcome;
+import io.pbft.replica.server.ReplicaStatus;
+import io.pbft.replica.server.disk.ExecutedBatches.UnfinishedCall;
+import io.pbft.replica.server.disk.RepairStore;
+import java.util.ArrayList;
+import java.util.Collections;
+import java.util.Comparator;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Optional;
+import java.util.Set;
+import java.util.TreeMap;
+import java.util.TreeSet;
+import java.util.stream.Collectors;
+import java.util.stream.LongStream;
+import java.util.stream.Stream;
+
+/**
+ * Combines the local disks, earlier repairs and the peers' reports to find the cause of a stopped cluster. Wrong evidence
+ * can make a repair fail, but each replica checks the repair for loss against its own disk.
+ */
+final class RepairEvidence {
+    final List<LocalHistory> replicas;
+    final List<ReplicaStatus> reports;
+
+    /** The local replica with the latest history. */
+    final LocalHistory latest;
+
+    final CheckpointCertificate stable;
+    final TreeMap<Long, PreparedBatch> batches = new TreeMap<>();
+    final OutcomeHistory outcomes;
+
+    /** @param earlier repairs whose certificates the caller has verified */
+    RepairEvidence(List<LocalHistory> replicas, List<RepairFile> earlier, List<ReplicaStatus> reports) {
+        this.replicas = replicas;
+        this.reports = reports;
+        this.latest = latestOf(replicas);
+        this.stable = Stream.concat(Stream.of(latest.stable()), earlier.stream().map(RepairFile::base))
+                .max(Comparator.comparingLong(CheckpointCertificate::seq))
+                .orElseThrow();
+        List<OutcomeRecord> records = new ArrayList<>();
+        List<OutcomeCertificate> certificates = new ArrayList<>();
+        for (LocalHistory replica : replicas) {
+            replica.bySeq().forEach((seq, batch) -> batches.merge(seq, batch, PreparedBatch::orHigherView));
+            records.addAll(replica.outcomes().records());
+            certificates.addAll(replica.outcomes().certificates());
+        }
+        for (RepairFile file : earlier) {
+            file.batches().forEach((seq, batch) -> batches.merge(seq, batch, PreparedBatch::orHigherView));
+            records.addAll(file.outcomes().certifiedRecords());
+            certificates.addAll(file.outcomes().certificates());
+        }
+        this.outcomes = new OutcomeHistory(
+                records.stream().filter(each -> each.seq() > stable.seq()).toList(),
+                certificates.stream()
+                        .filter(each -> each.seq() > stable.seq())
+                        .distinct()
+                        .toList());
+    }
+
+    static LocalHistory latestOf(List<LocalHistory> replicas) {
+        return Collections.max(
+                replicas,
+                Comparator.comparingLong((LocalHistory each) -> each.stable().seq())
+                        .thenComparingLong(LocalHistory::lastRequestSeq));
+    }
+
+    /** Returns the last sequence number whose results a quorum is known to share. */
+    long certifiedSeq() {
+        return Math.max(stable.seq(), outcomes.lastCertifiedSeq());
+    }
+
+    /** Returns the sequence numbers of the batches after {@code seq}, except for null requests. */
+    Stream<Long> requestsAfter(long seq) {
+        return batches.tailMap(seq, false).values().stream()
+                .filter(each -> !each.batch().isNull())
+                .map(each -> each.certificate().seq());
+    }
+
+    /** Returns the batches without a certificate, except for those before an activation, which needed none. */
+    Stream<Long> unconfirmedSeqs() {
+        return requestsAfter(certifiedSeq()).dropWhile(seq -> replicas.stream().anyMatch(each -> each.executed()
+                .contains(
+                        seq,
+                        Objects.requireNonNull(batches.get(seq)).certificate().digest())));
+    }
+
+    /** Returns the call that a replica is stuck in, or else the last call during which a process has ended. */
+    Optional<UnfinishedCall> unfinishedCall() {
+        List<UnfinishedCall> reported =
+                reports.stream().flatMap(RepairEvidence::stuckCall).toList();
+        Stream<UnfinishedCall> stuck = Stream.concat(
+                replicas.stream().flatMap(each -> each.status().stream()).flatMap(RepairEvidence::stuckCall),
+                reported.stream()
+                        .filter(call -> Collections.frequency(reported, call)
+                                >= latest.cluster().quorum().weak()));
+        return last(stuck)
+                .or(() -> last(replicas.stream().flatMap(each -> LongStream.rangeClosed(
+                                1, latest.cluster().parameters().window())
+                        .boxed()
+                        .flatMap(offset -> each.executed().unfinishedCall(stable.seq() + offset).stream()))));
+    }
+
+    private Optional<UnfinishedCall> last(Stream<UnfinishedCall> calls) {
+        return calls.filter(call -> call.seq() > certifiedSeq()).max(Comparator.comparingLong(UnfinishedCall::seq));
+    }
+
+    /** A migration runs the next jar, so the active jar is not its cause. */
+    private static Stream<UnfinishedCall> stuckCall(ReplicaStatus status) {
+        return Stream.ofNullable(status.stuck())
+                .map(call -> new UnfinishedCall(
+                        call.kind().equals("query") ? call.seq() + 1 : call.seq(),
+                        call.kind().equals("migration") ? "" : call.service()));
+    }
+
+    /** Returns whether a running local replica has proof of a divergence. */
+    boolean hasDiverged() {
+        return replicas.stream().anyMatch(each -> !each.divergedPeers().isEmpty());
+    }
+
+    /** Without proof of a divergence, the first unconfirmed batch may be harmless, and only lack the votes of stopped peers. */
+    Set<String> unconfirmedSuspects() {
+        return unconfirmedSeqs()
+                .limit(hasDiverged() ? 1 : Long.MAX_VALUE)
+                .map(this::suspectsAt)
+                .filter(names -> names.stream().anyMatch(latest::mayHavePinnedJar))
+                .findFirst()
+                .orElse(Set.of());
+    }
+
+    /** Returns the services whose keys differ between the local outcomes of a batch, or else the services that it calls. */
+    Set<String> suspectsAt(long seq) {
+        List<BatchOutcome> computed = outcomes.records().stream()
+                .filter(each -> each.seq() == seq)
+                .map(BatchOutcome::decode)
+                .toList();
+        List<Request> requests = Objects.requireNonNull(batches.get(seq)).batch().requests().stream()
+                .map(Signed::statement)
+                .toList();
+        Set<String> called = servicesOf(requests.stream().flatMap(request -> request.operations().stream()));
+        computed.forEach(outcome -> outcome.executed()
+                .timers()
+                .forEach(
+                        timer -> called.add(FiredTimer.decode(timer.operation()).service())));
+        List<Map<Bytes, Optional<Bytes>>> writes = new ArrayList<>();
+        for (BatchOutcome outcome : computed) {
+            Map<Bytes, Optional<Bytes>> all = new TreeMap<>();
+            outcome.calls().forEach(call -> all.putAll(call.writes()));
+            writes.add(all);
+        }
+        // The writes reveal the services in a bundle, but an administrator's writes may come from a migration.
+        if (requests.stream().allMatch(request -> request.client() < Administrators.FIRST_ID)) {
+            writes.forEach(each -> called.addAll(servicesOf(each.keySet().stream())));
+        }
+        Set<String> differing = differingServices(writes);
+        called.removeIf(name -> !differing.isEmpty() && !differing.contains(name));
+        return called;
+    }
+
+    /** Returns the services with a key that does not have the same value in all of these sets of changes. */
+    static Set<String> differingServices(List<Map<Bytes, Optional<Bytes>>> changes) {
+        return servicesOf(changes.stream().flatMap(each -> RepairReview.differingKeys(changes.get(0), each)));
+    }
+
+    static Set<String> servicesOf(Stream<Bytes> keys) {
+        return keys.map(ServiceCallTracker::serviceOf).collect(Collectors.toCollection(TreeSet::new));
+    }
+
+    /** Returns how the repair loses results that clients may have received. */
+    Optional<String> loss(RepairFile file) {
+        Optional<KeptState> kept = file.repair().kept();
+        // A diverged cluster keeps executing, and a call that is stuck here may have returned in a different state.
+        if (file.repair().dropsOutcome(outcomes.lastCertifiedSeq())
+                || (kept.isPresent() && !file.dropped().isEmpty())) {
+            return Optional.of(RepairStore.DROPS_EXECUTED_BATCHES);
+        }
+        return replicas.stream()
+                .flatMap(each -> each.loss(file).stream())
+                .findFirst()
+                .or(() -> kept.flatMap(this::groupWithOtherState)
+                        .map(group -> "the replicas " + group
+                                + " share a different state, whose results may have been acknowledged"));
+    }
+
+    /** Returns f + 1 or more replicas that share a different state than the kept one, and so could acknowledge its results. */
+    private Optional<List<Integer>> groupWithOtherState(KeptState kept) {
+        Map<Integer, String> roots = new TreeMap<>();
+        for (LocalHistory replica : replicas) {
+            replica.signedRoot(kept.seq()).ifPresent(root -> {
+                roots.put(replica.id(), root.toHex());
+                reports.stream()
+                        .filter(peer -> root.equals(kept.root())
+                                && replica.divergedPeers().contains(peer.id()))
+                        .forEach(peer -> roots.putIfAbsent(peer.id(), peer.stateRoot()));
+            });
+        }
+        roots.values().removeAll(List.of(kept.root().toHex(), stable.state().toHex()));
+        return roots.keySet().stream()
+                .collect(Collectors.groupingBy(id -> roots.getOrDefault(id, "")))
+                .values()
+                .stream()
+                .filter(group -> group.size() >= latest.cluster().quorum().weak())
+                .findFirst();
+    }
+
+    /** Returns the members that do not respond, or that are rejoining for a different reason than a repair. */
+    List<Integer> absentMembers() {
+        return latest.cluster().era().members().ids().stream()
+                .filter(id -> reports.stream()
+                        .noneMatch(peer -> peer.id() == id
+                                && (!peer.state().equals("REJOINING")
+                                        || peer.events().getOrDefault("REPAIR", 0L) > 0)))
+                .toList();
+    }
+}
