@@ -194,15 +194,18 @@ class RepairCommandTest {
     @Test
     void stoppedReplicaCannotDropWritesAfterItsLastCheckpoint() throws IOException {
         start(UNCONFIRMED, true);
+        run("put", "--dir", dir, "acknowledged", "kept");
+        Path first = temp.resolve("first");
+        long write;
         try (PbftClient client = PbftClient.connect(ClientConfig.fromDirectory(dir, 0))) {
             client.submit(Service.prefix("echo").concat(Bytes.utf8("differ"))).join();
+            awaitExecution(1, "differ");
+            // The first attempt makes the replicas take a checkpoint, which does not cover the next write.
+            run("repair", "prepare", "--dir", dir, "--id", 1, "--keep", first);
+            var unused = client.submit(Service.prefix("echo").concat(Bytes.utf8("store")));
+            write = awaitExecution(1, "store");
+            client.close(Duration.ofMillis(1));
         }
-        awaitExecution(1, "differ");
-        // The first attempt makes the replicas take a checkpoint, which does not cover the next write.
-        Path first = temp.resolve("first");
-        run("repair", "prepare", "--dir", dir, "--id", 1, "--keep", first);
-        run("put", "--dir", dir, "acknowledged", "kept");
-        long write = awaitExecution(1, "acknowledged");
         replicas.values().forEach(ReplicaServer::close);
 
         assertThat(failure("repair", "prepare", "--dir", dir, "--id", 1, "--at", write, repair))
@@ -221,7 +224,7 @@ class RepairCommandTest {
         Files.move(record, dir.resolve("replica-1/repair.batches"));
         IntStream.range(0, 4).forEach(this::restart);
         Eventually.holds("the rollback", () -> replicas.get(1).status().events().getOrDefault("WENT_BACK", 0L) > 0);
-        awaitExecution(1, "acknowledged");
+        awaitExecution(1, "store");
         assertThat(failure("repair", "prepare", "--dir", dir, "--id", 1, repair))
                 .contains("changed when a restart");
         assertThat(run("repair", "prepare", "--dir", dir, "--id", 1, "--allow-loss", repair))
