@@ -40,6 +40,7 @@ public record BatchOutcome(Input.Executed executed, List<CallWrites> calls, Sort
                 putResult(out, timer.result());
             });
             out.i64(executed.nextTimerMillis());
+            putAll(out, executed.deferredCalls(), out::u32);
             putAll(out, calls, call -> {
                 out.i64(call.position());
                 KeptState.putChanges(out, call.writes());
@@ -56,7 +57,8 @@ public record BatchOutcome(Input.Executed executed, List<CallWrites> calls, Sort
                         readAll(in, () -> readResult(in)),
                         in.u32("featureLevel", Integer.MAX_VALUE),
                         readAll(in, () -> new Input.TimerResult(in.signedI64("deadline"), bytes(in), readResult(in))),
-                        in.signedI64("nextTimer")),
+                        in.signedI64("nextTimer"),
+                        readAll(in, () -> in.u32("deferredCall", Integer.MAX_VALUE))),
                 readAll(in, () -> new CallWrites((int) in.signedI64("position"), KeptState.readChanges(in))),
                 KeptState.readChanges(in));
         in.requireEnd();
