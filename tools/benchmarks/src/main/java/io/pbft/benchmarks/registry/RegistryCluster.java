@@ -1,5 +1,6 @@
 package io.pbft.benchmarks.registry;
 
+import java.nio.charset.StandardCharsets;
 import io.pbft.benchmarks.compare.Ports;
 import io.pbft.benchmarks.compare.Subprocess;
 import io.pbft.benchmarks.programs.Poll;
@@ -18,11 +19,11 @@ import java.util.stream.Stream;
  * The tutorial's cluster, with a charter, a ledger and the registry's jar. Acme owns client 0 and the gateway's client 1.
  * The processes end with this JVM. In a command, {@code @} stands for the directory.
  */
-record RegistryCluster(Path directory, int gatewayPort) {
+record RegistryCluster(Path launcher, Path directory, int gatewayPort) {
     private static final List<String> FOUNDERS = List.of("acme", "birch", "cedar", "delta");
 
     void start() throws IOException, InterruptedException {
-        Path build = Path.of(Subprocess.launcherPath()).resolveSibling("examples/registry/build");
+        Path build = launcher.resolveSibling("examples/registry/build");
         if (new ProcessBuilder(build.toString(), "1", directory + "/registry.jar")
                         .inheritIO()
                         .start()
@@ -71,19 +72,19 @@ record RegistryCluster(Path directory, int gatewayPort) {
     }
 
     private String run(String command) throws IOException {
-        StringWriter out = new StringWriter();
-        StringWriter err = new StringWriter();
-        if (Main.run(new PrintWriter(out), new PrintWriter(err), words(command).toArray(String[]::new)) != 0) {
-            throw new IOException("pbft " + command + " failed: " + err + out);
+        Path log = directory.resolve("command.log");
+        Process process = new ProcessBuilder(commandLine(command)).redirectError(log.toFile()).start();
+        String out = new String(process.getInputStream().readAllBytes(), StandardCharsets.UTF_8);
+        if (process.onExit().join().exitValue() != 0) {
+            throw new IOException("pbft " + command + " failed: " + Files.readString(log) + out);
         }
-        return out.toString();
+        return out;
     }
 
     private void serve(String name, String command, String ready) throws IOException, InterruptedException {
         Path log = directory.resolve(name + ".log");
         Subprocess server = Subprocess.startLogged(
-                Stream.concat(Stream.of(Subprocess.launcherPath()), words(command))
-                        .toList(),
+                commandLine(command),
                 log);
         Poll.everyMillis(200, Duration.ofMinutes(2)).until(name + " has started", () -> {
             server.checkAlive();
@@ -91,7 +92,8 @@ record RegistryCluster(Path directory, int gatewayPort) {
         });
     }
 
-    private Stream<String> words(String command) {
-        return Stream.of(command.split(" ")).map(word -> word.replace("@", directory + "/"));
+    private List<String> commandLine(String command) {
+        Stream<String> words = Stream.of(command.split(" ")).map(word -> word.replace("@", directory + "/"));
+        return Stream.concat(Stream.of(launcher.toString()), words).toList();
     }
 }

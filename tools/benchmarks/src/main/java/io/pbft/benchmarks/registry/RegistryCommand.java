@@ -1,5 +1,8 @@
 package io.pbft.benchmarks.registry;
 
+import java.nio.file.Files;
+import org.jspecify.annotations.Nullable;
+import io.pbft.benchmarks.compare.Subprocess;
 import io.pbft.benchmarks.compare.Ports;
 import io.pbft.benchmarks.compare.Verdict;
 import io.pbft.cli.load.LoadGenerator;
@@ -33,6 +36,11 @@ public final class RegistryCommand implements Callable<Integer> {
     private static final double SATURATED_RATIO_MIN = 0.5;
 
     private static final double GATEWAY_RATIO_MIN = 0.5;
+
+    private static final double BASELINE_RATIO_MIN = 0.9;
+
+    @Option(names = "--baseline", paramLabel = "CHECKOUT", description = "Compare only the transfers with those of this release.")
+    private @Nullable Path baseline;
 
     @Option(names = "--gateway-only", description = "Compare only the gateway's transfers with those from Java.")
     private boolean gatewayOnly;
@@ -90,10 +98,13 @@ public final class RegistryCommand implements Callable<Integer> {
         }
         NativeProvider.register();
         RegistryCluster cluster =
-                new RegistryCluster(directory, Ports.reserveConsecutive(1).get(0));
+                new RegistryCluster(Path.of(Subprocess.launcherPath()), directory, Ports.reserveConsecutive(1).get(0));
         cluster.start();
         try (PbftClient client = PbftClient.connect(ClientConfig.fromDirectory(directory.resolve("client-0"), 0))) {
             Writes java = Writes.fromJava(client);
+            if (baseline != null) {
+                return compareReleases(java, baseline.toAbsolutePath().resolve("pbft"));
+            }
             Writes gateway = Writes.throughGateway(cluster.gatewayPort());
             List<Verdict> verdicts = new ArrayList<>();
             Pair routes = new Pair("gateway against Java", gateway.transfer(), java.transfer());
@@ -106,6 +117,17 @@ public final class RegistryCommand implements Callable<Integer> {
             verdicts.add(measure(routes, 100, GATEWAY_RATIO_MIN));
             verdicts.add(measure(routes, Writes.ASSETS, 0));
             return Verdict.all("the ratios of the rates", verdicts);
+        }
+    }
+
+    private Verdict compareReleases(Writes tested, Path launcher) throws IOException, InterruptedException {
+        Path other = Files.createDirectory(directory.resolve("baseline"));
+        new RegistryCluster(launcher, other, Ports.reserveConsecutive(1).get(0)).start();
+        try (PbftClient client = PbftClient.connect(ClientConfig.fromDirectory(other.resolve("client-0"), 0))) {
+            Pair pair = new Pair("this checkout against the baseline", tested.transfer(), Writes.fromJava(client).transfer());
+            runRounds("warm-up", pair, Writes.ASSETS, warmUpRounds);
+            runRounds("warm-up", pair, 1, warmUpRounds / 4);
+            return Verdict.all("the ratios of the rates", List.of(measure(pair, 1, 0), measure(pair, Writes.ASSETS, BASELINE_RATIO_MIN)));
         }
     }
 
