@@ -69,8 +69,8 @@ public final class RepairCommand extends CommandGroup {
 
         @Option(
                 names = "--allow-loss",
-                description =
-                        "Has no effect, because only the approvers can permit a loss. Pass it to 'pbft repair prepare'.")
+                description = "Has no effect, because only the approvers can permit a loss."
+                        + " Pass it to 'pbft repair prepare'.")
         boolean allowLoss;
 
         @Parameters(index = "0", paramLabel = "REPAIR", description = "The repair.")
@@ -85,11 +85,13 @@ public final class RepairCommand extends CommandGroup {
 
         @Override
         public Integer call() {
-            local.read().forEach(this::apply);
+            // No replica receives the repair unless all local replicas can accept it.
+            List<Runnable> offers = local.read().stream().map(this::checkOffer).toList();
+            offers.forEach(Runnable::run);
             return Exit.OK;
         }
 
-        private void apply(LocalHistory replica) {
+        private Runnable checkOffer(LocalHistory replica) {
             RepairFile unsigned = RepairReview.read(repairFile, replica.cluster());
             RepairFile file = unsigned.withApprovals(Documents.approvals(
                     approvalFiles, repairFile, unsigned.repair().signingPayload()));
@@ -97,9 +99,8 @@ public final class RepairCommand extends CommandGroup {
             RepairStore store = replica.repairs();
             PrintWriter out = spec.commandLine().getOut();
             if (replica.stable().seq() >= file.repair().resumeSeq() || store.hasAccepted(file)) {
-                out.println("Nothing was changed, because replica " + replica.id()
+                return () -> out.println("Nothing was changed, because replica " + replica.id()
                         + " has already accepted the repair or has passed its end.");
-                return;
             }
             Optional<String> unpermittedLoss = replica.loss(file)
                     .filter(any -> file.repair().permittedLoss() != Repair.Loss.KNOWN)
@@ -108,10 +109,12 @@ public final class RepairCommand extends CommandGroup {
                 throw CliException.failed("replica " + replica.id() + " cannot accept the repair, because " + problem);
             });
             new RepairReview(file, List.of(replica)).printAndCheck(out);
-            store.offer(file);
-            out.println("Restart replica " + replica.id()
-                    + " to execute the repair. Every replica must print the same digest of the approved repair: "
-                    + Digest.of(file.approved().encode()).toHex());
+            return () -> {
+                store.offer(file);
+                out.println("Restart replica " + replica.id()
+                        + " to execute the repair. Every replica must print the same digest of the approved repair: "
+                        + Digest.of(file.approved().encode()).toHex());
+            };
         }
 
         /** The replica repeats this check against its state. */

@@ -7,6 +7,7 @@ import io.pbft.protocol.message.CheckpointCertificate;
 import io.pbft.protocol.message.OutcomeCertificate;
 import io.pbft.protocol.message.OutcomeRecord;
 import io.pbft.protocol.message.PreparedBatch;
+import io.pbft.protocol.message.PreparedCertificate;
 import io.pbft.protocol.message.Signed;
 import io.pbft.protocol.message.client.Request;
 import io.pbft.protocol.repair.KeptState;
@@ -93,12 +94,18 @@ final class RepairEvidence {
                 .map(each -> each.certificate().seq());
     }
 
-    /** Returns the batches without a certificate, except for those before an activation, which needed none. */
+    /** Returns the last batch that is certified, or that a local replica has executed without needing a certificate. */
+    long lastRevealedSeq() {
+        return batches.values().stream()
+                .map(PreparedBatch::certificate)
+                .filter(batch ->
+                        replicas.stream().anyMatch(each -> each.executed().contains(batch.seq(), batch.digest())))
+                .map(PreparedCertificate::seq)
+                .reduce(certifiedSeq(), Math::max);
+    }
+
     Stream<Long> unconfirmedSeqs() {
-        return requestsAfter(certifiedSeq()).dropWhile(seq -> replicas.stream().anyMatch(each -> each.executed()
-                .contains(
-                        seq,
-                        Objects.requireNonNull(batches.get(seq)).certificate().digest())));
+        return requestsAfter(lastRevealedSeq());
     }
 
     /** Returns the call that a replica is stuck in, or else the last call during which a process has ended. */

@@ -192,8 +192,10 @@ final class RepairPrepareCommand implements Callable<Integer> {
                                     .isEmpty())
                     .map(kept -> keeping(kept, evidence));
         }
+        // A slow call may have returned after some replicas accepted the previous repair.
+        long keptSeq = allowLoss ? evidence.certifiedSeq() : evidence.lastRevealedSeq();
         Optional<Long> seq = at.or(() -> call.map(UnfinishedCall::seq))
-                .or(() -> seqBefore.filter(before -> before > evidence.certifiedSeq() && !evidence.hasDiverged()))
+                .or(() -> seqBefore.filter(any -> !evidence.hasDiverged()).map(before -> Math.max(before, keptSeq + 1)))
                 .or(() -> unconfirmed);
         if (seq.isEmpty() && evidence.latest.signed().isEmpty()) {
             throw CliException.usage(
@@ -240,9 +242,9 @@ final class RepairPrepareCommand implements Callable<Integer> {
                 plan.kept.map(RepairState::state));
         ApprovedRepair unsigned = new ApprovedRepair(repair, List.of());
         if (unsigned.encode().size() > Repair.BYTES_MAX - (1 << 20)) {
-            throw CliException.failed(
-                    "cannot keep this state, because its changes exceed " + (Repair.BYTES_MAX >> 20)
-                            + " MiB. Keep an earlier checkpoint with --keep, --at and --allow-loss, which drops the later batches");
+            throw CliException.failed("cannot keep this state, because its changes exceed " + (Repair.BYTES_MAX >> 20)
+                    + " MiB. Keep an earlier checkpoint with --keep, --at and --allow-loss,"
+                    + " which drops the later batches");
         }
         return new RepairFile(
                 unsigned,
@@ -279,8 +281,8 @@ final class RepairPrepareCommand implements Callable<Integer> {
             if (loss.isPresent() && before != Repair.Loss.KNOWN) {
                 throw CliException.failed(
                         "cannot prepare the repair, because " + loss.get() + ". If the cluster has continued,"
-                                + " it needs no repair. Otherwise start the replicas, and retry without options or on a different"
-                                + " replica. As a last resort, accept the loss with --allow-loss");
+                                + " it needs no repair. Otherwise start the replicas, and retry without options"
+                                + " or on a different replica. As a last resort, accept the loss with --allow-loss");
             }
             return before;
         }

@@ -76,8 +76,8 @@ final class RepairReview {
                                     ? "The repair loses data, because " + loss + "."
                                     : "Replica " + replica.id() + " cannot accept this repair, because " + loss + "."));
             if (RepairRules.needsEveryMember(repair, replica.outcomes())) {
-                text.warn(
-                        "Every replica must apply this repair, because any of them may have acknowledged a dropped batch.");
+                text.warn("Every replica must apply this repair, because any of them"
+                        + " may have acknowledged a dropped batch.");
             }
             if (replica.repeatsChangedBatch(repair)) {
                 text.warn("A surviving batch had a different outcome when it was executed again. If that happens in the"

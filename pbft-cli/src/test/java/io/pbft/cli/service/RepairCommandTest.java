@@ -262,11 +262,13 @@ class RepairCommandTest {
         assertThat(run("repair", "prepare", "--dir", dir, "--id", id, repair)).contains("the service echo");
         run("repair", "apply", "--dir", dir, "--id", id, repair, approve());
         System.setProperty(BuggyEcho.RELEASED, "true");
-        awaitExecution(id, "loop");
+        long slow = awaitExecution(id, "loop");
 
         restart(id);
 
         assertThat(dir.resolve("replica-" + id + "/repair.rejected")).exists();
+        run("repair", "prepare", "--dir", dir, "--id", id, repair);
+        assertThat(prepared().firstDroppedSeq()).isGreaterThan(slow);
     }
 
     @Test

@@ -61,9 +61,9 @@ final class RepairExecutor {
             end(
                     file,
                     "cannot execute the repair, because the batch at sequence number " + seq
-                            + " now has a different outcome than clients may have received. If you have changed a service's build,"
-                            + " restart with the earlier build until the cluster has resumed. Otherwise prepare the repair again"
-                            + " on this replica, with --allow-loss",
+                            + " now has a different outcome than clients may have received. If you have changed a"
+                            + " service's build, restart with the earlier build until the cluster has resumed."
+                            + " Otherwise prepare the repair again on this replica, with --allow-loss",
                     out);
         }
     }

@@ -56,7 +56,7 @@ public final class RepairRules {
                 .or(() -> outcomeProblem(file.repair(), recovered.outcomes()));
     }
 
-    /** Peers rely on a replica to stay silent up to the end of a repair that it has announced, and to sign no other state there. */
+    /** Peers rely on a replica to abstain up to the end of an announced repair, and to sign no other state there. */
     public static Optional<String> replacementProblem(Repair repair, Repair accepted) {
         return repair.resumeSeq() > accepted.resumeSeq() || repair.equals(accepted)
                 ? Optional.empty()

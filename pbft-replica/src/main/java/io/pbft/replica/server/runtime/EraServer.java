@@ -113,16 +113,9 @@ public final class EraServer implements AutoCloseable {
 
             TransportOutbox outbox =
                     new TransportOutbox(id, cluster.era().members(), TransportOutbox.Sender.of(transport));
+            Consumer<Link> onEnd = proof -> endEra(proof, eras, missedEras, next);
             EraListener listener = new EraListener(
-                    context,
-                    recovered,
-                    eraStorage,
-                    network,
-                    outbox,
-                    jars,
-                    primaryHandover,
-                    this::monitoring,
-                    proof -> endEra(proof, eras, missedEras, next));
+                    context, recovered, eraStorage, network, outbox, jars, primaryHandover, this::monitoring, onEnd);
             EraCore.StartParameters start =
                     new EraCore.StartParameters(config, sealer(scheme, privateKey), stateMachine, disk, recovered);
             this.core = new EraCore(context, start, network, outbox, replies, listener, this::monitoring);
