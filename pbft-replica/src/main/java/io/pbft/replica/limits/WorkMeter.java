@@ -176,8 +176,8 @@ public final class WorkMeter {
     }
 
     private <T> T runAlone(Supplier<T> code) {
-        long exactBefore = exactSteps + exactDataSteps;
-        long variableBefore = variableSteps + variableDataSteps;
+        long exactBefore = exactDataSteps;
+        long otherBefore = exactSteps + variableSteps + variableDataSteps;
         WorkMeter enclosing = open();
         try {
             T result = isRevised ? withoutForeignMessages(code) : code.get();
@@ -195,9 +195,9 @@ public final class WorkMeter {
             enclosing.peak = enclosing.peak.max(peak);
             if (isLimited()) {
                 enclosing.peak = enclosing.peak.max(new Usage(largestCount(), deepest));
-                long exact = exactSteps + exactDataSteps - exactBefore;
-                long variable = variableSteps + variableDataSteps - variableBefore;
-                CallWork.ofThisThread().addMetered(exact, variable, exceeded != null, isRevised);
+                long exact = exactDataSteps - exactBefore;
+                long other = exactSteps + variableSteps + variableDataSteps - otherBefore;
+                CallWork.ofThisThread().addMetered(exact, other, exceeded != null, isRevised);
             }
         }
     }
