@@ -269,19 +269,19 @@ public final class ByzantineClient {
         }
     }
 
-    /** Repeats requests beyond the window. The backups receive only the one with the highest number. */
+    /** Repeats requests beyond the window. Only the backups receive the one with the highest number. */
     private void sendRejectedRequests() {
         Request old = (Request) ((Signed<?>) replayBuffer.get(0)).statement();
         for (int i = 1; i <= REJECTED_PER_TICK; i++) {
             Request request = new Request(old.client(), old.epoch(), 1, (1L << 32) + i, -1, List.of(Bytes.EMPTY));
-            sendBacklog("rejected-backlog", request, i == REJECTED_PER_TICK);
+            sendBacklog("rejected-backlog", request, i < REJECTED_PER_TICK, i == REJECTED_PER_TICK);
         }
     }
 
-    private void sendBacklog(String name, Request request, boolean isRevealed) {
+    private void sendBacklog(String name, Request request, boolean toPrimary, boolean toBackups) {
         Message message = node.sealer().seal(request).message();
         for (int to = 0; to < world.options().replicas(); to++) {
-            if (isRevealed || to == primary) {
+            if (to == primary ? toPrimary : toBackups) {
                 sendForged(name, to, message);
             }
         }
@@ -298,7 +298,7 @@ public final class ByzantineClient {
             observer.onCallInvoked(node.index(), false, call, operation, false);
             Request request =
                     new Request(oldRequest.client(), oldRequest.epoch() + 1, 1, greedyCount, -1, List.of(operation));
-            sendBacklog(name, request, greedyCount % revealInterval == 0);
+            sendBacklog(name, request, true, greedyCount % revealInterval == 0);
         }
     }
 

@@ -71,6 +71,22 @@ class AttackTest {
         assertThat(run(plan, topology, 30).highestView()).isZero();
     }
 
+    @ParameterizedTest
+    @ValueSource(strings = {"route=3,rejected=1", "route=4"})
+    @Tag("slow")
+    void backlogOfAClientDoesNotReplaceACorrectPrimary(String backlog) {
+        assertThat(run("replica=1,status=3,clients=2,burst=64," + backlog, Topology.WAN5, 10)
+                        .highestView())
+                .isZero();
+    }
+
+    @ParameterizedTest
+    @CsvSource({"replica=0, true", "replica=1, false"})
+    void attackFailsIfItReplacesACorrectPrimary(String plan, boolean passes) {
+        assertThat(new AttackRun(AttackPlan.parse(plan), 250, 1, 1, 0, 1, 1, false).passed())
+                .isEqualTo(passes);
+    }
+
     @Tag("long")
     @ParameterizedTest
     @CsvSource(
