@@ -36,6 +36,12 @@ record OutcomeRepairs(RepairCluster cluster, Random random) {
                 .ifPresent(file -> offer(file, random.nextInt(10)));
     }
 
+    /** Offers a repair that drops every outcome which only replica 1 has confirmed. */
+    void offerRepairWithoutFirstJournal() {
+        prepare(List.of(2, 3), 0, Repair.Loss.NONE).ifPresent(file -> offer(file, -1));
+        cluster.sleep(500);
+    }
+
     /** Stops the correct replicas, and offers a repair from all their journals. */
     void offerCompleteRepair(Repair.Loss loss) {
         CORRECT.forEach(cluster::stop);
@@ -54,7 +60,6 @@ record OutcomeRepairs(RepairCluster cluster, Random random) {
             }
             cluster.sleep(random.nextInt(60));
         }
-        cluster.log("offer "+file.repair().baseSeq()+" "+file.repair().firstDroppedSeq()+" "+file.repair().resumeSeq()+" "+file.repair().permittedLoss()+" omit "+omittedReplica+accepting); //DBG
         for (int left = random.nextInt(3); left > 0; left--) {
             cluster.sleep(random.nextInt(200));
             cluster.restart(random.nextInt(4));
@@ -88,14 +93,14 @@ record OutcomeRepairs(RepairCluster cluster, Random random) {
         }
         end += RepairRules.mayEndAt(end, era, cluster.genesis.parameters()) ? 0 : 1;
         if (end > RepairRules.resumeSeqMax(base, cluster.genesis.parameters())) {
-            cluster.log("no room "+end+" "+base.seq()+base.boundary()); //DBG
             return Optional.empty();
         }
         Repair repair = new Repair(
                 cluster.genesis.clusterId(),
                 era.number(),
                 base.seq(),
-                Math.max(base.seq() + 1, firstDropped - Math.max(0, excessDropped)),
+                // The run could not continue without its client.
+                Math.max(Math.max(base.seq(), cluster.registrationSeq) + 1, firstDropped - Math.max(0, excessDropped)),
                 end,
                 random.nextInt(4) == 0 ? RepairCluster.SERVICE : "",
                 digests,

@@ -106,6 +106,9 @@ public final class OutcomeScenario {
             for (int left = 5 + random.nextInt(20); left > 0; left--) {
                 step();
             }
+            if (fault == Fault.COPIES_VOTES_OF_ONE && deviatingReplicas.size() > 1) {
+                repairs.offerRepairWithoutFirstJournal();
+            }
             for (int left = random.nextInt(3); left > 0 && deviatingReplicas.size() > 1; left--) {
                 repairs.offerCarelessRepair();
                 observe();

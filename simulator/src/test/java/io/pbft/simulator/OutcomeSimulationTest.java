@@ -56,8 +56,8 @@ class OutcomeSimulationTest {
     @Test
     @Tag("long")
     void confirmationAcrossSitesCostsOneMessageDelayUnderLoad() {
-        long without = Collections.max(new ConfirmationDelay("--topology wan5", false).write(900, 10_000));
-        long with = Collections.max(new ConfirmationDelay("--topology wan5", true).write(900, 10_000));
+        long without = Collections.max(new ConfirmationDelay("--topology wan5", false, false).write(900, 10_000));
+        long with = Collections.max(new ConfirmationDelay("--topology wan5", true, false).write(900, 10_000));
         assertThat(with - without).isBetween(1L, Topology.oneWayMicros(2, 3) / 1_000);
     }
 

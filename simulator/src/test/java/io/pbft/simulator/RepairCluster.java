@@ -61,10 +61,12 @@ import java.lang.reflect.Proxy;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.HashMap;
+import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.Set;
 import java.util.TreeMap;
 import java.util.function.BiFunction;
 import java.util.function.BooleanSupplier;
@@ -97,6 +99,7 @@ final class RepairCluster {
     final long[] storedSeqs = new long[4];
 
     final OutcomeCheck outcomeCheck = new OutcomeCheck();
+    long registrationSeq;
 
     private final BiFunction<Integer, String, ServiceProvider> providers;
     private final boolean[] hasDivergenceProof = new boolean[4];
@@ -104,6 +107,7 @@ final class RepairCluster {
     private final Map<Long, Signed<Request>> requests = new LinkedHashMap<>();
     private final Map<Integer, Integer> endpoints = new HashMap<>();
     private final Map<List<Long>, Checkpoint> signed = new HashMap<>();
+    private final Set<Message> votesOfFaulty = new HashSet<>();
     private final long[] stableSeqs = new long[4];
     private final List<Violation> violations = new ArrayList<>();
     private long nextResendMicros;
@@ -149,9 +153,9 @@ final class RepairCluster {
     void start(long quotaBytes) {
         replicas.forEach(replica -> replica.start(false));
         enact(new Action.AddClient(new ClientRecord(signer("client").publicKey(), "", "b", Rights.ALL), quotaBytes));
+        registrationSeq = replies.values().iterator().next().seq();
     }
 
-    void log(String s) { if (Boolean.getBoolean("dbg")) System.out.println(world.now()/1000+" "+s.substring(0,Math.min(170,s.length()))); } //DBG
     private RunObserver observer(SubscriptionCheck subscriptions) {
         InvocationHandler handler = (proxy, method, args) -> {
             try {
@@ -159,13 +163,9 @@ final class RepairCluster {
                     case "onEffect" -> onEffect((int) args[0], (Effect) args[1]);
                     case "onSent" -> onSent((int) args[0], (Message) args[1]);
                     case "onStarted" -> hasDivergenceProof[(int) args[0]] = false;
-                    case "onCoreEvent" -> log(args[0]+" "+args[1].toString().substring(18)); //DBG
                     case "onJournalEntryDurable" ->
                         outcomeCheck.onJournalEntryDurable((int) args[0], (JournalEntry) args[1]);
-                    case "onSentByDiskFaultReplica" ->
-                        OutcomeCheck.require(
-                                ((Message) args[2]).type() != MessageType.OUTCOME || !isRejoining((int) args[0]),
-                                "a replica votes for an outcome without its journal");
+                    case "onSentByDiskFaultReplica" -> onSentByFaulty(replicas.get((int) args[0]), (Message) args[2]);
                     case "onEvidenceStored" ->
                         require(
                                 ((Signed<?>) args[1]).statement().signer().index() == 0,
@@ -183,9 +183,13 @@ final class RepairCluster {
                 Proxy.newProxyInstance(getClass().getClassLoader(), new Class<?>[] {RunObserver.class}, handler);
     }
 
-    private boolean isRejoining(int id) {
-        return replicas.get(id).wasDiskLost()
-                && replicas.get(id).report().orElseThrow().status() == ReplicaReport.Status.REJOINING;
+    /** A rejoining replica may repeat a vote that it finds in a certificate. */
+    private void onSentByFaulty(ReplicaNode node, Message message) {
+        if (message.type() == MessageType.OUTCOME && votesOfFaulty.add(message) && node.wasDiskLost()) {
+            OutcomeCheck.require(
+                    node.report().orElseThrow().status() != ReplicaReport.Status.REJOINING,
+                    "a replica votes for an outcome without its journal");
+        }
     }
 
     private void onEffect(int replica, Effect effect) {
