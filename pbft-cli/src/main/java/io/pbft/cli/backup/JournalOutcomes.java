@@ -47,7 +47,7 @@ final class JournalOutcomes {
                 && !certified.containsKey(prepared.certificate().seq());
     }
 
-    /** Returns whether a quorum signed a different chain than the one that ends with {@code digest} at {@code seq}. */
+    /** Returns whether a quorum signed a chain that has a different digest at {@code seq}. */
     boolean contradictsCertificate(long seq, Digest digest) {
         return certifiedAt(seq).filter(each -> !each.digest().equals(digest)).isPresent()
                 || certificates().stream()

@@ -189,7 +189,7 @@ class SurvivorBackupTest {
     }
 
     @Test
-    void journalThatActivatesAPinnedJarNeedsThatJar() throws IOException {
+    void journalThatActivatesAPinnedJarNeedsThatJarOnlyToRunAgain() throws IOException {
         Path second = TestJars.pinned(pinnedJars, 2, "second-answer");
         ClusterFixture.run("service", "activate", "--dir", dir, second);
         ClusterFixture.run("call", "--dir", dir, "--service", "echo", "--encoding", "text", "call");
@@ -198,10 +198,10 @@ class SurvivorBackupTest {
         List<Object> others =
                 List.of("--other-backup=" + temp.resolve("last-1"), "--other-backup=" + temp.resolve("last-2"));
 
-        assertThat(export("last-0", others.get(0), others.get(1), "--replay-service", jar)
+        assertThat(export("last-0", others.get(0), others.get(1), "--replay-service", jar, "--changes")
                         .err())
                 .contains("Obtain that jar", "--replay-service");
-        assertThat(export("last-0", others.get(0), others.get(1), "--replay-service", jar, "--replay-service", second)
+        assertThat(export("last-0", others.get(0), others.get(1), "--replay-service", jar)
                         .out())
                 .contains("second-answer");
         Path third = TestJars.pinned(temp, 3, "third-answer");
