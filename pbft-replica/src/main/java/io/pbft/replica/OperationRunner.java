@@ -1,5 +1,6 @@
 package io.pbft.replica;
 
+import io.pbft.replica.outcome.OutcomeChecksum;
 import io.pbft.replica.outcome.BatchOutcome;
 import java.util.Map;
 import io.pbft.checkpoint.SizeLimit;
@@ -59,6 +60,7 @@ final class OperationRunner {
     private static final Bytes ELLIPSIS = Bytes.utf8("...");
     private static final int RESULT_BYTES_PER_STEP = 4;
 
+    final OutcomeChecksum checksum = new OutcomeChecksum();
     private final StateMachine stateMachine;
     private final StateStore store;
     private final ActiveSettings settings;
@@ -497,9 +499,12 @@ final class OperationRunner {
 
     private void recordOutcome(OperationView view) {
         List<BatchOutcome.CallWrites> calls = outcomeWrites;
-        if (calls != null) {
-            view.reportKeptWrites(writes -> calls.add(new BatchOutcome.CallWrites(position, writes)));
-        }
+        view.reportKeptWrites(writes -> {
+            checksum.addWrites(writes);
+            if (calls != null) {
+                calls.add(new BatchOutcome.CallWrites(position, writes));
+            }
+        });
     }
 
     /** Ends the view. The writes and events of a failed operation are discarded. */

@@ -1,5 +1,6 @@
 package io.pbft.replica;
 
+import java.util.OptionalLong;
 import io.pbft.protocol.message.OutcomeCertificate;
 import io.pbft.protocol.message.OutcomeRecord;
 import io.pbft.checkpoint.journal.Journal;
@@ -470,6 +471,11 @@ public final class ReplicaDriver {
         }
         if (batch.calls().stream().anyMatch(call -> call.client() >= Administrators.FIRST_ID)) {
             dependencies.listener().onVersionsMayHaveChanged();
+        }
+        long checksum = operationRunner.checksum.finish(finished.executed());
+        OptionalLong unchained = finished.outcome().isEmpty() ? OptionalLong.of(checksum) : OptionalLong.empty();
+        if (!batch.isNull() && !dependencies.listener().onBatchExecuted(batch, unchained)) {
+            handle(new Input.OutcomeDiffered(batch.seq()));
         }
         executedSeq = batch.seq();
         agreedTimeMillis = batch.timeMillis();

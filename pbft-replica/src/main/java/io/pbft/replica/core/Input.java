@@ -130,6 +130,9 @@ public sealed interface Input {
     /** The executing batch is chained, and has this outcome. The input precedes the batch's {@link Executed}. */
     record OutcomeChained(OutcomeRecord outcome) implements Input {}
 
+    /** The running batch is not chained, and an earlier execution of it had a different outcome. */
+    record OutcomeDiffered(long seq) implements Input {}
+
     /** An {@link Effect.JournalConfirmation} completed. */
     record ConfirmationDurable(OutcomeCertificate certificate) implements Input {}
 

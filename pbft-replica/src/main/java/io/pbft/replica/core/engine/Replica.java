@@ -232,6 +232,8 @@ public final class Replica implements Core {
             execution.onExecuted(executed, out);
         } else if (input instanceof Input.OutcomeChained chained) {
             state.outcomes.append(chained.outcome());
+        } else if (input instanceof Input.OutcomeDiffered differed) {
+            execution.onOutcomeDiffered(differed.seq(), out);
         } else if (input instanceof Input.ConfirmationDurable durable) {
             confirmer.onConfirmationDurable(durable.certificate(), out);
         } else if (input instanceof Input.SnapshotTaken taken) {

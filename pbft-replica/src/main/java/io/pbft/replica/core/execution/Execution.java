@@ -107,6 +107,10 @@ public final class Execution {
         return repairs.announcements;
     }
 
+    public void onOutcomeDiffered(long seq, Effects out) {
+        repairs.onOutcomeDiffered(seq, out);
+    }
+
     public boolean isWritingSnapshot() {
         return throttle.isWritingCheckpoint();
     }
