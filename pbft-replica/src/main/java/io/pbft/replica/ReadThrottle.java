@@ -148,8 +148,8 @@ final class ReadThrottle {
     }
 
     /**
-     * Makes a client wait after a long query, so that a whole agreement fits before its next one. A primary is stricter, because the
-     * backups cannot see that work and would blame the primary for the delay.
+     * Makes a client wait after a long query, so that a whole agreement fits before its next one. A primary is stricter, because
+     * the backups cannot see that work and would blame the primary for the delay.
      */
     void chargeLongQuery(int client, long steps, boolean isPrimary) {
         ClientQueue lane = clientQueues.computeIfAbsent(client, other -> new ClientQueue());

@@ -2,7 +2,6 @@ package io.pbft.replica;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import example.work.Worker;
 import io.pbft.checkpoint.store.MemoryStateStore;
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Digest;
@@ -19,6 +18,7 @@ import io.pbft.replica.core.Effect;
 import io.pbft.replica.core.Input;
 import io.pbft.replica.core.ResultBudget;
 import io.pbft.replica.kv.KvStateMachine;
+import io.pbft.replica.limits.Worker;
 import io.pbft.replica.service.JarStore;
 import io.pbft.replica.service.PinnedJar;
 import io.pbft.replica.service.Services;
@@ -30,7 +30,7 @@ import org.junit.jupiter.api.Test;
 
 /** Tests which work uses up the budget of a batch. The numbers of calls are replicated, so they must never change. */
 class BatchBudgetTest {
-    private final PinnedJar jar = PinnedJar.ofClass("work", 1, Worker.class);
+    private final PinnedJar jar = PinnedJar.of("work", 1, Worker::new);
     private final MemoryStateStore store = new MemoryStateStore(new MemoryStateStore.Disk());
     private final ActiveSettings settings = new ActiveSettings(store, Digest.ZERO);
     private final StateMachine machine =

@@ -1,4 +1,4 @@
-package example.work;
+package io.pbft.replica.limits;
 
 import io.pbft.checkpoint.State;
 import io.pbft.checkpoint.StateView;
@@ -8,7 +8,7 @@ import io.pbft.replica.StateMachine;
 import io.pbft.replica.service.ServiceProvider;
 import java.util.stream.IntStream;
 
-/** A service with several kinds of work. It would not be instrumented in one of the replica's packages. */
+/** A service with several kinds of work. This package is not instrumented, so it calls the meter itself. */
 public final class Worker implements ServiceProvider, StateMachine {
     @Override
     public String name() {
@@ -25,8 +25,8 @@ public final class Worker implements ServiceProvider, StateMachine {
         switch (operation.payload().toUtf8()) {
             case "read" -> read(state, 1_000);
             case "endless" -> read(state, Integer.MAX_VALUE);
-            case "callback" -> IntStream.of(1_000).forEach(count -> read(state, count));
-            case "compute" -> compute();
+            case "callback" -> readInCallback(state);
+            case "compute" -> MeteredFrame.exit(MeteredFrame.enter(50_000, 1, MeteredFrame.HANDLER));
             case "write" -> state.put(Bytes.utf8("large"), Bytes.wrap(new byte[100_000]));
             default ->
                 IntStream.range(0, 100).forEach(i -> state.timers().set("t" + i, 0, Bytes.utf8("read")));
@@ -40,11 +40,10 @@ public final class Worker implements ServiceProvider, StateMachine {
         return Bytes.EMPTY;
     }
 
-    private static void compute() {
-        long left = 50_000;
-        while (left > 0) {
-            left--;
-        }
+    private static void readInCallback(State state) {
+        MeteredFrame callback = MeteredFrame.enter(1, 1, MeteredFrame.VARIABLE);
+        read(state, 1_000);
+        MeteredFrame.exit(callback);
     }
 
     private static void read(StateView state, int count) {
