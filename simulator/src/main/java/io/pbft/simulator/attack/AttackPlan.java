@@ -52,8 +52,8 @@ public final class AttackPlan {
         /** The padding of each of those operations. */
         BYTES(200_000, 0, 0, 6_000, 6_000, 60_000, 70_000),
         /**
-         * Colluding clients send to the primary (0), to all replicas (1), the lowest (2) or highest (3) request of a burst only to
-         * the backups, or different requests to each replica (4).
+         * Colluding clients send to the primary (0), to all replicas (1), the lowest (2) or highest (3) request of a burst
+         * only to the backups, or different requests to each replica (4).
          */
         ROUTE(4, 0, 1, 2, 3, 4),
         /** If 1, colluding clients repeat the same requests, which are beyond their window. */
@@ -171,9 +171,8 @@ public final class AttackPlan {
 
     /** Returns whether the first primary is correct, and has no reason to resign. */
     boolean mustKeepFirstPrimary() {
-        return get(Parameter.REPLICA) != 0
-                && get(Parameter.PREFERRED) % 4 == 0
-                && Adversary.FalseStatus.values()[get(Parameter.STATUS)] != Adversary.FalseStatus.LEFT_VIEW_SIGNED;
+        boolean requestsViewChange = get(Parameter.STATUS) == 2;
+        return get(Parameter.REPLICA) != 0 && get(Parameter.PREFERRED) % 4 == 0 && !requestsViewChange;
     }
 
     int get(Parameter parameter) {

@@ -20,7 +20,7 @@ import org.jspecify.annotations.Nullable;
 /**
  * Queues the requests that this replica has received but not executed. Not thread-safe.
  *
- * <p>Clients are served round-robin. The <em>sources</em> of a client's requests, which are the client and each forwarding replica,
+ * <p>Clients are served round-robin. The <em>sources</em> of a client's requests, the client and each forwarding replica,
  * share its turns in the same way (rule: sources take turns). While other clients are active, a client has at most
  * {@link #CLIENT_IN_FLIGHT_MAX} requests in flight (rule: equal turns). Its remaining requests neither fill nor trigger a batch.
  *
