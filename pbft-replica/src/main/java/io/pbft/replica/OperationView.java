@@ -1,5 +1,6 @@
 package io.pbft.replica;
 
+import java.util.Map;
 import java.util.function.Consumer;
 import java.util.SortedMap;
 import io.pbft.checkpoint.SizeLimit;
@@ -35,10 +36,7 @@ import org.jspecify.annotations.Nullable;
 public final class OperationView implements State {
     private static final int WRITE_STEPS = 500;
 
-    private record Write(Bytes key, long steps) {}
-
     private final CallWork work = CallWork.ofThisThread();
-    private final List<Write> chargedWrites = new ArrayList<>(1);
     private final StateStore store;
     private final State state;
     private final boolean writable;
@@ -46,7 +44,7 @@ public final class OperationView implements State {
     private final EventBudget eventBudget;
     private final @Nullable GrowthMeter growthMeter;
     private @Nullable TreeMap<Bytes, StateWrite> writes;
-    private @Nullable TreeMap<Bytes, Optional<Bytes>> finalValues;
+    private final TreeMap<Bytes, Optional<Bytes>> finalValues = new TreeMap<>();
     private Consumer<SortedMap<Bytes, Optional<Bytes>>> onKept = values -> {};
     private int emittedBytes;
     private @Nullable RuntimeException storeFailure;
@@ -146,17 +144,12 @@ public final class OperationView implements State {
 
     /** Reports the final value of each written key, if the operation writes any and is not rolled back. */
     void reportKeptWrites(Consumer<SortedMap<Bytes, Optional<Bytes>>> listener) {
-        finalValues = new TreeMap<>();
         onKept = listener;
     }
 
     private void trackWrite(Bytes key, Optional<Bytes> value) {
-        if (finalValues != null) {
-            finalValues.put(key, value);
-        }
-        long bytes = (long) key.size() + (value.isPresent() ? value.get().size() : 0);
-        chargedWrites.add(new Write(key, WRITE_STEPS + bytes));
-        work.addAccess(bytes);
+        finalValues.put(key, value);
+        work.addAccess(sizeOf(key, value));
         if (writes != null) {
             StateWrite earlier = writes.get(key);
             writes.put(key, new StateWrite(key, earlier == null ? get(key) : earlier.before(), value));
@@ -214,7 +207,7 @@ public final class OperationView implements State {
             throw storeError;
         }
         if (keep) {
-            if (finalValues != null && !finalValues.isEmpty()) {
+            if (!finalValues.isEmpty()) {
                 onKept.accept(finalValues);
             }
             work.addAgreed(keptWriteSteps() + 2L * emittedBytes);
@@ -228,16 +221,15 @@ public final class OperationView implements State {
 
     /** Counts only the last write of each key, because a deterministic service may reach it in different ways. */
     private long keptWriteSteps() {
-        if (chargedWrites.size() <= 1) {
-            return chargedWrites.isEmpty() ? 0 : chargedWrites.get(0).steps();
-        }
-        Set<Bytes> keys = new HashSet<>();
         long steps = 0;
-        for (int i = chargedWrites.size() - 1; i >= 0; i--) {
-            Write write = chargedWrites.get(i);
-            steps += keys.add(write.key()) ? write.steps() : 0;
+        for (Map.Entry<Bytes, Optional<Bytes>> write : finalValues.entrySet()) {
+            steps += WRITE_STEPS + sizeOf(write.getKey(), write.getValue());
         }
         return steps;
+    }
+
+    private static long sizeOf(Bytes key, Optional<Bytes> value) {
+        return (long) key.size() + value.orElse(Bytes.EMPTY).size();
     }
 
     /** Fails an operation or query whose result is too large. */
