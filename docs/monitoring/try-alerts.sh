@@ -295,7 +295,7 @@ END
     done
     load
     expect PbftStatesDiffer
-    names "The replicas have different states, so the cluster will soon stall."
+    names "The replicas have different states, so the cluster has stalled or soon will."
 }
 
 promtool check rules "$here/alerts.yml" >/dev/null

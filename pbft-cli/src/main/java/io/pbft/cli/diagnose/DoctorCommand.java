@@ -23,6 +23,7 @@ import io.pbft.replica.server.status.ProbeResult;
 import java.io.IOException;
 import java.io.PrintWriter;
 import java.nio.file.Files;
+import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
@@ -74,6 +75,7 @@ public final class DoctorCommand implements Callable<Integer> {
             health = StatusCollector.collect(directory, cluster);
         }
         List<Finding> findings = new ArrayList<>(health.findings());
+        localDifferences(directory, health).ifPresent(text -> findings.replaceAll(each -> withDifferences(each, text)));
         List<Integer> lostPromises = new ArrayList<>();
         for (ProbeResult seen : health.replicas()) {
             if (seen.news() == null && !seen.silent()) {
@@ -111,6 +113,28 @@ public final class DoctorCommand implements Callable<Integer> {
             return Exit.UNREACHABLE;
         }
         return findings.isEmpty() ? Exit.OK : Exit.NEGATIVE_RESULT;
+    }
+
+    /** Reads the differing calls and keys from a local replica's directory, because a status contains no user data. */
+    private static Optional<String> localDifferences(ClusterDirectory directory, ClusterHealth health) {
+        for (ProbeResult seen : health.replicas()) {
+            Path file = ReplicaFolder.of(directory.path(), seen.id()).divergence();
+            try {
+                if (seen.reportsDivergentOutcome() && Files.isReadable(file)) {
+                    String text = Files.readString(file).strip().replaceAll("[^ -~]", " ");
+                    return Optional.of(" Replica " + seen.id() + " has compared the outcomes. " + text);
+                }
+            } catch (IOException e) {
+                return Optional.of(" Cannot read the differences: " + e + ".");
+            }
+        }
+        return Optional.empty();
+    }
+
+    private static Finding withDifferences(Finding finding, String text) {
+        return finding.code().equals(Finding.Kind.STATES_DIFFER.name())
+                ? new Finding(finding.code(), finding.blocks(), finding.what(), finding.how() + text, finding.todo())
+                : finding;
     }
 
     private static ClusterHealth collectStatus(ClusterDirectory directory, ClusterConfig cluster) {

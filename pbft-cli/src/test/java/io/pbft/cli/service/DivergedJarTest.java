@@ -8,6 +8,7 @@ import io.pbft.cli.CommandRun;
 import io.pbft.cli.Eventually;
 import io.pbft.cli.PbftProcess;
 import io.pbft.cli.cluster.ClusterDirectory;
+import io.pbft.cli.cluster.LocalAdminClient;
 import io.pbft.cli.run.BuiltInServices;
 import io.pbft.cli.support.Json;
 import io.pbft.client.ClientConfig;
@@ -15,10 +16,16 @@ import io.pbft.client.PbftClient;
 import io.pbft.crypto.Bytes;
 import io.pbft.protocol.ClusterConfig;
 import io.pbft.protocol.service.Service;
+import io.pbft.replica.core.Concern;
 import io.pbft.replica.server.NewCluster;
+import io.pbft.replica.server.ReplicaFolder;
 import io.pbft.replica.server.ReplicaServer;
+import io.pbft.replica.server.admin.AdminEndpoint;
+import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.ArrayList;
+import java.util.Collections;
 import java.util.List;
 import java.util.function.Supplier;
 import org.junit.jupiter.api.AfterEach;
@@ -43,26 +50,72 @@ class DivergedJarTest {
     }
 
     @Test
+    void doctorNamesTheOperationAndTheKeyOnlyToAnOperator() throws Exception {
+        Path dir = temp.resolve("cluster");
+        Path jar = TestJars.buggy(temp);
+        NewCluster.local(4).in(dir);
+        start(dir, List.of(jar));
+        ClusterFixture.run("service", "activate", "--dir", dir, jar);
+        try (PbftClient client = PbftClient.connect(ClientConfig.fromDirectory(dir, 0))) {
+            var unused = client.submit(echo("differ"));
+            awaitHeldReplies();
+            client.close(Duration.ofMillis(1));
+        }
+        String difference = "replicas [1, 2, 3] is the operation 'differ' of the service 'echo' (index 0, client 0)."
+                + " It differs in the key 'order' of the service 'echo'.";
+        Eventually.holds("the doctor names the key", () -> doctor(dir).contains(difference));
+        assertThat(doctor(dir)).contains("The cluster is unavailable", "STATES_DIFFER", "At batch ");
+        ReplicaFolder folder = ReplicaFolder.of(dir, 0);
+        int port = AdminEndpoint.readAddress(folder.admin()).port();
+        assertThat(LocalAdminClient.getText(port, "/cluster", Duration.ofSeconds(30)))
+                .contains("it holds its replies")
+                .doesNotContain("fingerprints", "'order'");
+
+        Path repair = temp.resolve("repair");
+        ClusterFixture.run("repair", "prepare", "--dir", dir, repair);
+        Path approval = Files.writeString(
+                temp.resolve("approval"), ClusterFixture.run("proposal", "approve", "--dir", dir, repair));
+        stop();
+        for (int id = 0; id < 3; id++) {
+            ClusterFixture.run("repair", "apply", "--dir", dir, "--id", id, repair, approval);
+        }
+        start(dir, List.of(jar));
+        Eventually.holds("the doctor names the member", () -> doctor(dir).contains("until replicas [3] accept"));
+        Eventually.holds("the outdated description is deleted", () -> !Files.exists(folder.divergence()));
+    }
+
+    private static String doctor(Path dir) {
+        return CommandRun.of("doctor", "--dir", dir).out();
+    }
+
+    private void awaitHeldReplies() {
+        Eventually.holds("all replicas hold their replies", () -> replicas.stream()
+                .map(replica -> replica.status().concerns().stream().map(Concern::kind).toList())
+                .allMatch(kinds -> kinds.contains(Concern.Kind.REPLIES_HELD)
+                        && Collections.frequency(kinds, Concern.Kind.STATE_DIFFERS) == 3));
+    }
+
+    @Test
     void operatorFindsTheKeyAndTheOperationAndRestoresTheCluster() throws Exception {
         Path dir = temp.resolve("cluster");
         Path jar = TestJars.buggy(temp);
         Path corrected = TestJars.pinned(temp, 2, "corrected");
         int interval = NewCluster.local(4).in(dir).parameters().checkpointInterval();
         start(dir, List.of(jar));
-        ClusterFixture.run("service", "activate", "--dir", dir, jar);
+        ClusterFixture.run("service", "activate", "--dir", dir, jar, "--no-confirm-outcomes");
         long seq;
         try (PbftClient client = PbftClient.connect(ClientConfig.fromDirectory(dir, 0))) {
             callUntil(client, interval);
             seq = call(client, "differ");
             ClusterFixture.run("put", "--dir", dir, "acknowledged", "kept");
-            callUntil(client, 2L * interval);
+            callUntil(client, 2L * interval - 1);
+            // The replicas may hold this reply.
+            var unused = client.submit(echo("other"));
+            awaitHeldReplies();
+            client.close(Duration.ofMillis(1));
         }
-        Eventually.holds(
-                "all replicas report the divergence",
-                () -> replicas.stream()
-                        .allMatch(replica -> replica.status().concerns().size() >= 3));
         assertThat(CommandRun.of("doctor", "--dir", dir).out())
-                .contains("STATES_DIFFER", "replica 3 has its own state", "--entries " + 2 * interval);
+                .contains("STATES_DIFFER", "replica 3 has its own state", "is unavailable", "do not stop or restart");
         stop();
 
         List<Integer> ids = new ArrayList<>(List.of(0, 1));
@@ -82,7 +135,7 @@ class DivergedJarTest {
 
         Path restored = temp.resolve("restored");
         int port = ClusterFixture.reserveFourPorts();
-        ClusterFixture.run("restore", "--dir", restored, "--base-port", port, "--replay-service", jar, backup);
+        ClusterFixture.run("restore", "--dir", restored, "--base-port", port, "--replay-service", jar, "--allow-different-outcomes", backup);
         start(restored, List.of(jar, corrected));
         ClusterFixture.run("service", "activate", "--dir", restored, corrected);
         assertThat(ClusterFixture.run("get", "--dir", restored, "acknowledged")).isEqualTo("kept");
@@ -97,9 +150,11 @@ class DivergedJarTest {
     }
 
     private static long call(PbftClient client, String operation) {
-        return client.submit(Service.prefix("echo").concat(Bytes.utf8(operation)))
-                .join()
-                .seq();
+        return client.submit(echo(operation)).join().seq();
+    }
+
+    private static Bytes echo(String operation) {
+        return Service.prefix("echo").concat(Bytes.utf8(operation));
     }
 
     private static void callUntil(PbftClient client, long seq) {

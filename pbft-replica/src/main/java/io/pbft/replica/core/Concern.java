@@ -24,7 +24,7 @@ public record Concern(Kind kind, int replica, long amount) {
         LEFT_ALONE,
         /**
          * The replica signed a different state than the reporting replica, and no state has a quorum. No checkpoint can
-         * become stable, so the log fills up. The amount is the sequence number of the checkpoint.
+         * become stable, so the log fills up. The amount is the sequence number of the checkpoint or batch.
          */
         STATE_DIFFERS,
         /**
@@ -34,7 +34,14 @@ public record Concern(Kind kind, int replica, long amount) {
         /**
          * The replica proposed too slowly as primary, so the reporting replica left its view. The amount is that view.
          */
-        SLOW
+        SLOW,
+        /**
+         * The replica holds its replies because of a divergence. The amount is the first batch whose outcome has no
+         * quorum, or 0 if CHECKPOINTs prove the divergence.
+         */
+        REPLIES_HELD,
+        /** The reporting replica cannot finish its repair until this member has accepted it. */
+        REPAIR_AWAITS
     }
 
     /** Returns a human-readable description. */
@@ -51,7 +58,10 @@ public record Concern(Kind kind, int replica, long amount) {
                 "replica " + replica + " left its view alone: it has no vote until the others reach view "
                         + Era.text(amount);
             case STATE_DIFFERS ->
-                "replica " + replica + " has another state at checkpoint " + amount + ", and no quorum has one";
+                "replica " + replica + " has a different state at sequence number " + amount
+                        + ", and no state has a quorum";
+            case REPLIES_HELD -> "replica " + replica + " holds its replies because of a divergence";
+            case REPAIR_AWAITS -> "the repair is waiting until replica " + replica + " accepts it";
             case SLOW -> "replica " + replica + " was slow as the primary of view " + Era.text(amount);
             case AWAITED -> "replica " + replica + " is to join, and has not said that it has the state";
         };

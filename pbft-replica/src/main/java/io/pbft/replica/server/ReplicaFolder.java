@@ -34,6 +34,7 @@ import java.util.Optional;
  * service             the name and versions of the service, if it is versioned
  * evidence/           proofs that other replicas misbehaved
  * admin.json          the process ID and loopback admin port, while the replica runs
+ * divergence.txt      the differing call and keys, while the outcome of a batch has no quorum
  * </pre>
  */
 public record ReplicaFolder(Path path) {
@@ -115,6 +116,11 @@ public record ReplicaFolder(Path path) {
 
     public Path admin() {
         return path.resolve("admin.json");
+    }
+
+    /** Returns the file that names the differing call and keys while the outcome of a batch has no quorum. */
+    public Path divergence() {
+        return path.resolve("divergence.txt");
     }
 
     /**

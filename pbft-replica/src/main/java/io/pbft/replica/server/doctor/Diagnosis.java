@@ -101,8 +101,9 @@ public final class Diagnosis {
         }
         long voting = all.stream().filter(Diagnosis::isVoting).count();
         long silent = all.stream().filter(ProbeResult::silent).count();
-        if (doStatesDiffer(quorum, all)) {
-            return "The cluster " + (voting + silent < quorum.quorum() ? "is" : "will soon be")
+        boolean holdsReplies = countReporting(all, Concern.Kind.REPLIES_HELD) >= quorum.weak();
+        if (holdsReplies || doStatesDiffer(quorum, all)) {
+            return "The cluster " + (holdsReplies || voting + silent < quorum.quorum() ? "is" : "will soon be")
                     + " unavailable: its replicas have different states.";
         }
         if (voting >= quorum.quorum()) {
@@ -121,12 +122,13 @@ public final class Diagnosis {
     }
 
     private static boolean doStatesDiffer(Quorum quorum, List<ProbeResult> all) {
-        long differing = all.stream()
-                .filter(ProbeResult::reportsRunning)
-                .filter(seen -> status(seen).concerns().stream()
-                        .anyMatch(concern -> concern.kind() == Concern.Kind.STATE_DIFFERS))
+        return countReporting(all, Concern.Kind.STATE_DIFFERS) >= quorum.weak();
+    }
+
+    private static long countReporting(List<ProbeResult> all, Concern.Kind kind) {
+        return all.stream()
+                .filter(seen -> seen.reportsRunning() && !seen.concerns(kind).isEmpty())
                 .count();
-        return differing >= quorum.weak();
     }
 
     /** If a quorum times out together, the probing machine is more likely overloaded than the replicas paused. */
@@ -275,10 +277,16 @@ public final class Diagnosis {
                             + status.transfer().timeInWords() + ".",
                     "Wait. Do not restart another replica until this one is ready.");
         } else if (isRepairPending(seen)) {
+            List<Integer> awaited = members.ids().stream()
+                    .filter(id -> status.concerns().contains(new Concern(Concern.Kind.REPAIR_AWAITS, id, 0)))
+                    .toList();
             addFinding(
                     false,
                     Kind.REPAIR_PENDING.summary(seen.id()),
-                    "It is waiting for a quorum to certify the repaired state.",
+                    awaited.isEmpty()
+                            ? "It is waiting for a quorum to certify the repaired state."
+                            : "It is waiting until replicas " + awaited + " accept the repair, because they may have"
+                                    + " acknowledged a batch that it drops.",
                     "Apply the same repair with the same approvals to the other replicas, and restart them. If"
                             + " you have done so, search the logs for REPAIR.");
         } else if (status.state().equals("REJOINING")) {
@@ -474,19 +482,8 @@ public final class Diagnosis {
         }
     }
 
-    /** Groups replicas by state. Replicas with the same state report the same set of differing peers. */
     private void checkDivergence() {
-        Map<List<Integer>, List<Integer>> same = new TreeMap<>(Comparator.comparing(List::toString));
-        long checkpoint = 0;
         for (ProbeResult seen : runningReplicas) {
-            List<Concern> different = status(seen).concerns().stream()
-                    .filter(concern -> concern.kind() == Concern.Kind.STATE_DIFFERS)
-                    .toList();
-            if (!different.isEmpty()) {
-                checkpoint = Math.max(checkpoint, different.get(0).amount());
-                same.computeIfAbsent(different.stream().map(Concern::replica).toList(), others -> new ArrayList<>())
-                        .add(seen.id());
-            }
             long mismatchCount = status(seen).events().getOrDefault(CoreEvent.CHECKPOINT_DIVERGED.name(), 0L);
             if (mismatchCount >= DIVERGENCE_THRESHOLD) {
                 addFinding(
@@ -498,25 +495,7 @@ public final class Diagnosis {
                                 + " failing, and the machine should be replaced.");
             }
         }
-        if (!same.isEmpty()) {
-            addFinding(
-                    true,
-                    Kind.STATES_DIFFER.summary(),
-                    "At checkpoint " + checkpoint + ": "
-                            + same.values().stream()
-                                    .map(replicas -> replicas.size() == 1
-                                            ? "replica " + replicas.get(0) + " has its own state"
-                                            : "replicas " + replicas + " share one state")
-                                    .collect(Collectors.joining(", "))
-                            + "; a checkpoint needs " + quorum.quorum() + " replicas with the same state.",
-                    "Either the service is not deterministic, or the replicas ran different builds of it. Stop the"
-                            + " clients. Before you restart a replica, compare the replicas' output of pbft inspect"
-                            + " --entries " + checkpoint + " to find the keys, and of pbft export --backup FILE"
-                            + " --changes to find the operation. A restart with the correct build returns to the last"
-                            + " certified checkpoint, but cannot replace a pinned jar. For that, run pbft"
-                            + " repair prepare --keep --suspend SERVICE before any restart. See \"Repair a stopped"
-                            + " cluster\" in the manual.");
-        }
+        DivergenceChecks.of(quorum, runningReplicas).ifPresent(findings::add);
     }
 
     /** Every renewal starts an era, so f + 1 replicas must still be in this era after one and a half periods. */

@@ -29,7 +29,7 @@ public record Finding(String code, boolean blocks, String what, String how, Stri
     /** The kinds of problem. Their names are released output and must not change. The runbook has a row for each. */
     public enum Kind {
         NO_QUORUM("The cluster has no quorum and cannot accept writes."),
-        STATES_DIFFER("The replicas have different states, so the cluster will soon stall."),
+        STATES_DIFFER("The replicas have different states, so the cluster has stalled or soon will."),
         TOO_MANY_JOURNALS_LOST("More replicas have lost their journals than the cluster tolerates."),
         NO_FAULT_MARGIN("The loss of one more replica would stop the cluster."),
         PROBES_TIMED_OUT("All probes timed out. A service may be stuck, or this machine may be overloaded."),

@@ -7,6 +7,7 @@ import io.pbft.replica.ReplicaDriver;
 import io.pbft.replica.TransferReport;
 import io.pbft.replica.core.Input;
 import io.pbft.replica.core.ReplicaReport;
+import io.pbft.replica.outcome.DivergentBatch;
 import io.pbft.replica.server.net.Admission;
 import io.pbft.replica.server.net.Inbox;
 import java.util.ArrayList;
@@ -53,6 +54,7 @@ final class CoreLoop {
     private long wallMillis;
     private volatile ReplicaReport report;
     private volatile Optional<TransferReport> transferReport = Optional.empty();
+    private volatile Optional<DivergentBatch> divergentBatch = Optional.empty();
 
     /**
      * Creates the loop.
@@ -154,6 +156,7 @@ final class CoreLoop {
         if (now - reportDueNanos >= 0 && !driver.isHalted()) {
             report = driver.report();
             transferReport = driver.transferReport();
+            divergentBatch = driver.divergentBatch();
             reportDueNanos = now + REPORT_INTERVAL_NANOS;
         }
     }
@@ -192,5 +195,9 @@ final class CoreLoop {
     /** Returns the progress of the state transfer as of the latest report. */
     Optional<TransferReport> transferReport() {
         return transferReport;
+    }
+
+    Optional<DivergentBatch> divergentBatch() {
+        return divergentBatch;
     }
 }

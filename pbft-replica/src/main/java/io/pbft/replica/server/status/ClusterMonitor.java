@@ -11,6 +11,7 @@ import io.pbft.protocol.membership.Succession;
 import io.pbft.protocol.proof.EraProofChain;
 import io.pbft.protocol.wire.Addresses;
 import io.pbft.replica.core.ExecutionParameters;
+import io.pbft.replica.outcome.DivergentBatch;
 import io.pbft.replica.server.EraStore;
 import io.pbft.replica.server.ReplicaFolder;
 import io.pbft.replica.server.ReplicaStatus;
@@ -89,6 +90,7 @@ public final class ClusterMonitor implements AutoCloseable {
     private final ReplacedPrimaries replacedPrimaries;
     private final AbuseTracker abuseTracker;
     private final ReadinessTracker readiness;
+    private final DivergenceReporter divergence;
 
     /** The time since which a quorum has been connected, or null if none is. */
     private volatile @Nullable Long quorumSinceNanos;
@@ -101,6 +103,7 @@ public final class ClusterMonitor implements AutoCloseable {
 
     private volatile Supplier<Optional<Long>> highestCommit = Optional::empty;
 
+    private volatile Supplier<Optional<DivergentBatch>> divergentBatch = Optional::empty;
     private volatile boolean stopped;
     private int ticks;
 
@@ -135,6 +138,7 @@ public final class ClusterMonitor implements AutoCloseable {
         this.registryActivationSeq = readRegistryActivationSeq(new ReplicaFolder(directory));
         this.self = self;
         this.quorum = cluster.quorum();
+        this.divergence = new DivergenceReporter(new ReplicaFolder(directory).divergence());
         this.readiness = new ReadinessTracker(quorum);
         this.replacedPrimaries = new ReplacedPrimaries(cluster.era().members());
         cluster.replicas().forEach(replica -> addresses.put(replica.id(), replica.address()));
@@ -203,6 +207,7 @@ public final class ClusterMonitor implements AutoCloseable {
                 }
             }
             problemLog.logProblemChanges(status, probeResults(), nanoClock.getAsLong());
+            divergence.update(divergentBatch.get());
         } catch (RuntimeException e) {
             LOG.error("replica {}: cannot poll the status of its peers", self, e);
         }
@@ -274,12 +279,18 @@ public final class ClusterMonitor implements AutoCloseable {
             long roundTrip = TimeUnit.NANOSECONDS.toMillis(now - response.nonce());
             long ahead = response.report().timeMillis() - (System.currentTimeMillis() - roundTrip / 2);
             peerReports.put(from, new PeerReport(response.report(), response.nonce(), now, ahead, roundTrip));
+            divergence.onStatusResponse(from, frame);
         });
     }
 
     private void sendStatus(InboundConnection to, long nonce) {
         try {
-            to.respond(Lane.PRIORITY, StatusCodec.encodeResponse(nonce, healthReport()));
+            Optional<OutcomeComparison.Fingerprints> fingerprints =
+                    to.peer().isReplica() ? divergence.fingerprintsFor(to.peer().index()) : Optional.empty();
+            Bytes response = fingerprints.isPresent()
+                    ? StatusCodec.encodeResponse(nonce, healthReport(), fingerprints.get())
+                    : StatusCodec.encodeResponse(nonce, healthReport());
+            to.respond(Lane.PRIORITY, response);
         } catch (IOException | RuntimeException e) {
             LOG.warn("replica {}: cannot report its status to {}", self, to.peer(), e);
         }
@@ -306,6 +317,11 @@ public final class ClusterMonitor implements AutoCloseable {
     /** Includes {@link HealthReport#highestCommit} in this replica's status. */
     public void setHighestCommitSource(Supplier<Optional<Long>> source) {
         highestCommit = source;
+    }
+
+    /** Sets the source of the batch whose outcome this replica compares with those of its peers. */
+    public void setDivergenceSource(Supplier<Optional<DivergentBatch>> source) {
+        divergentBatch = source;
     }
 
     /** Returns the latest bounds that the members of this era have reported for their COMMITs. */

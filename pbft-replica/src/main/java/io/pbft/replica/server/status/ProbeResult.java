@@ -1,5 +1,7 @@
 package io.pbft.replica.server.status;
 
+import io.pbft.replica.core.Concern;
+import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -83,6 +85,17 @@ public record ProbeResult(
     /** Returns whether the replica responded and is stuck in a service. */
     public boolean reportsStuck() {
         return news != null && news.status().stuck() != null;
+    }
+
+    /** Returns the reported concerns of one kind. */
+    public List<Concern> concerns(Concern.Kind kind) {
+        List<Concern> all = news == null ? List.of() : news.status().concerns();
+        return all.stream().filter(concern -> concern.kind() == kind).toList();
+    }
+
+    /** Returns whether the replica holds its replies because the outcome of a batch has no quorum. */
+    public boolean reportsDivergentOutcome() {
+        return concerns(Concern.Kind.REPLIES_HELD).stream().anyMatch(concern -> concern.amount() > 0);
     }
 
     /** Returns whether the replica responded and has not halted. */

@@ -1,6 +1,7 @@
 package io.pbft.replica.server.status;
 
 import io.pbft.protocol.Quorum;
+import io.pbft.replica.core.Concern;
 import io.pbft.replica.server.ReplicaStatus;
 import java.util.Comparator;
 import java.util.List;
@@ -76,6 +77,9 @@ public final class Readiness {
         }
         if (local.state().equals("REJOINING")) {
             return "it is rejoining and does not vote yet";
+        }
+        if (local.concerns().stream().anyMatch(concern -> concern.kind() == Concern.Kind.REPLIES_HELD)) {
+            return "it holds its replies because the replicas have diverged; run pbft doctor before any restart";
         }
         if (local.state().equals("VIEW_CHANGE")) {
             return "it is waiting for view " + local.view() + " to start";

@@ -7,11 +7,14 @@ import com.fasterxml.jackson.databind.JsonDeserializer;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import com.fasterxml.jackson.databind.deser.std.StringDeserializer;
 import com.fasterxml.jackson.databind.module.SimpleModule;
+import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.pbft.crypto.Bytes;
+import io.pbft.replica.server.status.OutcomeComparison.Fingerprints;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.util.Optional;
 import java.util.regex.Pattern;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Encodes status requests and responses. They share the protocol's authenticated connections but are not protocol
@@ -21,6 +24,9 @@ import java.util.regex.Pattern;
  * request    64, nonce i64
  * response   65, the request's nonce i64, {@link HealthReport} as JSON in UTF-8
  * </pre>
+ *
+ * <p>After a divergence of outcomes, the JSON for a peer also has the field {@code fingerprints}. It is not part of the
+ * report, because the admin endpoint publishes the reports of peers.
  */
 public final class StatusCodec {
     private static final byte REQUEST_CODE = 64;
@@ -47,6 +53,8 @@ public final class StatusCodec {
     /** A decoded response. */
     public record Response(long nonce, HealthReport report) {}
 
+    private record PeerFields(@Nullable Fingerprints fingerprints) {}
+
     private StatusCodec() {}
 
     public static Bytes encodeRequest(long nonce) {
@@ -71,6 +79,22 @@ public final class StatusCodec {
 
     static Bytes encodeResponse(long nonce, HealthReport report) throws IOException {
         return encodeFrame(RESPONSE_CODE, nonce, JSON.writeValueAsBytes(report));
+    }
+
+    static Bytes encodeResponse(long nonce, HealthReport report, Fingerprints fingerprints) throws IOException {
+        ObjectNode document = JSON.valueToTree(report);
+        document.putPOJO("fingerprints", fingerprints);
+        return encodeFrame(RESPONSE_CODE, nonce, JSON.writeValueAsBytes(document));
+    }
+
+    /** Returns the fingerprints in a frame that {@link #decodeResponse} accepts, unless they are absent or invalid. */
+    static Optional<Fingerprints> decodeFingerprints(Bytes frame) {
+        try {
+            byte[] json = frame.view(HEADER_BYTES, frame.size()).toByteArray();
+            return Optional.ofNullable(JSON.readValue(json, PeerFields.class).fingerprints());
+        } catch (IOException e) {
+            return Optional.empty();
+        }
     }
 
     /** Decodes a response. Returns empty if {@code frame} is not a response that this build can read. */

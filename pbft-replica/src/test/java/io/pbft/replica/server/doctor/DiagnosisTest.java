@@ -266,7 +266,21 @@ class DiagnosisTest {
         assertThat(Diagnosis.headline(cluster, seen)).startsWith("The cluster will soon be unavailable");
         assertThat(findings.get(0).how())
                 .contains("At checkpoint 256", "replicas [0, 1] share one state", "replicas [2, 3] share one state");
-        assertThat(findings.get(0).todo()).contains("not deterministic", "different builds");
+        assertThat(findings.get(0).todo()).contains("not deterministic", "different builds", "do not stop or restart");
+    }
+
+    @Test
+    void oneReplicaCannotChooseThePositionOrTheRemedyOfADivergence() {
+        seen.replaceAll(one -> with(
+                one.id(),
+                Map.of(),
+                List.of(
+                        new Concern(Concern.Kind.STATE_DIFFERS, one.id() ^ 1, one.id() == 0 ? 999 : 256),
+                        new Concern(Concern.Kind.REPLIES_HELD, one.id(), one.id() == 0 ? 999 : 0))));
+        Finding finding = Diagnosis.of(cluster, seen).get(0);
+        assertThat(finding.how()).startsWith("At checkpoint 256");
+        assertThat(finding.todo()).contains("do not stop or restart").doesNotContain("inspect");
+        assertThat(Diagnosis.headline(cluster, seen)).startsWith("The cluster is unavailable");
     }
 
     @Test

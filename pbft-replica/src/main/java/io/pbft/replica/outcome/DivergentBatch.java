@@ -1,0 +1,8 @@
+package io.pbft.replica.outcome;
+
+import io.pbft.protocol.message.OutcomeRecord;
+import io.pbft.replica.core.Effect;
+import java.util.List;
+
+/** The first batch whose outcome has no quorum, with this replica's outcome. The calls include deferred ones. */
+public record DivergentBatch(OutcomeRecord outcome, List<Effect.OperationCall> calls) {}

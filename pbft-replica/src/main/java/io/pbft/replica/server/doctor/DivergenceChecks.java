@@ -1,0 +1,63 @@
+package io.pbft.replica.server.doctor;
+
+import io.pbft.protocol.Quorum;
+import io.pbft.replica.core.Concern;
+import io.pbft.replica.server.status.ProbeResult;
+import java.util.ArrayList;
+import java.util.Collections;
+import java.util.Comparator;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.stream.Collectors;
+
+/** Produces the finding for states or outcomes that no quorum shares. Stateless and thread-safe. */
+final class DivergenceChecks {
+    private static final String OUTCOMES_REMEDY = " The replicas hold all replies from this batch on, and a restart"
+            + " does not change their outcomes. To see the operation and the keys, run pbft doctor on a replica's"
+            + " machine as the replica's user. Start any offline replica, because its vote may complete a quorum."
+            + " Otherwise run: pbft repair prepare --dir D FILE. See \"Repair a stopped cluster\" in the manual.";
+    private static final String STATES_REMEDY = " Stop the clients, but do not stop or restart a replica, because it"
+            + " would execute acknowledged operations again, possibly with different results. First run: pbft repair"
+            + " prepare --dir D FILE. Its review lists the differing keys on each replica's machine. See \"Recover from"
+            + " diverged states\" in the manual.";
+
+    private DivergenceChecks() {}
+
+    /** Reports the position that most replicas name, because a faulty replica can name any. */
+    static Optional<Finding> of(Quorum quorum, List<ProbeResult> running) {
+        // Replicas with the same state report the same set of differing peers.
+        Map<List<Integer>, List<Integer>> groups = new LinkedHashMap<>();
+        List<Long> seqs = new ArrayList<>();
+        for (ProbeResult seen : running) {
+            List<Concern> different = seen.concerns(Concern.Kind.STATE_DIFFERS);
+            if (!different.isEmpty()) {
+                seqs.add(different.get(0).amount());
+                groups.computeIfAbsent(different.stream().map(Concern::replica).toList(), first -> new ArrayList<>())
+                        .add(seen.id());
+            }
+        }
+        if (seqs.isEmpty()) {
+            return Optional.empty();
+        }
+        long seq = Collections.max(seqs, Comparator.comparingInt(each -> Collections.frequency(seqs, each)));
+        // The remedy for states is also safe for outcomes, but the reverse is not true.
+        boolean isOutcome =
+                running.stream().filter(ProbeResult::reportsDivergentOutcome).count() >= quorum.weak();
+        String noun = isOutcome ? "outcome" : "state";
+        return Optional.of(new Finding(
+                true,
+                Finding.Kind.STATES_DIFFER.summary(),
+                (isOutcome ? "At batch " : "At checkpoint ") + seq + ": "
+                        + groups.values().stream()
+                                .map(replicas -> replicas.size() == 1
+                                        ? "replica " + replicas.get(0) + " has its own " + noun
+                                        : "replicas " + replicas + " share one " + noun)
+                                .collect(Collectors.joining(", "))
+                        + "; a quorum needs " + quorum.quorum() + " replicas with the same " + noun + "."
+                        + (seqs.size() < quorum.weak() ? " Too few replicas report this to rule out a lie." : ""),
+                "Either the service is not deterministic, or the replicas ran different builds of it."
+                        + (isOutcome ? OUTCOMES_REMEDY : STATES_REMEDY)));
+    }
+}
