@@ -2,7 +2,6 @@ package io.pbft.replica;
 
 import java.util.OptionalLong;
 import io.pbft.protocol.message.OutcomeCertificate;
-import io.pbft.protocol.message.OutcomeRecord;
 import io.pbft.checkpoint.journal.Journal;
 import io.pbft.checkpoint.journal.JournalEntry;
 import io.pbft.checkpoint.store.StateStore;
@@ -40,6 +39,7 @@ import io.pbft.replica.core.replicated.SystemEntry;
 import io.pbft.replica.journal.PromiseSealer;
 import io.pbft.replica.journal.ReservedVotes;
 import io.pbft.replica.limits.CallWork;
+import io.pbft.replica.outcome.DivergentBatch;
 import io.pbft.replica.service.MissingJarError;
 import io.pbft.replica.transfer.StateRepair;
 import io.pbft.replica.transfer.StateServer;
@@ -144,6 +144,7 @@ public final class ReplicaDriver {
     private final Deque<Input> pendingInputs = new ArrayDeque<>();
     private final Deque<Effect> pendingEffects = new ArrayDeque<>();
     private final Effects stepEffects = new Effects();
+    private final TreeMap<Long, List<Effect.OperationCall>> unconfirmedCalls = new TreeMap<>();
     private boolean drainingQueues;
     private boolean mayHaveUnsyncedOutcome;
 
@@ -273,8 +274,9 @@ public final class ReplicaDriver {
     }
 
     /** See {@link Core#divergentOutcome}. Must be called on the driver's thread. */
-    public Optional<OutcomeRecord> divergentOutcome() {
-        return core.divergentOutcome();
+    public Optional<DivergentBatch> divergentBatch() {
+        return core.divergentOutcome().flatMap(outcome -> Optional.ofNullable(unconfirmedCalls.get(outcome.seq()))
+                .map(calls -> new DivergentBatch(outcome, calls)));
     }
 
     /** See {@link Core#waiting}. Must be called on the driver's thread, or after that thread has ended. */
@@ -460,6 +462,8 @@ public final class ReplicaDriver {
         obsoleteVotes.onExecuted(batch.seq(), batch.orderedDigest());
         dependencies.listener().onStageEntered(batch.seq(), Stage.EXECUTE);
         BatchRunner.Finished finished = new BatchRunner(operationRunner, dependencies.store(), settings).run(batch);
+        unconfirmedCalls.headMap(core.firstHeldSeq()).clear();
+        finished.outcome().ifPresent(outcome -> unconfirmedCalls.put(batch.seq(), batch.calls()));
         // No other input may see the new state before the core holds its responses.
         finished.outcome().ifPresent(outcome -> pendingInputs.addFirst(new Input.OutcomeChained(outcome)));
         if (finished.outcome().isPresent() && batch.knownOutcome().isEmpty()) {

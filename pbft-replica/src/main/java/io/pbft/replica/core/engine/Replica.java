@@ -478,6 +478,12 @@ public final class Replica implements Core {
         concerns.addAll(complaints.slowPrimaryConcerns());
         concerns.addAll(checkpoints.divergenceConcerns());
         confirmer.divergence().ifPresent(found -> concerns.addAll(found.concerns(state.self)));
+        if (checkpoints.isDivergenceProven()) {
+            concerns.add(new Concern(Concern.Kind.REPLIES_HELD, state.self, 0));
+        } else {
+            confirmer.divergence().ifPresent(at -> concerns.add(new Concern(Concern.Kind.REPLIES_HELD, state.self, at.seq())));
+        }
+        concerns.addAll(execution.repairAnnouncements().concerns());
         concerns.addAll(state.registry.reconfiguration().unreadyLearnerConcerns());
         return new ReplicaReport(
                 state.self,

@@ -3,6 +3,7 @@ package io.pbft.replica.core.execution;
 import io.pbft.protocol.message.OutcomeVote;
 import io.pbft.protocol.repair.Repair;
 import io.pbft.protocol.repair.RepairFile;
+import io.pbft.replica.core.Concern;
 import io.pbft.replica.core.CoreEvent;
 import io.pbft.replica.core.Effect;
 import io.pbft.replica.core.Effects;
@@ -10,6 +11,7 @@ import io.pbft.replica.core.Promise;
 import io.pbft.replica.core.Recovered;
 import io.pbft.replica.core.replicated.RepairRules;
 import io.pbft.replica.core.state.ReplicaState;
+import java.util.List;
 import java.util.Set;
 import java.util.TreeSet;
 import org.jspecify.annotations.Nullable;
@@ -58,6 +60,13 @@ public final class RepairAnnouncements {
 
     Set<Integer> awaitedMembers() {
         return awaitedMembers;
+    }
+
+    public List<Concern> concerns() {
+        return awaitedMembers.stream()
+                .filter(id -> state.isRepairing())
+                .map(id -> new Concern(Concern.Kind.REPAIR_AWAITS, id, 0))
+                .toList();
     }
 
     public void onVote(OutcomeVote vote) {
