@@ -6,7 +6,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import io.pbft.checkpoint.store.MemoryStateStore;
 import io.pbft.cli.determinism.JarScan;
 import io.pbft.crypto.Bytes;
-import io.pbft.protocol.service.JarRules;
+import io.pbft.protocol.membership.JarRules;
 import io.pbft.protocol.service.Service;
 import io.pbft.protocol.service.WorkLimits;
 import io.pbft.replica.Operation;
@@ -214,7 +214,8 @@ class JarLoadingTest {
     @Test
     void versionsNeedTheManifestAttribute() throws IOException {
         Path file = jarWith(Map.of(JarFile.MANIFEST_NAME, "Pbft-Service: echo\nPbft-Service-Version: 1\n"));
-        assertObservations(activate(file, Map.of("echo", JarRules.atLevel(4, WorkLimits.DEFAULT))), ALL.subList(2, 4), 2);
+        assertObservations(
+                activate(file, Map.of("echo", JarRules.atLevel(4, WorkLimits.DEFAULT))), ALL.subList(2, 4), 2);
     }
 
     @Test

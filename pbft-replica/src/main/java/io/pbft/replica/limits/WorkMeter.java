@@ -3,9 +3,9 @@ package io.pbft.replica.limits;
 import io.pbft.checkpoint.StorageFailure;
 import io.pbft.protocol.MachineErrors;
 import io.pbft.protocol.membership.Feature;
+import io.pbft.protocol.membership.JarRules;
 import io.pbft.protocol.service.ForeignMessages;
 import io.pbft.protocol.service.FormatMeter;
-import io.pbft.protocol.service.JarRules;
 import io.pbft.protocol.service.WorkLimits;
 import io.pbft.replica.FailureText;
 import java.util.Objects;
@@ -20,8 +20,8 @@ import org.jspecify.annotations.Nullable;
  * The <i>exact</i> count receives the rest. If JDKs call a comparator a different number of times, the operation
  * therefore has the same outcome, unless the variable work reaches the limit by itself.
  *
- * <p>From feature level 5 on, each count has a second one for <i>data</i>: the state, formats and tables. Ordinary code reaches the
- * limit through its data, and the steps of a hash table or of a first use then cannot change the outcome.
+ * <p>From feature level 5 on, each count has a second one for <i>data</i>: the state, formats and tables. Ordinary code reaches
+ * the limit through its data, and the steps of a hash table or of a first use then cannot change the outcome.
  */
 public final class WorkMeter {
     /** A migration runs only once, and has to visit all data. */

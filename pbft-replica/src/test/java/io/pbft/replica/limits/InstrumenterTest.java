@@ -4,7 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.pbft.checkpoint.State;
-import io.pbft.protocol.service.JarRules;
+import io.pbft.protocol.membership.JarRules;
 import io.pbft.protocol.service.WorkLimits;
 import java.lang.reflect.Method;
 import java.lang.reflect.Modifier;

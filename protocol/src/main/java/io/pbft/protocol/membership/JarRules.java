@@ -1,7 +1,6 @@
-package io.pbft.protocol.service;
+package io.pbft.protocol.membership;
 
-import io.pbft.protocol.membership.Feature;
-import io.pbft.protocol.membership.FeatureLevel;
+import io.pbft.protocol.service.WorkLimits;
 import io.pbft.protocol.wire.WireReader;
 import io.pbft.protocol.wire.WireWriter;
 import java.util.Optional;
