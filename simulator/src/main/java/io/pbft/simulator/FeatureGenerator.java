@@ -48,7 +48,7 @@ final class FeatureGenerator {
                 : swarm.apply(options.build());
     }
 
-    /** Half of all seeds have the newest feature level, and the others are divided among the earlier levels. */
+    /** Half of all seeds have the newest feature level, and the remaining seeds are divided among the earlier levels. */
     private int chooseLevel() {
         long earlier = FeatureLevel.SUPPORTED.size() - 1L;
         long drawn = keyedRandom.randomBetween(RandomDecisionKind.SWARM, 0, LEVEL_STREAM, 0, 2 * earlier - 1);

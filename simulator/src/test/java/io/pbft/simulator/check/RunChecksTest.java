@@ -6,9 +6,11 @@ import io.pbft.checkpoint.State;
 import io.pbft.checkpoint.StateView;
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Digest;
+import io.pbft.protocol.Outcome;
 import io.pbft.replica.Operation;
 import io.pbft.replica.StateMachine;
 import io.pbft.replica.core.Effect;
+import io.pbft.replica.core.Input;
 import io.pbft.replica.core.ReplicaReport;
 import io.pbft.replica.core.ResultBudget;
 import io.pbft.simulator.SimOptions;
@@ -24,6 +26,7 @@ import io.pbft.simulator.workload.KeyModel;
 import io.pbft.simulator.workload.Specification;
 import io.pbft.simulator.workload.WorkloadMachine;
 import io.pbft.simulator.world.KeyedRandom;
+import java.util.Collections;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -175,6 +178,8 @@ class RunChecksTest {
             List<Effect.OperationCall> calls =
                     seq == executedAt ? List.of(new Effect.OperationCall(0, put.encode())) : List.of();
             checks.onExecuted(2, new Effect.Execute(seq, 1, Digest.ZERO, calls, ResultBudget.UNBOUNDED));
+            Input.Result executed = new Input.Result(Outcome.EXECUTED, Bytes.utf8("-"));
+            checks.onResults(2, new Input.Executed(seq, Collections.nCopies(calls.size(), executed)));
         }
         checks.runFinalChecks(List.of());
         assertThat(
