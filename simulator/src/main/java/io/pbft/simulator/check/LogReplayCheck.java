@@ -7,6 +7,9 @@ import io.pbft.crypto.Digest;
 import io.pbft.protocol.Administrators;
 import io.pbft.protocol.membership.AdminOperation;
 import io.pbft.protocol.membership.FeatureLevel;
+import io.pbft.protocol.membership.JarRules;
+import io.pbft.protocol.service.JarVersion;
+import io.pbft.protocol.service.WorkLimits;
 import io.pbft.replica.core.Effect;
 import io.pbft.replica.core.Input;
 import io.pbft.replica.core.ResultBudget;
@@ -36,8 +39,10 @@ final class LogReplayCheck {
     private final Map<Long, Map<Bytes, Optional<Bytes>>> systemChanges = new HashMap<>();
 
     private final Digest clusterId;
+    private final List<JarVersion> jars;
 
-    LogReplayCheck(ViolationCollector findings, Digest clusterId) {
+    LogReplayCheck(ViolationCollector findings, Digest clusterId, List<JarVersion> jars) {
+        this.jars = jars;
         this.clusterId = clusterId;
         this.findings = findings;
     }
@@ -53,7 +58,10 @@ final class LogReplayCheck {
         // The driver adds these entries in a cluster with a feature level.
         Map<Bytes, Optional<Bytes>> driverEntries = new TreeMap<>();
         StoredSettings settings =
-                StoredSettings.initial(clusterId, List.of()).withLevelAtLeast(FeatureLevel.initial(clusterId));
+                StoredSettings.initial(clusterId, jars).withLevelAtLeast(FeatureLevel.initial(clusterId));
+        for (JarVersion jar : jars) {
+            settings = settings.withRules(jar.service(), JarRules.atLevel(settings.featureLevel(), WorkLimits.DEFAULT));
+        }
         if (settings.hasFeatureLevel()) {
             driverEntries.put(StoredSettings.KEY, Optional.of(settings.encode()));
         }

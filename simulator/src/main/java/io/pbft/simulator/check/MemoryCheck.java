@@ -12,6 +12,9 @@ record MemoryCheck(ViolationCollector findings, SimOptions options, ProtocolPara
     /** The number of journal entries allowed per log slot and view. */
     private static final int JOURNAL_ENTRIES_PER_SLOT = 5;
 
+    /** An outcome and its certificate, which do not depend on the view. */
+    private static final int OUTCOME_ENTRIES_PER_SLOT = 2;
+
     void check(int replica, ReplicaReport report, int journalEntries, long highestView) {
         long window = maxParameters.window();
         long clients = (long) options.clientsMax() + options.administratorCount();
@@ -25,7 +28,8 @@ record MemoryCheck(ViolationCollector findings, SimOptions options, ProtocolPara
         require(replica, report.resultBytes(), "bytes of cached results", maxParameters.resultBytesMax());
         require(replica, report.cachedReplies(), "cached replies", clients * replies);
         // Each view may order the whole window again, and the previous window may still await its truncation.
-        require(replica, journalEntries, "journal entries", JOURNAL_ENTRIES_PER_SLOT * (highestView + 2) * window);
+        long entriesPerSlot = JOURNAL_ENTRIES_PER_SLOT * (highestView + 2) + 2 * OUTCOME_ENTRIES_PER_SLOT;
+        require(replica, journalEntries, "journal entries", entriesPerSlot * window);
     }
 
     private void require(int replica, long size, String unit, long limit) {

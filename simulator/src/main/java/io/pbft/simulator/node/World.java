@@ -8,6 +8,7 @@ import io.pbft.crypto.SignatureScheme;
 import io.pbft.crypto.Signer;
 import io.pbft.protocol.Administrators;
 import io.pbft.protocol.ClusterConfig;
+import io.pbft.protocol.MessageType;
 import io.pbft.protocol.NodeId;
 import io.pbft.protocol.Sealer;
 import io.pbft.protocol.Verifier;
@@ -18,6 +19,7 @@ import io.pbft.protocol.membership.FeatureLevel;
 import io.pbft.protocol.membership.Registration;
 import io.pbft.protocol.message.Signed;
 import io.pbft.protocol.message.client.Request;
+import io.pbft.protocol.membership.JarRules;
 import io.pbft.protocol.service.JarVersion;
 import io.pbft.replica.ReplicaDriver;
 import io.pbft.replica.core.Config;
@@ -28,6 +30,7 @@ import io.pbft.simulator.SimOptions;
 import io.pbft.simulator.workload.Application;
 import io.pbft.simulator.workload.BuiltInApplication;
 import io.pbft.simulator.workload.QuotaApplication;
+import io.pbft.simulator.workload.UnusedJarApplication;
 import io.pbft.simulator.world.EventQueue;
 import io.pbft.simulator.world.FaultCounts;
 import io.pbft.simulator.world.FaultPlan;
@@ -104,20 +107,25 @@ public final class World {
     private long organizationKeyCount;
 
     public World(SimOptions options, boolean keepTrace) {
-        this(
-                options,
-                keepTrace,
-                keyedRandom -> options.hasFault(NodeFault.Kind.SET_QUOTA)
-                        ? new QuotaApplication(keyedRandom)
-                        : new BuiltInApplication(
-                                options.workload(),
-                                options.readShare(),
-                                keyedRandom,
-                                options.faults().stream()
-                                        .filter(fault -> fault.kind() == NodeFault.Kind.ACTIVATE_VERSION)
-                                        .mapToInt(fault -> Math.max(1, fault.targetId()))
-                                        .max()
-                                        .orElse(0)));
+        this(options, keepTrace, keyedRandom -> builtInApplication(options, keyedRandom));
+    }
+
+    private static Application builtInApplication(SimOptions options, KeyedRandom keyedRandom) {
+        if (options.hasFault(NodeFault.Kind.SET_QUOTA)) {
+            return new QuotaApplication(keyedRandom);
+        }
+        int highestVersion = options.faults().stream()
+                .filter(fault -> fault.kind() == NodeFault.Kind.ACTIVATE_VERSION)
+                .mapToInt(fault -> Math.max(1, fault.targetId()))
+                .max()
+                .orElse(0);
+        Application plain =
+                new BuiltInApplication(options.workload(), options.readShare(), keyedRandom, highestVersion);
+        boolean confirmsOutcomes = highestVersion == 0
+                && options.featureLevel() > JarRules.FIRST_LEVEL
+                && (Math.floorMod(options.seed(), 11) == 10
+                        || options.net().dropRateByType().containsKey(MessageType.OUTCOME));
+        return confirmsOutcomes ? new UnusedJarApplication(plain) : plain;
     }
 
     /** @param applications creates the replicated application from the run's source of randomness */

@@ -125,7 +125,7 @@ class CheckersTest {
     void logReplayFindsStateThatDiffersFromTheLog() {
         for (boolean lost : new boolean[] {false, true}) {
             Call x = put(0, "k", "x");
-            LogReplayCheck log = new LogReplayCheck(findings, Digest.ZERO);
+            LogReplayCheck log = new LogReplayCheck(findings, Digest.ZERO, List.of());
             log.onSnapshot(new Effect.TakeSnapshot(1, Map.of(Bytes.utf8("T"), Optional.of(Bytes.utf8("7")))));
             MemoryStateStore store = new MemoryStateStore(new MemoryStateStore.Disk());
             if (!lost) {
