@@ -161,7 +161,7 @@ public final class JournalRecovery {
     private boolean isOfCurrentEra(JournalEntry entry, long view) {
         if (Era.of(view) > era.number()) {
             throw corruptionFailure(
-                    describeEntry(entry),
+                    entry.describe(),
                     "it belongs to era " + Era.of(view) + " of the cluster, and this replica was started in era "
                             + era.number());
         }
@@ -213,7 +213,7 @@ public final class JournalRecovery {
                 }
             }
         } catch (MalformedMessage | ClassCastException e) {
-            throw corruptionFailure(describeEntry(entry), "it is not what this kind of entry holds: " + e.getMessage());
+            throw corruptionFailure(entry.describe(), "it is not what this kind of entry holds: " + e.getMessage());
         }
     }
 
@@ -257,7 +257,7 @@ public final class JournalRecovery {
         Signed<S> signed = decodeSigned(entry).as(kind);
         if (!signed.statement().signer().equals(self)) {
             throw corruptionFailure(
-                    describeEntry(entry), "it is " + signed.statement().signer() + "'s, not this replica's own");
+                    entry.describe(), "it is " + signed.statement().signer() + "'s, not this replica's own");
         }
         requireVerified(entry, signed);
         return signed;
@@ -272,14 +272,14 @@ public final class JournalRecovery {
     private void requireAccepted(JournalEntry entry, Optional<VerifierResult.Rejected> rejected) {
         rejected.ifPresent(reason -> {
             throw corruptionFailure(
-                    describeEntry(entry), "it does not verify: " + reason.reason() + ", " + reason.detail());
+                    entry.describe(), "it does not verify: " + reason.reason() + ", " + reason.detail());
         });
     }
 
     private void requireSeqAndView(JournalEntry entry, long seq, long view) {
         if (entry.seq() != seq || entry.view() != view) {
             throw corruptionFailure(
-                    describeEntry(entry), "it is about sequence number " + seq + " in view " + Era.text(view));
+                    entry.describe(), "it is about sequence number " + seq + " in view " + Era.text(view));
         }
     }
 
@@ -289,10 +289,6 @@ public final class JournalRecovery {
 
     private static <M extends Message> M decodeMessage(JournalEntry entry, Class<M> kind) {
         return kind.cast(Codec.decode(entry.content()));
-    }
-
-    private static String describeEntry(JournalEntry entry) {
-        return entry.kind() + " at sequence number " + entry.seq() + ", view " + Era.text(entry.view());
     }
 
     private StorageFailure corruptionFailure(String subject, String reason) {
