@@ -33,17 +33,25 @@ final class OutcomeCheck {
     private final List<Response> responses = new ArrayList<>();
     private final List<Predicate<Response>> permissions = new ArrayList<>();
     private final Set<List<Object>> journaledOutcomes = new HashSet<>();
+    private final Set<List<Object>> executedBatches = new HashSet<>();
     private long certifiedSeq;
     private long stableSeq;
 
     void onJournalEntryDurable(int replica, JournalEntry entry) {
         switch (entry.kind()) {
-            case OUTCOME ->
-                journaledOutcomes.add(List.of(replica, OutcomeRecord.of(entry.content()).digest()));
+            case OUTCOME -> onOutcomeDurable(replica, OutcomeRecord.of(entry.content()));
             case CONFIRMED -> certifiedSeq = Math.max(certifiedSeq, entry.seq());
             case STABLE ->
                 stableSeq = Math.max(stableSeq, Codec.decodeCheckpointCertificate(entry.content()).seq());
             default -> {}
+        }
+    }
+
+    private void onOutcomeDurable(int replica, OutcomeRecord outcome) {
+        if (journaledOutcomes.add(List.of(replica, outcome.digest()))) {
+            require(
+                    executedBatches.add(List.of(replica, outcome.seq(), outcome.parent(), outcome.batch())),
+                    "replica " + replica + " journals two outcomes for the batch at " + outcome.seq());
         }
     }
 
