@@ -9,6 +9,7 @@ import io.pbft.protocol.service.FormatMeter;
 import io.pbft.protocol.service.WorkLimits;
 import io.pbft.replica.FailureText;
 import java.util.Objects;
+import java.util.function.LongConsumer;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
@@ -30,7 +31,16 @@ public final class WorkMeter {
     /** Limits the data that a call with the default limits can read or allocate to 80 MB, which the smallest heap can hold. */
     static final int BYTES_PER_STEP = 8;
 
-    private static final ThreadLocal<WorkMeter> CURRENT = ThreadLocal.withInitial(WorkMeter::unlimited);
+    /** A format continues deep JSON on a new thread while the caller waits, so that thread must use the caller's meter. */
+    private static final ThreadLocal<WorkMeter> CURRENT = ThreadLocal.withInitial(
+            () -> FormatMeter.get() instanceof FormatCharges inherited ? inherited.meter() : unlimited());
+
+    private record FormatCharges(WorkMeter meter) implements LongConsumer {
+        @Override
+        public void accept(long steps) {
+            meter.orLogging().chargeData(Math.min(steps, meter.stepsMax + 1));
+        }
+    }
 
     private final long stepsMax;
     private final int depthMax;
@@ -229,7 +239,7 @@ public final class WorkMeter {
 
     private void makeCurrent() {
         CURRENT.set(this);
-        FormatMeter.set(isRevised ? steps -> orLogging().chargeData(Math.min(steps, stepsMax + 1)) : null);
+        FormatMeter.set(isRevised ? new FormatCharges(this) : null);
     }
 
     /** A class initializer runs in whichever call first needs the class, so it must not count towards that call. */

@@ -37,7 +37,7 @@ public final class FormatMeter {
         CURRENT.set(meter);
     }
 
-    static @Nullable LongConsumer get() {
+    public static @Nullable LongConsumer get() {
         return CURRENT.get();
     }
 
