@@ -41,7 +41,10 @@ final class ReadThrottle {
     private static final int SMOOTHING_TICKS = 16;
 
     /** A query with up to this many steps is too short to make a primary miss a deadline. */
-    static final long SHORT_QUERY_STEPS = 2_000_000;
+    private static final long SHORT_QUERY_STEPS = 500_000;
+
+    /** A primary weights the steps above this, so that a stream of short queries leaves it time for ordering. */
+    static final long CHEAP_QUERY_STEPS = 50_000;
 
     private static final int LONG_QUERY_WEIGHT = 3;
 
@@ -153,9 +156,12 @@ final class ReadThrottle {
      */
     void chargeLongQuery(int client, long steps, boolean isPrimary) {
         ClientQueue lane = clientQueues.computeIfAbsent(client, other -> new ClientQueue());
-        long excess = Math.min(steps - SHORT_QUERY_STEPS, LONG_QUERY_STEPS_MAX);
-        lane.chargedBytes += LONG_QUERY_WEIGHT * excess;
-        lane.longQuerySteps += isPrimary ? excess : 0;
+        lane.chargedBytes += LONG_QUERY_WEIGHT * excess(steps, isPrimary ? CHEAP_QUERY_STEPS : SHORT_QUERY_STEPS);
+        lane.longQuerySteps += isPrimary ? excess(steps, SHORT_QUERY_STEPS) : 0;
+    }
+
+    private static long excess(long steps, long freeSteps) {
+        return Math.max(0, Math.min(steps - freeSteps, LONG_QUERY_STEPS_MAX));
     }
 
     private long shareBytes() {
@@ -170,7 +176,8 @@ final class ReadThrottle {
 
     private void charge(ClientQueue lane, int bytes) {
         lane.chargedBytes += READ_OVERHEAD_BYTES + bytes;
-        chargedBytes += READ_OVERHEAD_BYTES + bytes;
+        // The query has ended, so only its own client owes the work beyond one tick.
+        chargedBytes += Math.min(READ_OVERHEAD_BYTES + bytes, BYTES_PER_TICK_MAX);
     }
 
     /**

@@ -641,8 +641,9 @@ public final class ReplicaDriver {
             // The replica does not halt, because a state transfer may take it past the version that it lacks.
             return MISSING_JAR_COST_BYTES;
         }
-        long steps = CallWork.ofThisThread().meteredSteps();
-        if (steps > ReadThrottle.SHORT_QUERY_STEPS) {
+        // The bytes of the result already pay for reading them.
+        long steps = CallWork.ofThisThread().localSteps() - result.content().size();
+        if (steps > ReadThrottle.CHEAP_QUERY_STEPS) {
             readThrottle.chargeLongQuery(query.client(), steps, core.report().primary());
         }
         Digest digest = Digest.of(result.content());

@@ -145,6 +145,28 @@ class DriverReadsTest {
     }
 
     @Test
+    void queryOfAServiceWithoutWorkLimitsCanBeLong() {
+        StateMachine searching = new StateMachine() {
+            @Override
+            public Bytes apply(Operation operation, State state) {
+                return Bytes.EMPTY;
+            }
+
+            @Override
+            public Bytes query(Operation operation, StateView state) {
+                return Bytes.utf8(""
+                        + IntStream.range(0, 15_000)
+                                .filter(i -> state.get(Bytes.utf8("k" + i)).isPresent())
+                                .count());
+            }
+        };
+        Effect query = new Effect.RunQuery(1, 0, 4, 400, true, Bytes.utf8("k"));
+        DriverFixture bench = DriverFixture.emitting(searching, query, query);
+        bench.driver.handle(TICK);
+        assertThat(readReplies(bench)).hasSize(1);
+    }
+
+    @Test
     void queryWithAShortResultIsChargedForTheStateThatItReads() {
         StateMachine counting = new StateMachine() {
             @Override

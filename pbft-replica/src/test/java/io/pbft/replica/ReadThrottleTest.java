@@ -47,6 +47,37 @@ class ReadThrottleTest {
     }
 
     @Test
+    void expensiveQueryBlocksOtherClientsOnlyForItsTick() {
+        room.charge(1, 40_000_000);
+        room.tick(query -> 0);
+        assertThat(isAdmitted(1)).isFalse();
+        assertThat(isAdmitted(2)).isTrue();
+    }
+
+    @Test
+    void primaryLimitsAStreamOfQueriesJustBelowOneTickOfWork() {
+        int admitted = 0;
+        while (admitted < 100 && isAdmitted(1)) {
+            admitted++;
+            room.chargeLongQuery(1, 1_990_000, true);
+            for (int tick = 0; tick < 4; tick++) {
+                room.tick(query -> 0);
+            }
+        }
+        assertThat(admitted).isEqualTo(21);
+    }
+
+    @Test
+    void onlyThePrimaryWeightsShortQueries() {
+        for (int query = 0; query < 2; query++) {
+            room.chargeLongQuery(1, 490_000, true);
+            room.chargeLongQuery(2, 490_000, false);
+        }
+        assertThat(isAdmitted(1)).isFalse();
+        assertThat(isAdmitted(2)).isTrue();
+    }
+
+    @Test
     void longQueriesOnThePrimaryBlockOnlyTheirClientForALimitedTime() {
         room.chargeLongQuery(2, 10_000_000_000L, false);
         assertThat(isAdmitted(2)).isFalse();

@@ -67,7 +67,7 @@ public final class CallWork {
         return meteredSteps;
     }
 
-    long localSteps() {
+    public long localSteps() {
         return Math.max(meteredSteps, accessSteps);
     }
 }
