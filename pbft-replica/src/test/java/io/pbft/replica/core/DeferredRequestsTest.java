@@ -1,5 +1,7 @@
 package io.pbft.replica.core;
 
+import io.pbft.protocol.message.ViewChange;
+import io.pbft.crypto.Bytes;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.pbft.protocol.NodeId;
@@ -31,6 +33,49 @@ class DeferredRequestsTest {
 
     private void assertFirstView() {
         assertThat(world.nodes).allMatch(node -> node.report().view() == 0);
+    }
+
+    @Test
+    void sessionsOfOneKeyTakeTurns() {
+        write(1);
+        burst(1, 20, world.all());
+        world.deliver();
+        submitInSession(1, heavy(101, 3));
+        submitInSession(2, List.of("light"));
+        world.tick(300);
+        assertThat(world.node(1).executed)
+                .containsSubsequence("light", "heavy 6")
+                .containsSubsequence("heavy 101", "heavy 102", "heavy 103", "heavy 10")
+                .containsSubsequence(heavy(1, 20));
+        assertFirstView();
+    }
+
+    private void submitInSession(int session, List<String> operations) {
+        List<Bytes> payloads = operations.stream().map(Bytes::utf8).toList();
+        Signed<Request> request = world.request(new Request(0, CoreHarness.EPOCH + session, 1, 1, -1, payloads));
+        for (int replica : world.all()) {
+            world.inFlight.add(new CoreHarness.Envelope(NodeId.client(0), replica, request));
+        }
+    }
+
+    @Test
+    void laggingNewPrimaryStartsNoPauseForAnEarlierView() {
+        CoreHarness.Node next = world.node(1);
+        write(1);
+        world.link = letter -> {
+            next.heavySteps = next.executed.contains("heavy 1") ? 2_000_000 : 400_000_000;
+            return letter.to() != 1 || next.report().view() > 0 || CoreHarness.carries(letter, ViewChange.class);
+        };
+        burst(1, 4, world.all());
+        world.deliver();
+        world.crash(0);
+        for (int tick = 0; tick < 1_000 && !next.executed.contains("heavy 1"); tick++) {
+            world.tick(1);
+        }
+        world.wallMillis += 3_000;
+        world.tick(30);
+        assertThat(next.executed).endsWith("heavy 4");
+        assertThat(next.report().view()).isEqualTo(1);
     }
 
     @Test

@@ -227,7 +227,9 @@ public final class Replica implements Core {
         } else if (input instanceof Input.Burst burst) {
             inBurst = burst.active();
         } else if (input instanceof Input.WorkMeasured measured) {
-            measured.stepsByClient().forEach(state.pacing::onWork);
+            if (!proposer.isExecutingEarlierViews()) {
+                measured.stepsByClient().forEach(state.pacing::onWork);
+            }
         } else if (input instanceof Input.Executed executed) {
             execution.onExecuted(executed, out);
         } else if (input instanceof Input.OutcomeChained chained) {

@@ -27,6 +27,7 @@ public final class Proposer {
 
     /** The next sequence number that this replica assigns while it is primary. */
     private long nextSeq = 1;
+    private long viewStartSeq;
 
     public Proposer(
             ReplicaState state,
@@ -167,8 +168,14 @@ public final class Proposer {
 
     /** Resets the proposer for a new view, whose last re-proposed sequence number is {@code seq}. */
     public void startView(long seq) {
+        viewStartSeq = seq;
         nextSeq = seq + 1;
         pipeline.clear();
         pendingProposals.clear();
+    }
+
+    /** Returns whether this primary is still executing batches of earlier views, for which backups excuse no pause. */
+    public boolean isExecutingEarlierViews() {
+        return state.isPrimary() && state.lastExecuted() < viewStartSeq;
     }
 }

@@ -406,11 +406,14 @@ public final class ClientTable {
         }
         more = true;
         while (more && resultUsage.isUnderPressure(request.client())) {
+            // While a client has deferred operations, any of its sessions may be waiting for a turn.
+            boolean mayWait = sessions.byEpoch.values().stream().anyMatch(session -> session.deferredUpTo != 0);
+            long idleMillis = mayWait ? SESSION_LONG_IDLE_MILLIS : SESSION_IDLE_MILLIS;
             more = evictOneSession(
                     request.client(),
                     sessions,
                     session -> session != ownSession
-                            && session.lastUsedMillis <= timeMillis - SESSION_IDLE_MILLIS
+                            && session.lastUsedMillis <= timeMillis - idleMillis
                             && session.hasChargedResults());
         }
     }

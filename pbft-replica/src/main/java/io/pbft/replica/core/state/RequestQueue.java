@@ -112,8 +112,7 @@ public final class RequestQueue {
     static final class ClientQueue {
         final TreeMap<Key, QueuedRequest> byKey = new TreeMap<>();
         final TreeMap<Long, QueuedRequest> byArrival = new TreeMap<>();
-        /** The requests that execution has deferred. They go first, one at a time (rule: batch budget). */
-        private final List<QueuedRequest> deferred = new ArrayList<>();
+        private final DeferredTurns deferred = new DeferredTurns();
 
         /** The value of {@link #batchCount} at the client's last turn. */
         private long lastBatch;
@@ -283,7 +282,7 @@ public final class RequestQueue {
                 || (pacing.isLimitedToOneBatch(client) && queue.inFlightCount > 0 && queue.lastBatch != batchCount)) {
             return 0;
         }
-        if (!queue.deferred.isEmpty() || pacing.isLimitedToOneRequest(client)) {
+        if (!queue.deferred.requests.isEmpty() || pacing.isLimitedToOneRequest(client)) {
             return Math.max(0, 1 - queue.inFlightCount);
         }
         return hasOtherActiveClients(client)
@@ -427,6 +426,7 @@ public final class RequestQueue {
                 break;
             }
             markProposed(next);
+            turn.queue().deferred.onTurn(next);
             turn.queue().lastBatch = batchCount;
             turn.queue().sources.remove(turn.source());
             turn.queue().sources.addLast(turn.source());
@@ -448,8 +448,8 @@ public final class RequestQueue {
             if (queue.unproposedBytes == 0 || inFlightCapacity(client, queue) == 0) {
                 continue;
             }
-            if (!queue.deferred.isEmpty()) {
-                return new Turn(queue, queue.sources.getLast(), queue.deferred.get(0));
+            if (!queue.deferred.requests.isEmpty()) {
+                return new Turn(queue, queue.sources.getLast(), queue.deferred.next(queue.byArrival.values()));
             }
             for (Source source : queue.sources) {
                 QueuedRequest first = firstUnproposed(source.requests.iterator());
@@ -570,7 +570,7 @@ public final class RequestQueue {
         starvation.onExecuted(nextArrivalNumber);
         markUnproposed(pending);
         if (!isDeferred(request)) {
-            clientQueue(request.client()).deferred.add(pending);
+            clientQueue(request.client()).deferred.requests.add(pending);
         }
         clientsToRecheck.add(request.client());
         return true;
@@ -578,7 +578,7 @@ public final class RequestQueue {
 
     public boolean isDeferred(Request request) {
         QueuedRequest pending = withSameNumber(request);
-        return pending != null && clientQueue(request.client()).deferred.contains(pending);
+        return pending != null && clientQueue(request.client()).deferred.requests.contains(pending);
     }
 
     private void markUnproposed(QueuedRequest pending) {
@@ -604,7 +604,7 @@ public final class RequestQueue {
         }
         bytes -= pending.bytes;
         queue.byArrival.remove(pending.arrivalNumber);
-        queue.deferred.remove(pending);
+        queue.deferred.requests.remove(pending);
         queue.sources.forEach(source -> source.remove(pending));
         if (queue.byArrival.size() <= CLIENT_IN_FLIGHT_MAX) {
             backloggedClients.remove(request.client());
