@@ -226,7 +226,8 @@ final class OperationRunner {
         ResultBudget.Meter budgetMeter = batch.budget().newMeter();
         OperationView.EventBudget events = new OperationView.EventBudget();
         timeMillis = batch.timeMillis();
-        WorkBudget work = settings.isActive(Feature.BATCH_BUDGET) ? new WorkBudget(() -> countClients(batch)) : null;
+        long outcomeBytes = outcomeWrites == null ? Long.MAX_VALUE : batch.outcomeBytes();
+        WorkBudget work = settings.isActive(Feature.BATCH_BUDGET) ? new WorkBudget(() -> countClients(batch), outcomeBytes) : null;
         workBudget = work;
         deferredCalls.clear();
         firedTimers = batch.isNull() ? List.of() : fireDueTimers(batch, tracker, events);
@@ -511,6 +512,9 @@ final class OperationRunner {
     private Input.Result closeView(OperationView view, Input.Result result) {
         boolean keep = result.outcome() == Outcome.EXECUTED;
         view.end(keep);
+        if (outcomeWrites != null && workBudget != null) {
+            workBudget.addOutcomeBytes(result.content().size() + (keep ? view.outcomeBytes() : 0));
+        }
         if (keep && onWrites != null) {
             onWrites.accept(position, view.writes());
         }

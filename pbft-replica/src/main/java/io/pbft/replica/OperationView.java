@@ -228,6 +228,12 @@ public final class OperationView implements State {
         return steps;
     }
 
+    /** Returns a lower bound on the encoded size of the final writes and the events. */
+    long outcomeBytes() {
+        long bytes = keptWriteSteps() - (long) (WRITE_STEPS - Integer.BYTES) * finalValues.size();
+        return bytes + emittedBytes - (long) Limits.EMITTED_EVENT_BYTES * events.size();
+    }
+
     private static long sizeOf(Bytes key, Optional<Bytes> value) {
         return (long) key.size() + value.orElse(Bytes.EMPTY).size();
     }

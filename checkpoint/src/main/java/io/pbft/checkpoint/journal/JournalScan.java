@@ -317,7 +317,8 @@ final class JournalScan {
             if (kind == null) {
                 records.add(new TruncationRecord(record.seq()));
             } else if (format().isIntact(file, content, record)) {
-                byte[] bytes = new byte[record.size()];
+                // The scan of a journal in use reports only problems, and the heap already holds these contents.
+                byte[] bytes = new byte[bypassPageCache ? 0 : record.size()];
                 file.get(content, bytes);
                 records.add(new JournalEntry(kind, record.seq(), record.view(), Bytes.wrap(bytes)));
             } else {

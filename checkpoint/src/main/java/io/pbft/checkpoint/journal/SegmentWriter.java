@@ -247,7 +247,8 @@ final class SegmentWriter {
     private void ensureBufferCapacity(int bytes) {
         int wanted = Math.addExact(buffer.position(), JournalFormat.roundUpToBlock(bytes) + JournalFormat.BLOCK_BYTES);
         if (wanted > buffer.capacity()) {
-            ByteBuffer larger = ByteBuffer.allocateDirect(Math.max(wanted, 2 * buffer.capacity()));
+            // The spare capacity lets small records follow a huge one without a second allocation.
+            ByteBuffer larger = ByteBuffer.allocateDirect(wanted + Math.min(wanted, GROUP_BYTES_MAX / 2));
             buffer = larger.put(buffer.flip());
             bufferDuplicate = buffer.duplicate();
         }

@@ -171,7 +171,7 @@ public final class InMemoryState implements State {
         Operation context = next.withRights(Rights.ALL)
                 .withResultBytesMax(Limits.RESULT_BYTES_MAX)
                 .nested(-1 - ++timerBatchCount);
-        WorkBudget budget = new WorkBudget(() -> 1);
+        WorkBudget budget = new WorkBudget(() -> 1, Long.MAX_VALUE);
         DueTimers.fire(context, budget, this::earliestTimer, limited(machine)::apply, (index, timer, work) -> {
             try {
                 return new Input.Result(Outcome.EXECUTED, runOnWholeState(true, work));

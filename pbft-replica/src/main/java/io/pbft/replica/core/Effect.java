@@ -53,6 +53,7 @@ public sealed interface Effect {
      * @param revokedClients an immutable set; see {@link io.pbft.replica.Operation#revokedClients}
      * @param orderedDigest the digest of the committed batch. The seed differs from it if the ledger omits a request
      * @param parentOutcome the digest of the last chained outcome
+     * @param outcomeBytes the size of its outcome from which a chained batch defers all calls
      * @param knownOutcome the outcome to apply instead of running the operations, if there is one
      */
     record Execute(
@@ -65,6 +66,7 @@ public sealed interface Effect {
             Ownership ownership,
             Digest orderedDigest,
             Digest parentOutcome,
+            long outcomeBytes,
             Optional<OutcomeRecord> knownOutcome)
             implements Effect {
         public Execute {
@@ -77,7 +79,7 @@ public sealed interface Effect {
 
         /** Creates a batch that follows no chained outcome. */
         public Execute(long seq, long timeMillis, Digest seed, List<OperationCall> calls, ResultBudget budget, Set<Integer> revokedClients, Ownership ownership, Digest orderedDigest) {
-            this(seq, timeMillis, seed, calls, budget, revokedClients, ownership, orderedDigest, Digest.ZERO, Optional.empty());
+            this(seq, timeMillis, seed, calls, budget, revokedClients, ownership, orderedDigest, Digest.ZERO, Long.MAX_VALUE, Optional.empty());
         }
 
         /** Returns whether the batch is executed as a null request, which fires no timers. */

@@ -7,7 +7,7 @@ import java.util.function.LongSupplier;
 /**
  * Shares the work of one batch among its clients, of which the timers together are one (rule: batch budget). A client's calls
  * are deferred once the batch has used up the budget and the client has used up its equal share. Its first call therefore
- * always runs. The constants decide replicated results, so a change needs a new feature. Not thread-safe.
+ * runs unless the outcome is full. The constants decide replicated results, so a change needs a new feature. Not thread-safe.
  */
 public final class WorkBudget {
     public static final long STEPS = 1 << 23;
@@ -28,16 +28,21 @@ public final class WorkBudget {
     private final LongSupplier countClients;
     private long shareSteps = Long.MAX_VALUE;
     private long agreedSteps;
+    private long remainingOutcomeBytes;
     private Usage running = new Usage();
     private int runningClient = Integer.MIN_VALUE;
 
     /** @param countClients is called only if the batch uses up the budget */
-    public WorkBudget(LongSupplier countClients) {
+    public WorkBudget(LongSupplier countClients, long outcomeBytes) {
+        this.remainingOutcomeBytes = outcomeBytes;
         this.countClients = countClients;
     }
 
     /** Starts a call, or returns false if it must wait for a later batch. All later calls of that client must then wait too. */
     public boolean tryBegin(int client) {
+        if (remainingOutcomeBytes <= 0) {
+            return false;
+        }
         if (client != runningClient) {
             runningClient = client;
             running = usageByClient.computeIfAbsent(client, unused -> new Usage());
@@ -47,6 +52,11 @@ public final class WorkBudget {
             shareSteps = STEPS / countClients.getAsLong();
         }
         return running.agreedSteps < shareSteps;
+    }
+
+    /** Charges a part of the batch's outcome (rule: outcome budget). */
+    public void addOutcomeBytes(long bytes) {
+        remainingOutcomeBytes -= bytes;
     }
 
     /** Charges the call that has just ended. */

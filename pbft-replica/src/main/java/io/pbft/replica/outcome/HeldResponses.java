@@ -11,7 +11,7 @@ import java.util.TreeMap;
  * beyond the limits is dropped, because clients repeat their requests. Not thread-safe.
  */
 public final class HeldResponses {
-    /** The account of the replies that follow the execution of a batch. The size of the log bounds them. */
+    /** The account of the replies that follow the execution of a batch. It has a separate limit. */
     public static final int NEW_REPLIES = -1;
 
     static final long CLIENT_BYTES_MAX = 8L << 20;
@@ -26,8 +26,9 @@ public final class HeldResponses {
 
     /** Holds a response that reveals the state after {@code seq}. */
     public void add(long seq, int client, long contentBytes, Runnable send) {
-        long charge = client == NEW_REPLIES ? 0 : contentBytes + OVERHEAD_BYTES;
-        if (charge == 0 || (bytes < BYTES_MAX && bytesByClient.getOrDefault(client, 0L) < CLIENT_BYTES_MAX)) {
+        long charge = contentBytes + OVERHEAD_BYTES;
+        long ownBytes = bytesByClient.getOrDefault(client, 0L);
+        if (client == NEW_REPLIES ? ownBytes < BYTES_MAX : (bytes < BYTES_MAX && ownBytes < CLIENT_BYTES_MAX)) {
             bySeq.computeIfAbsent(seq, first -> new ArrayList<>()).add(new Response(client, charge, send));
             charge(client, charge);
         }
@@ -43,7 +44,7 @@ public final class HeldResponses {
     }
 
     private void charge(int client, long more) {
-        bytes += more;
+        bytes += client == NEW_REPLIES ? 0 : more;
         bytesByClient.merge(client, more, Long::sum);
         bytesByClient.remove(client, 0L);
     }

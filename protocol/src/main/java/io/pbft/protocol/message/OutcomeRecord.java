@@ -19,14 +19,12 @@ public record OutcomeRecord(long seq, Digest parent, Digest batch, Digest digest
     private static final int HEADER_BYTES = Long.BYTES + 2 * Digest.SIZE;
 
     public static OutcomeRecord of(long seq, Digest parent, Digest batch, Consumer<WireWriter> body) {
-        WireWriter out = WireWriter.scratch();
-        out.i64(seq);
-        out.digest(parent);
-        out.digest(batch);
-        body.accept(out);
-        Bytes encoding = out.toBytes();
-        out.clear();
-        return of(encoding);
+        return of(WireWriter.encodeExactly(out -> {
+            out.i64(seq);
+            out.digest(parent);
+            out.digest(batch);
+            body.accept(out);
+        }));
     }
 
     public static OutcomeRecord of(Bytes encoding) {

@@ -1,5 +1,6 @@
 package io.pbft.protocol.wire;
 
+import java.util.function.Consumer;
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Digest;
 import io.pbft.crypto.Signature;
@@ -28,6 +29,23 @@ public final class WireWriter {
     private byte[] buffer = new byte[INITIAL_BYTES];
     private int size;
 
+    /** The bytes that the first pass of {@link #encodeExactly} has discarded, or -1 outside that pass. */
+    private int discardedBytes = -1;
+
+    /** Encodes with this thread's writer. Large content is written twice, so that it needs only one array of its size. */
+    public static Bytes encodeExactly(Consumer<WireWriter> content) {
+        WireWriter out = scratch();
+        out.discardedBytes = 0;
+        content.accept(out);
+        if (out.discardedBytes == 0) {
+            return out.toBytes();
+        }
+        WireWriter exact = new WireWriter();
+        exact.buffer = new byte[Math.addExact(out.discardedBytes, out.size)];
+        content.accept(exact);
+        return Bytes.wrap(exact.buffer);
+    }
+
     /** Clears and returns this thread's writer. */
     public static WireWriter scratch() {
         WireWriter writer = SCRATCH.get();
@@ -37,6 +55,7 @@ public final class WireWriter {
 
     /** Discards the contents. The array is reused unless it is very large. */
     public void clear() {
+        discardedBytes = -1;
         size = 0;
         if (buffer.length > REUSED_BYTES_MAX) {
             buffer = new byte[INITIAL_BYTES];
@@ -150,6 +169,11 @@ public final class WireWriter {
 
     private void ensureCapacity(int bytes) {
         int needed = Math.addExact(size, bytes);
+        if (needed > REUSED_BYTES_MAX && discardedBytes >= 0) {
+            discardedBytes = Math.addExact(discardedBytes, size);
+            size = 0;
+            needed = bytes;
+        }
         if (needed > buffer.length) {
             long doubled = Math.min(2L * buffer.length, Integer.MAX_VALUE - 16);
             buffer = Arrays.copyOf(buffer, (int) Math.max(doubled, needed));

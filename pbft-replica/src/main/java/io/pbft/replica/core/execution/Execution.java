@@ -75,6 +75,7 @@ public final class Execution {
     /** The requests of the running batch that must be ordered again (rule: batch budget). */
     private final Set<Digest> deferredRequests = new TreeSet<>();
 
+    private long missedTurnCheckpoint;
     private int quotaCallCount;
     private long executedOperations;
 
@@ -238,6 +239,7 @@ public final class Execution {
                 state.registry.ownership(),
                 digest,
                 state.outcomes.head().digest(),
+                state.outcomes.remainingBytes(),
                 state.outcomes.next(seq, recordedDigest)));
     }
 
@@ -314,7 +316,7 @@ public final class Execution {
         int next = 0;
         int position = 0;
         int call = quotaCallCount;
-        int served = -1;
+        Set<Integer> served = new TreeSet<>();
         List<ClientTable.PlannedOperation> administrators = new ArrayList<>();
         for (ClientTable.PlannedOperation planned : done.operations()) {
             boolean hasResult = runByStateMachine.get(position++);
@@ -324,18 +326,15 @@ public final class Execution {
                         replies.buildReply(planned, newCachedReply(done.seq(), planned, refused, Bytes.EMPTY)));
                 continue;
             }
-            if (planned.request().client() != served) {
-                served = planned.request().client();
-                state.queue.markServed(served, state.currentTick());
+            if (hasResult && !executed.deferredCalls().isEmpty() && Collections.binarySearch(executed.deferredCalls(), call++) >= 0) {
+                defer(done.seq(), planned, served);
+                continue;
+            }
+            if (served.add(planned.request().client())) {
+                state.queue.markServed(planned.request().client(), state.currentTick());
             }
             if (!hasResult) {
                 administrators.add(planned);
-                continue;
-            }
-            if (!executed.deferredCalls().isEmpty()
-                    && Collections.binarySearch(executed.deferredCalls(), call++) >= 0) {
-                state.clientTable.defer(planned);
-                deferredRequests.add(planned.request().digest());
                 continue;
             }
             Input.Result result = results.get(next++);
@@ -356,7 +355,7 @@ public final class Execution {
         // A null request is not progress. Neither is an already settled request, unless it was in the local queue.
         // Otherwise a primary could replay old requests forever and never be replaced.
         boolean progress = next > 0 || !administrators.isEmpty();
-        progress |= updateQueue(done, out);
+        progress |= updateQueue(done, served, out);
         if (state.clientTable.setFeatureLevel(executed.featureLevel())) {
             state.queue.dropSettled(state.clientTable);
         }
@@ -370,15 +369,28 @@ public final class Execution {
         takeSnapshotIfDue(done, out);
     }
 
+    /** The first client that misses its turn in an interval goes first in the next one (rule: outcome budget). */
+    private void defer(long seq, ClientTable.PlannedOperation planned, Set<Integer> served) {
+        state.clientTable.defer(planned);
+        deferredRequests.add(planned.request().digest());
+        if (seq > missedTurnCheckpoint && !served.contains(planned.request().client())) {
+            missedTurnCheckpoint = state.config.checkpointFrom(seq);
+            state.queue.startNextBatchWith(planned.request().client());
+        }
+    }
+
     /** Removes the batch's requests from the queue unless they were deferred, and returns whether it removed any. */
-    private boolean updateQueue(RunningBatch done, Effects out) {
+    private boolean updateQueue(RunningBatch done, Set<Integer> served, Effects out) {
         boolean hasRemoved = false;
         for (Request request : done.requests()) {
             if (state.queue.conflictsWithQueued(request)) {
                 state.reportConflictingRequest(request, out);
             }
             if (!deferredRequests.isEmpty() && deferredRequests.contains(request.digest())) {
-                state.pacing.onWork(request.client(), 0);
+                if (served.contains(request.client())) {
+                    // This restarts the fairness timer, which a missed turn must not do.
+                    state.pacing.onWork(request.client(), 0);
+                }
                 if (state.queue.tryDefer(request)) {
                     continue;
                 }
@@ -392,6 +404,7 @@ public final class Execution {
         if (state.config.isCheckpoint(done.seq())) {
             Map<Bytes, Optional<Bytes>> changes = state.clientTable.evictIdleAndDrainChanges(state.agreedTimeMillis());
             state.eventLog.trim();
+            state.outcomes.onRegularCheckpoint();
             // If a backup kept requests that the primary has dropped, it could stop reading from their client.
             state.queue.dropSettled(state.clientTable);
             takeSnapshot(done.seq(), changes, out);

@@ -64,11 +64,17 @@ final class WriteThrottle {
 
     /** Returns whether the next batch may execute now. If so, the caller must execute it. */
     boolean tryAdmitBatch() {
-        if (state.currentTick() - lastBatchTick < delayTicks()) {
+        if (state.currentTick() - lastBatchTick < delayTicks() || retainsTooManyOutcomes()) {
             return false;
         }
         lastBatchTick = state.currentTick();
         return true;
+    }
+
+    /** Keeps a faulty primary from filling every interval of the window (rule: outcome budget). */
+    private boolean retainsTooManyOutcomes() {
+        long checkpoint = state.config.checkpointFrom(state.lastExecuted() + 1) - state.parameters.checkpointInterval();
+        return state.log.logSize().isFull(0) && !state.statesDiffer() && state.outcomes.isFullUpTo(checkpoint);
     }
 
     private long delayTicks() {

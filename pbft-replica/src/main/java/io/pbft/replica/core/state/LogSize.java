@@ -17,9 +17,15 @@ public final class LogSize {
     /** Estimated bytes of a request besides its operations: digest, signature and objects. */
     static final int REQUEST_OVERHEAD_BYTES = 256;
 
+    /** Calls are deferred once the outcomes of a checkpoint interval have this size. A change needs a feature level. */
+    public static final long OUTCOME_BYTES_MAX = 20L << 20;
+
+    /** The size of the current chain since the last regular checkpoint. It is replicated state. */
+    long intervalOutcomeBytes;
+
     private long bytes;
 
-    /** A backup accepts a batch before it knows the outcome, so these bytes limit only the primary. */
+    /** A backup accepts a batch before it knows the outcome, so these bytes do not limit what it accepts. */
     private long outcomeBytes;
 
     /**
@@ -70,12 +76,13 @@ public final class LogSize {
      * yet in the log.
      */
     public boolean isFull(long pendingBytes) {
-        return bytes + outcomeBytes + pendingBytes >= Limits.LOG_BYTES_MAX;
+        return bytes + outcomeBytes + pendingBytes >= Limits.LOG_BYTES_MAX
+                || Math.max(outcomeBytes, intervalOutcomeBytes) >= OUTCOME_BYTES_MAX;
     }
 
     /** Returns whether the primary's log may be full. Its size can differ from that of the local log. */
     public boolean mayBeFullOnPrimary() {
-        return 2 * (bytes + outcomeBytes) >= Limits.LOG_BYTES_MAX;
+        return 2 * (bytes + outcomeBytes) >= Limits.LOG_BYTES_MAX || isFull(0);
     }
 
     /**

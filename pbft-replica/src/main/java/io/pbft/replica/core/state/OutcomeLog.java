@@ -1,5 +1,6 @@
 package io.pbft.replica.core.state;
 
+import java.util.stream.LongStream;
 import java.util.ArrayDeque;
 import io.pbft.crypto.Bytes;
 import java.util.Collections;
@@ -70,8 +71,26 @@ public final class OutcomeLog {
     public void append(OutcomeRecord outcome) {
         InvariantViolation.check(outcome.parent().equals(head.digest()), "an outcome does not continue the chain");
         add(outcome);
+        logSize.intervalOutcomeBytes += outcome.encoding().size();
         head = new Head(outcome.seq(), outcome.digest());
         unconfirmed.put(head.seq(), head.digest());
+    }
+
+    /** Returns the bytes that outcomes may add before the next regular checkpoint (rule: outcome budget). */
+    public long remainingBytes() {
+        return LogSize.OUTCOME_BYTES_MAX - logSize.intervalOutcomeBytes;
+    }
+
+    public void onRegularCheckpoint() {
+        logSize.intervalOutcomeBytes = 0;
+    }
+
+    /** Returns whether the outcomes that a stable checkpoint at {@code seq} would discard amount to a whole budget. */
+    public boolean isFullUpTo(long seq) {
+        LongStream sizes = known.headMap(seq, true).values().stream()
+                .flatMap(ArrayDeque::stream)
+                .mapToLong(outcome -> outcome.encoding().size());
+        return sizes.sum() >= LogSize.OUTCOME_BYTES_MAX;
     }
 
     public Head head() {
@@ -113,6 +132,7 @@ public final class OutcomeLog {
             WireWriter out = new WireWriter();
             out.i64(head.seq());
             out.digest(head.digest());
+            out.i64(logSize.intervalOutcomeBytes);
             changes.put(SystemEntry.LAST_OUTCOME.key(), Optional.of(out.toBytes()));
         }
     }
@@ -121,11 +141,13 @@ public final class OutcomeLog {
     public void load(List<StateView.Entry> system) {
         head = Head.NONE;
         confirmedSeq = 0;
+        logSize.intervalOutcomeBytes = 0;
         unconfirmed.clear();
         for (StateView.Entry entry : system) {
             if (SystemEntry.LAST_OUTCOME.matches(entry.key())) {
                 WireReader in = new WireReader(entry.value());
                 head = new Head(in.i64("seq"), in.digest("digest"));
+                logSize.intervalOutcomeBytes = in.i64("intervalBytes");
                 confirmedSeq = -1;
                 unconfirmed.put(head.seq(), head.digest());
             }

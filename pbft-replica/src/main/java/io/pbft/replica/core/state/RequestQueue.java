@@ -438,6 +438,10 @@ public final class RequestQueue {
         return taken;
     }
 
+    public void startNextBatchWith(int client) {
+        roundRobinClient = client;
+    }
+
     private record Turn(ClientQueue queue, Source source, QueuedRequest request) {}
 
     private @Nullable Turn nextTurn(int fromClient) {
