@@ -1,5 +1,7 @@
 package io.pbft.replica;
 
+import io.pbft.protocol.governance.Ownership;
+import java.util.Set;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.pbft.checkpoint.store.MemoryStateStore;
@@ -105,6 +107,24 @@ class BatchBudgetTest {
             assertThat(executed.timers()).hasSize(timers);
             assertThat(executed.deferredCalls()).isEmpty();
         }
+    }
+
+    private BatchRunner.Finished runWithin(long outcomeBytes, List<Effect.OperationCall> calls) {
+        seq++;
+        return new BatchRunner(runner, store, settings).run(new Effect.Execute(seq, seq, Digest.ZERO, calls, ResultBudget.UNBOUNDED, Set.of(), Ownership.NONE, Digest.ZERO, Digest.ZERO, outcomeBytes, Optional.empty()));
+    }
+
+    @Test
+    void fullOutcomeDefersFirstCallsAndTimers() {
+        activateJarAt(5);
+        List<Effect.OperationCall> writes = IntStream.range(0, 5).mapToObj(client -> call(client, "write")).toList();
+        BatchRunner.Finished cut = runWithin(250_000, writes);
+        assertThat(cut.executed().deferredCalls()).containsExactly(3, 4);
+        assertThat(cut.outcome().orElseThrow().encoding().size()).isBetween(300_000, 301_000);
+        execute(List.of(call(0, "arm")));
+        Input.Executed full = runWithin(0, writes).executed();
+        assertThat(full.timers()).isEmpty();
+        assertThat(full.results()).isEmpty();
     }
 
     @Test

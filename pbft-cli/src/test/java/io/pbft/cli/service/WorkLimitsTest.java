@@ -170,7 +170,7 @@ class WorkLimitsTest {
         replica.apply(request("large migration"));
         assertThat(text(replica.activate(second.version(), Optional.empty())))
                 .startsWith(EXCEEDED)
-                .contains("80000000 written bytes");
+                .contains("40000000 written bytes");
         assertThat(replica.activeJar("echo")).contains(first.version());
     }
 

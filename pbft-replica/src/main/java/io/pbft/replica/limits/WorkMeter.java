@@ -310,9 +310,12 @@ public final class WorkMeter {
         return exceeded;
     }
 
-    /** The heap must hold all writes of a migration, so they do not grow with its {@link #MIGRATION_FACTOR}. */
+    /**
+     * The heap must hold all writes of a migration, so they do not grow with its {@link #MIGRATION_FACTOR}. From feature level
+     * 5 on, it also holds their copy in the outcome.
+     */
     private long migratedBytesMax() {
-        return stepsMax / MIGRATION_FACTOR * BYTES_PER_STEP;
+        return stepsMax / MIGRATION_FACTOR * BYTES_PER_STEP / (isRevised ? 2 : 1);
     }
 
     /**

@@ -1,5 +1,7 @@
 package io.pbft.replica.core;
 
+import io.pbft.replica.core.state.LogSize;
+import io.pbft.protocol.message.OutcomeRecord;
 import io.pbft.protocol.repair.OutcomeHistory;
 import io.pbft.checkpoint.StateView;
 import io.pbft.crypto.Bytes;
@@ -242,6 +244,10 @@ public final class CoreHarness {
     private long ticks;
     /** Whether state transfers are blocked. */
     public boolean holdSnapshots;
+
+    /** Whether batches are chained. An operation that starts with "fill" then uses up the outcome budget. */
+    public boolean chainsOutcomes;
+
 
     /** The feature level after each batch that is executed from now on. */
     public int featureLevel = FeatureLevel.BASE;
@@ -537,6 +543,8 @@ public final class CoreHarness {
             node.publishedKeys = serve.keys();
         } else if (effect instanceof Effect.Execute execute) {
             execute(node, execute);
+        } else if (effect instanceof Effect.JournalConfirmation confirmation) {
+            node.inputs.add(new Input.ConfirmationDurable(confirmation.certificate()));
         } else if (effect instanceof Effect.TakeSnapshot take) {
             take.systemChanges()
                     .forEach((key, value) -> value.ifPresentOrElse(
@@ -578,8 +586,9 @@ public final class CoreHarness {
         List<Input.Result> results = new ArrayList<>();
         List<Integer> deferred = new ArrayList<>();
         Map<Integer, Long> heavySteps = new TreeMap<>();
+        long outcomeBytes = 0;
         for (Effect.OperationCall call : execute.calls()) {
-            if (heavySteps.containsKey(call.client())) {
+            if (heavySteps.containsKey(call.client()) || outcomeBytes >= execute.outcomeBytes()) {
                 deferred.add(results.size() + deferred.size());
                 continue;
             }
@@ -587,6 +596,9 @@ public final class CoreHarness {
                 heavySteps.put(call.client(), node.heavySteps);
             }
             node.executed.add(call.operation().toUtf8() + node.version);
+            if (chainsOutcomes && call.operation().startsWith(Bytes.utf8("fill"))) {
+                outcomeBytes = LogSize.OUTCOME_BYTES_MAX;
+            }
             Bytes operation = call.operation();
             boolean tells = operation.startsWith(EMIT_PREFIX);
             results.add(new Input.Result(
@@ -599,11 +611,20 @@ public final class CoreHarness {
             node.system.put(
                     StoredSettings.KEY, settings.withLevelAtLeast(featureLevel).encode());
         }
+        if (chainsOutcomes && !execute.isNull()) {
+            Digest digest = OutcomeRecord.of(execute.seq(), execute.parentOutcome(), execute.seed(), out -> {}).digest();
+            Bytes encoding = outcomeBytes == 0 ? Bytes.EMPTY : FullOutcome.ENCODING;
+            node.inputs.add(new Input.OutcomeChained(new OutcomeRecord(execute.seq(), execute.parentOutcome(), execute.seed(), digest, encoding)));
+        }
         if (!heavySteps.isEmpty()) {
             node.inputs.add(new Input.WorkMeasured(heavySteps));
         }
         node.inputs.add(
                 new Input.Executed(execute.seq(), results, featureLevel, List.of(), Input.Executed.NO_TIMER, deferred));
+    }
+
+    private static final class FullOutcome {
+        static final Bytes ENCODING = Bytes.wrap(new byte[(int) LogSize.OUTCOME_BYTES_MAX]);
     }
 
     private static Input.Event event(Bytes operation) {
@@ -682,6 +703,8 @@ public final class CoreHarness {
         } else if (promise instanceof Promise.SendCommit p) {
             node.prepared.add(p.certificate());
             return with(sealer.seal(p.commit()), v -> node.commits.add(v.message()));
+        } else if (promise instanceof Promise.SendOutcome p) {
+            return sealer.seal(p.vote());
         } else if (promise instanceof Promise.SendCheckpoint p) {
             return with(sealer.seal(p.checkpoint()), v -> node.checkpoints.add(v.message()));
         } else if (promise instanceof Promise.SendViewChange p) {

@@ -26,6 +26,16 @@ class HeldResponsesTest {
     }
 
     @Test
+    void newRepliesHaveTheirOwnLimit() {
+        for (int seq = 1; seq < 100; seq++) {
+            hold(seq, HeldResponses.NEW_REPLIES);
+        }
+        hold(100, 1);
+        held.sendBefore(101);
+        assertThat(sent).hasSize((int) (HeldResponses.BYTES_MAX / MIB) + 1).endsWith(1);
+    }
+
+    @Test
     void fullQueueKeepsNewRepliesAndRegainsItsCapacity() {
         for (int client = 0; client < 100; client++) {
             hold(1, client);
