@@ -7,7 +7,8 @@ import java.util.function.LongSupplier;
 /**
  * Shares the work of one batch among its clients, of which the timers together are one (rule: batch budget). A client's calls
  * are deferred once the batch has used up the budget and the client has used up its equal share. Its first call therefore
- * runs unless the outcome is full. The constants decide replicated results, so a change needs a new feature. Not thread-safe.
+ * runs unless the outcome is full. The constants decide replicated results, so a change needs a new feature.
+ * Not thread-safe.
  */
 public final class WorkBudget {
     public static final long STEPS = 1 << 23;

@@ -311,8 +311,8 @@ public final class WorkMeter {
     }
 
     /**
-     * The heap must hold all writes of a migration, so they do not grow with its {@link #MIGRATION_FACTOR}. From feature level
-     * 5 on, it also holds their copy in the outcome.
+     * The heap must hold all writes of a migration, so they do not grow with its {@link #MIGRATION_FACTOR}.
+     * From feature level 5 on, it also holds their copy in the outcome.
      */
     private long migratedBytesMax() {
         return stepsMax / MIGRATION_FACTOR * BYTES_PER_STEP / (isRevised ? 2 : 1);

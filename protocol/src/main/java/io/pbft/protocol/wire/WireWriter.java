@@ -32,7 +32,7 @@ public final class WireWriter {
     /** The bytes that the first pass of {@link #encodeExactly} has discarded, or -1 outside that pass. */
     private int discardedBytes = -1;
 
-    /** Encodes with this thread's writer. Large content is written twice, so that it needs only one array of its size. */
+    /** Encodes with this thread's writer. Large content is written twice, so that one array of its size suffices. */
     public static Bytes encodeExactly(Consumer<WireWriter> content) {
         WireWriter out = scratch();
         out.discardedBytes = 0;

@@ -25,7 +25,7 @@ public final class LogSize {
 
     private long bytes;
 
-    /** A backup accepts a batch before it knows the outcome, so these bytes do not limit what it accepts. */
+    /** A backup accepts a batch before it computes the outcome, so {@link #hasCapacity} ignores these bytes. */
     private long outcomeBytes;
 
     /**
