@@ -125,6 +125,10 @@ record LocalHistory(
         return new RepairStore(folder);
     }
 
+    long firstHeldSeq() {
+        return RepairRules.firstHeldSeq(outcomes, stable.seq(), signed, cluster.era(), cluster.parameters());
+    }
+
     Optional<Digest> signedRoot(long seq) {
         return signed.stream()
                 .filter(vote -> vote.seq() == seq)
@@ -204,7 +208,7 @@ record LocalHistory(
                 || (!confirmsOutcomes() && showsExecution(file));
         return dropsResults
                 ? Optional.of(RepairStore.DROPS_EXECUTED_BATCHES)
-                : repairs().loss(file, signed);
+                : repairs().loss(file, signed, firstHeldSeq());
     }
 
     /** Returns whether the repair executes a batch again whose outcome has changed before. */

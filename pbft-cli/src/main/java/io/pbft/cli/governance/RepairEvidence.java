@@ -46,10 +46,12 @@ final class RepairEvidence {
     final CheckpointCertificate stable;
     final TreeMap<Long, PreparedBatch> batches = new TreeMap<>();
     final OutcomeHistory outcomes;
+    private final List<RepairFile> earlier;
 
     /** @param earlier repairs whose certificates the caller has verified */
     RepairEvidence(List<LocalHistory> replicas, List<RepairFile> earlier, List<ReplicaStatus> reports) {
         this.replicas = replicas;
+        this.earlier = earlier;
         this.reports = reports;
         this.latest = latestOf(replicas);
         this.stable = Stream.concat(Stream.of(latest.stable()), earlier.stream().map(RepairFile::base))
@@ -98,14 +100,29 @@ final class RepairEvidence {
     long lastRevealedSeq() {
         return batches.values().stream()
                 .map(PreparedBatch::certificate)
-                .filter(batch ->
-                        replicas.stream().anyMatch(each -> each.executed().contains(batch.seq(), batch.digest())))
+                .filter(batch -> replicas.stream()
+                        .filter(each -> batch.seq() < each.firstHeldSeq() || each.firstHeldSeq() <= certifiedSeq())
+                        .anyMatch(each -> each.executed().contains(batch.seq(), batch.digest())))
                 .map(PreparedCertificate::seq)
                 .reduce(certifiedSeq(), Math::max);
     }
 
     Stream<Long> unconfirmedSeqs() {
         return requestsAfter(lastRevealedSeq());
+    }
+
+    private boolean hasOutcome(long seq) {
+        return outcomes.records().stream().anyMatch(each -> each.seq() == seq);
+    }
+
+    boolean ranUnchainedBatches() {
+        long last = Math.max(lastRevealedSeq(), outcomes.lastComputedSeq());
+        return requestsAfter(stable.seq()).anyMatch(seq -> seq <= last && !hasOutcome(seq));
+    }
+
+    /** Returns whether no reply after {@code seq} can have been sent without a certificate, and none is known. */
+    boolean isHeldAfter(long seq) {
+        return requestsAfter(seq).limit(1).allMatch(next -> next > lastRevealedSeq() && hasOutcome(next));
     }
 
     /** Returns the call that a replica is stuck in, or else the last call during which a process has ended. */
@@ -136,14 +153,37 @@ final class RepairEvidence {
                         call.kind().equals("migration") ? "" : call.service()));
     }
 
-    /** Returns whether a running local replica has proof of a divergence. */
+    /** One disk cannot show why the end of a repair is not stable, so its uncertified outcomes count as different. */
     boolean hasDiverged() {
-        return replicas.stream().anyMatch(each -> !each.divergedPeers().isEmpty());
+        return replicas.stream().anyMatch(each -> !each.divergedPeers().isEmpty())
+                || unconfirmedSeqs().anyMatch(this::outcomesDiffer)
+                || earlier.stream()
+                        .map(RepairFile::repair)
+                        .filter(repair -> latest.signedRoot(repair.resumeSeq()).isPresent())
+                        .anyMatch(repair ->
+                                unconfirmedSeqs().anyMatch(seq -> hasOutcome(seq) && !repair.dropsOutcome(seq)));
+    }
+
+    private boolean outcomesDiffer(long seq) {
+        return outcomes.records().stream().filter(one -> one.seq() == seq).anyMatch(one -> outcomes.records().stream()
+                .filter(other ->
+                        other.parent().equals(one.parent()) && other.batch().equals(one.batch()))
+                .anyMatch(other -> !other.digest().equals(one.digest())));
+    }
+
+    /** Returns whether a checkpoint within the log differs locally, or lacks a quorum although the peers vote. */
+    boolean checkpointsDiffer() {
+        return latest.signed().stream()
+                .filter(vote -> batches.ceilingKey(vote.seq()) != null)
+                .anyMatch(vote -> !latest.divergedPeers().isEmpty()
+                        || replicas.stream()
+                                .flatMap(each -> each.signedRoot(vote.seq()).stream())
+                                .anyMatch(root -> !root.equals(vote.state())));
     }
 
     /** Without proof of a divergence, the first unconfirmed batch may be harmless, and only lack the votes of stopped peers. */
     Set<String> unconfirmedSuspects() {
-        return unconfirmedSeqs()
+        return Stream.concat(unconfirmedSeqs().filter(this::outcomesDiffer), unconfirmedSeqs())
                 .limit(hasDiverged() ? 1 : Long.MAX_VALUE)
                 .map(this::suspectsAt)
                 .filter(names -> names.stream().anyMatch(latest::mayHavePinnedJar))
@@ -194,7 +234,7 @@ final class RepairEvidence {
         Optional<KeptState> kept = file.repair().kept();
         // A diverged cluster keeps executing, and a call that is stuck here may have returned in a different state.
         if (file.repair().dropsOutcome(outcomes.lastCertifiedSeq())
-                || (kept.isPresent() && !file.dropped().isEmpty())) {
+                || (kept.isPresent() && !isHeldAfter(file.repair().firstDroppedSeq() - 1))) {
             return Optional.of(RepairStore.DROPS_EXECUTED_BATCHES);
         }
         return replicas.stream()

@@ -3,6 +3,7 @@ package io.pbft.cli.governance;
 import io.pbft.cli.cluster.StatusResult;
 import io.pbft.cli.support.CliException;
 import io.pbft.cli.support.Exit;
+import io.pbft.cli.support.Failures;
 import io.pbft.crypto.Digest;
 import io.pbft.crypto.Ed25519;
 import io.pbft.crypto.io.DurableFiles;
@@ -16,9 +17,9 @@ import io.pbft.protocol.repair.OutcomeHistory;
 import io.pbft.protocol.repair.Repair;
 import io.pbft.protocol.repair.RepairFile;
 import io.pbft.replica.core.replicated.RepairRules;
-import io.pbft.replica.server.DurableFile;
 import io.pbft.replica.server.ReplicaStatus;
 import io.pbft.replica.server.disk.ExecutedBatches.UnfinishedCall;
+import java.io.IOException;
 import java.io.PrintWriter;
 import java.nio.file.Path;
 import java.util.Comparator;
@@ -75,7 +76,7 @@ final class RepairPrepareCommand implements Callable<Integer> {
     @Option(
             names = "--keep",
             description = "Make a local replica's state the state of the cluster, which is the default after a"
-                    + " divergence. Ignored if the cluster confirms outcomes.")
+                    + " divergence. Ignored if all batches since the stable checkpoint need confirmation.")
     private boolean keep;
 
     @Option(
@@ -136,9 +137,14 @@ final class RepairPrepareCommand implements Callable<Integer> {
                             + " cannot apply the repair with its journal intact, prepare it again with --allow-loss.");
         }
         if (given.isPresent() && earlierFile.isEmpty()) {
-            DurableFile.delete(output);
+            try {
+                DurableFiles.replace(output, file.encode().toByteArray(), DurableFiles.OWNER_ONLY);
+            } catch (IOException e) {
+                throw CliException.usage("cannot write " + output + ": " + Failures.describeFileError(e), e);
+            }
+        } else {
+            TextBlock.writeNew(output, file.encode().toByteArray(), DurableFiles.OWNER_ONLY);
         }
-        TextBlock.writeNew(output, file.encode().toByteArray(), DurableFiles.OWNER_ONLY);
         out.println("Wrote " + output + ". Each approver runs: pbft proposal approve --dir D " + output.getFileName()
                 + " > NAME.approval");
         return Exit.OK;
@@ -172,11 +178,14 @@ final class RepairPrepareCommand implements Callable<Integer> {
     private Optional<Plan> planWithoutNewState(RepairEvidence evidence, Optional<RepairFile> previous) {
         Optional<Long> unconfirmed =
                 evidence.unconfirmedSeqs().findFirst().filter(any -> evidence.latest.confirmsOutcomes());
-        if (keep && unconfirmed.isEmpty()) {
+        boolean mayKeep = unconfirmed.isEmpty() || evidence.ranUnchainedBatches();
+        if (keep && mayKeep) {
             return Optional.empty();
         }
         Optional<RepairState> keptBefore = previous.flatMap(RepairState::of);
-        Optional<Long> seqBefore = previous.map(file -> file.repair().firstDroppedSeq());
+        Optional<Long> diverged = unconfirmed.filter(any -> keptBefore.isEmpty() && evidence.hasDiverged());
+        Optional<Long> seqBefore =
+                previous.map(file -> Math.min(file.repair().firstDroppedSeq(), diverged.orElse(Long.MAX_VALUE)));
         // A replica may have been killed in a harmless call, so the proof of a divergence takes precedence.
         Optional<UnfinishedCall> call = evidence.unfinishedCall().filter(any -> !evidence.hasDiverged());
         Supplier<Set<String>> suspects =
@@ -184,18 +193,21 @@ final class RepairPrepareCommand implements Callable<Integer> {
         if (earlierFile.isPresent() && !keep) {
             return Optional.of(new Plan(seqBefore.orElseThrow(), keptBefore, suspects));
         }
-        if (keptBefore.isPresent() && unconfirmed.isEmpty()) {
+        if (keptBefore.isPresent() && mayKeep) {
             return keptBefore
                     .filter(kept -> kept.base().seq() == evidence.stable.seq()
-                            && evidence.requestsAfter(kept.state().seq())
-                                    .findAny()
-                                    .isEmpty())
+                            && evidence.isHeldAfter(kept.state().seq()))
                     .map(kept -> keeping(kept, evidence));
+        }
+        if (at.isEmpty() && unconfirmed.isPresent() && mayKeep && evidence.checkpointsDiffer()) {
+            return Optional.empty();
         }
         // A slow call may have returned after some replicas accepted the previous repair.
         long keptSeq = allowLoss ? evidence.certifiedSeq() : evidence.lastRevealedSeq();
         Optional<Long> seq = at.or(() -> call.map(UnfinishedCall::seq))
-                .or(() -> seqBefore.filter(any -> !evidence.hasDiverged()).map(before -> Math.max(before, keptSeq + 1)))
+                .or(() -> seqBefore
+                        .filter(any -> diverged.isPresent() || !evidence.hasDiverged())
+                        .map(before -> Math.max(before, keptSeq + 1)))
                 .or(() -> unconfirmed);
         if (seq.isEmpty() && evidence.latest.signed().isEmpty()) {
             throw CliException.usage(

@@ -83,7 +83,9 @@ record RepairState(CheckpointCertificate base, KeptState state, List<RepairFile.
 
     private static boolean requestCheckpoint(LocalHistory replica) {
         long needed = replica.lastRequestSeq();
-        if (needed == replica.stable().seq() || replica.signed().stream().anyMatch(vote -> vote.seq() >= needed)) {
+        if (needed == replica.stable().seq()
+                || needed >= replica.firstHeldSeq()
+                || replica.signed().stream().anyMatch(vote -> vote.seq() >= needed)) {
             return false;
         }
         try {

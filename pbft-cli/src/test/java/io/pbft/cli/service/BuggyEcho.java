@@ -26,6 +26,13 @@ public final class BuggyEcho implements ServiceProvider, StateMachine {
     }
 
     @Override
+    public void migrate(State state) {
+        if (state.get(Bytes.utf8("released")).isPresent()) {
+            state.put(Bytes.utf8("order"), Bytes.utf8(UUID.randomUUID().toString()));
+        }
+    }
+
+    @Override
     public Bytes apply(Operation operation, State state) {
         if (operation.payload().toUtf8().equals("differ")) {
             state.put(Bytes.utf8("order"), Bytes.utf8(UUID.randomUUID().toString()));

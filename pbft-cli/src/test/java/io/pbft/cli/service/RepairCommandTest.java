@@ -14,16 +14,22 @@ import io.pbft.cli.run.BuiltInServices;
 import io.pbft.cli.support.Exit;
 import io.pbft.client.ClientConfig;
 import io.pbft.client.PbftClient;
+import io.pbft.client.admin.internal.AdminConnection;
+import io.pbft.client.admin.internal.JarChanges;
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Digest;
 import io.pbft.crypto.Ed25519;
+import io.pbft.crypto.KeyFiles;
 import io.pbft.protocol.ClusterConfig;
 import io.pbft.protocol.codec.Codec;
+import io.pbft.protocol.membership.AdminOperation;
+import io.pbft.protocol.membership.AdminResult;
 import io.pbft.protocol.repair.ApprovedRepair;
 import io.pbft.protocol.repair.KeptState;
 import io.pbft.protocol.repair.Repair;
 import io.pbft.protocol.repair.RepairFile;
 import io.pbft.protocol.service.Service;
+import io.pbft.protocol.service.WorkLimits;
 import io.pbft.replica.ReplayDriver;
 import io.pbft.replica.core.replicated.RepairRules;
 import io.pbft.replica.core.replicated.SystemEntry;
@@ -41,6 +47,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.TreeMap;
+import java.util.concurrent.CompletableFuture;
 import java.util.function.BooleanSupplier;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.AfterEach;
@@ -63,16 +70,22 @@ class RepairCommandTest {
 
     private Path dir;
     private Path jars;
+    private Path nextJar;
     private Path repair;
     private ClusterConfig cluster;
 
     /** Starts a cluster at a feature level, and waits for a stable checkpoint. */
     private void start(int level, boolean hasLedger) throws IOException {
+        start(level, hasLedger, true);
+    }
+
+    private void start(int level, boolean hasLedger, boolean confirms) throws IOException {
         dir = temp.resolve("cluster");
         repair = temp.resolve("repair");
         jars = Files.createDirectory(temp.resolve("jars"));
         Path buggy = TestJars.buggy(jars);
-        TestJars.pinned(jars, 2, "corrected");
+        nextJar =
+                confirms ? TestJars.pinned(jars, 2, "corrected") : TestJars.withNestedClasses(jars, BuggyEcho.class, 2);
         run("init", "--dir", dir, "--base-port", ClusterFixture.reserveFourPorts(), "--ledger=" + hasLedger);
         Path file = dir.resolve("cluster.json");
         String id = ClusterConfig.read(file, new Ed25519()).clusterId().toHex();
@@ -80,7 +93,7 @@ class RepairCommandTest {
         cluster = ClusterConfig.read(file, new Ed25519());
         IntStream.range(0, 4).forEach(each -> ReplicaFolder.of(dir, each).keepFirstCluster(cluster));
         IntStream.range(0, 4).forEach(this::restart);
-        run("service", "activate", "--dir", dir, buggy);
+        run("service", "activate", "--dir", dir, buggy, "--no-confirm-outcomes=" + !confirms);
         run("put", "--dir", dir, "deleted", "1");
         run("backup", "--dir", dir, temp.resolve("early.backup"));
         long stable = cluster.parameters().checkpointInterval();
@@ -292,6 +305,108 @@ class RepairCommandTest {
         assertThat(run("repair", "prepare", "--dir", dir, "--allow-loss", repair))
                 .contains("any acknowledged result");
         completeRepair();
+    }
+
+    @Test
+    @Tag("long")
+    void stateIsKeptIfAnActivationFollowsTheDivergence() throws IOException {
+        start(CONFIRMED, false, false);
+        run("call", "--dir", dir, "--service", "echo", "--encoding", "text", "store");
+        run("call", "--dir", dir, "--service", "echo", "--encoding", "text", "differ");
+        run("put", "--dir", dir, "acknowledged", "kept");
+        Path first = temp.resolve("first");
+        List<Bytes> keys = List.of(KeyFiles.readPrivate(dir.resolve("admin-0/key.pem")));
+        // Replicas hold all replies once their checkpoints differ, so the activation's checks must precede that.
+        try (AdminConnection admin = new AdminConnection(cluster, keys, ClientConfig.DEADLINE) {
+            @Override
+            protected <R extends AdminResult> R call(AdminOperation operation, Class<R> type) {
+                if (operation instanceof AdminOperation.ChangeJar) {
+                    run("repair", "prepare", "--dir", dir, "--keep", first);
+                }
+                return super.call(operation, type);
+            }
+        }) {
+            JarChanges changes = new JarChanges(admin);
+            var change = changes.activation(ServiceFiles.readPinned(nextJar).version());
+            var unused = CompletableFuture.runAsync(() -> changes.apply(change, false));
+            awaitHeldOutcomes();
+        }
+
+        run("repair", "prepare", "--dir", dir, "--id", 0, "--keep", first);
+        assertThat(keptState(first)).isNotNull();
+        assertThat(run("repair", "prepare", "--dir", dir, repair)).contains("Dropped operations");
+        Digest root = keptState(repair).root();
+        run("repair", "prepare", "--dir", dir, "--id", 3, repair);
+        assertThat(keptState(repair).root()).isEqualTo(root);
+        apply(3, approve());
+        completeRepair();
+    }
+
+    @Test
+    @Tag("long")
+    void heldBatchIsDroppedWithADivergedActivation() throws IOException {
+        start(CONFIRMED, false, false);
+        run("call", "--dir", dir, "--service", "echo", "--encoding", "text", "store");
+        run("put", "--dir", dir, "acknowledged", "kept");
+        List<Bytes> keys = List.of(KeyFiles.readPrivate(dir.resolve("admin-0/key.pem")));
+        // The primary stops proposing soon after the divergence, so the client is already connected.
+        try (PbftClient client = PbftClient.connect(ClientConfig.fromDirectory(dir, 0));
+                AdminConnection admin = new AdminConnection(cluster, keys, ClientConfig.DEADLINE)) {
+            client.submit(TestJars.CALL).join();
+            JarChanges changes = new JarChanges(admin);
+            var change = changes.activation(ServiceFiles.readPinned(nextJar).version(), WorkLimits.DEFAULT);
+            var unused = CompletableFuture.runAsync(() -> changes.apply(change.withoutConfirmation(), false));
+            awaitHeldOutcomes();
+            var unusedReply = client.submit(TestJars.CALL);
+            Eventually.holds(
+                    "the divergence", () -> replicas.keySet().stream().allMatch(id -> events(id, "STATES_DIFFER") > 0));
+            client.close(Duration.ofMillis(1));
+        }
+
+        run("repair", "prepare", "--dir", dir, repair);
+        assertThat(prepared().firstDroppedSeq()).isEqualTo(lastJournaled(0, JournalEntry.Kind.OUTCOME));
+        apply(3, approve());
+        completeRepair();
+    }
+
+    @Test
+    @Tag("long")
+    void nextAttemptDropsTheDivergedOutcomeThatARepairKept() throws IOException {
+        start(CONFIRMED, false);
+        run("put", "--dir", dir, "acknowledged", "kept");
+        awaitCertificates("acknowledged");
+        submitUntil("differ", () -> replicas.keySet().stream().allMatch(id -> events(id, "STATES_DIFFER") > 0));
+        replicas.values().forEach(ReplicaServer::close);
+        long seq = preparedSeq(0, "differ").orElseThrow();
+        // A repair from the next batch is the result of a call that never returned there.
+        run("repair", "prepare", "--dir", dir, "--at", seq + 1, repair);
+        Path late = Files.copy(repair, temp.resolve("late"));
+
+        run("repair", "prepare", "--dir", dir, repair);
+        assertThat(prepared().firstDroppedSeq()).isEqualTo(seq);
+
+        repair = late;
+        apply(0, approve());
+        long end = prepared().resumeSeq();
+        Eventually.holds("the end of the attempt", () -> lastJournaled(0, JournalEntry.Kind.CHECKPOINT) == end);
+        replicas.get(0).close();
+        run("repair", "prepare", "--dir", dir, "--id", 0, repair);
+        assertThat(prepared().firstDroppedSeq()).isEqualTo(seq);
+        apply(3, approve());
+        completeRepair();
+    }
+
+    private void awaitHeldOutcomes() {
+        Eventually.holds("an outcome without a certificate", () -> replicas.keySet().stream()
+                .allMatch(id -> lastJournaled(id, JournalEntry.Kind.OUTCOME)
+                        > replicas.get(id).status().stableCheckpoint()));
+    }
+
+    private long lastJournaled(int id, JournalEntry.Kind kind) {
+        return SegmentJournal.readWithoutLock(dir.resolve("replica-" + id), loss -> {}).stream()
+                .filter(entry -> entry.kind() == kind)
+                .mapToLong(JournalEntry::seq)
+                .reduce(0, Math::max);
     }
 
     private void completeRepair() throws IOException {

@@ -8,6 +8,7 @@ import io.pbft.protocol.ProtocolParameters;
 import io.pbft.protocol.Verifier;
 import io.pbft.protocol.message.Checkpoint;
 import io.pbft.protocol.message.CheckpointCertificate;
+import io.pbft.protocol.message.OutcomeRecord;
 import io.pbft.protocol.message.PreparedBatch;
 import io.pbft.protocol.message.PreparedCertificate;
 import io.pbft.protocol.message.Signed;
@@ -75,6 +76,20 @@ public final class RepairRules {
     /** Returns whether a replica with this journal signs the repaired state only after every member has accepted the repair. */
     public static boolean needsEveryMember(Repair repair, OutcomeHistory own) {
         return repair.permittedLoss() == Repair.Loss.NONE && repair.dropsOutcome(own.lastComputedSeq());
+    }
+
+    /** Returns the first outcome from which a replica has held all its replies, or {@link Long#MAX_VALUE}. */
+    public static long firstHeldSeq(
+            OutcomeHistory own, long stableSeq, List<Checkpoint> signed, Era era, ProtocolParameters parameters) {
+        // A fetched state is confirmed without a certificate. It is stable, or regular and signed by the replica.
+        long confirmed = signed.stream()
+                .mapToLong(Checkpoint::seq)
+                .filter(seq -> !mayEndAt(seq, era, parameters))
+                .reduce(Math.max(stableSeq, own.lastCertifiedSeq()), Math::max);
+        return own.records().stream()
+                .mapToLong(OutcomeRecord::seq)
+                .filter(seq -> seq > confirmed)
+                .reduce(Long.MAX_VALUE, Math::min);
     }
 
     /** Checks the certificates, and that the repair ends within the window and the era of its base. */

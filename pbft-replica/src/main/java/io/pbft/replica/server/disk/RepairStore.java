@@ -62,12 +62,15 @@ public record RepairStore(ReplicaFolder folder) {
      * Returns how the repair loses results that are not chained (rule: repair keeps executed batches).
      *
      * @param signed the CHECKPOINTs of this replica
+     * @param heldSeq see {@link RepairRules#firstHeldSeq}
      */
-    public Optional<String> loss(RepairFile file, List<Checkpoint> signed) {
+    public Optional<String> loss(RepairFile file, List<Checkpoint> signed, long heldSeq) {
         ExecutedBatches executed = ExecutedBatches.read(folder);
         long earlier = executedBeforeUpgrade();
+        // If the repair drops the held outcome too, any peer that has confirmed it rejects the repair.
         if (file.dropped().stream()
                 .map(PreparedBatch::certificate)
+                .takeWhile(each -> each.seq() != heldSeq)
                 .anyMatch(each -> each.seq() <= earlier || executed.contains(each.seq(), each.digest()))) {
             return Optional.of(DROPS_EXECUTED_BATCHES);
         }
@@ -136,7 +139,7 @@ public record RepairStore(ReplicaFolder folder) {
             RepairFile file = RepairFile.decode(Bytes.wrap(Files.readAllBytes(offered())));
             refusal = file.approved().isSigned(clusterId, new Ed25519())
                     ? RepairRules.refusal(config, recovered, verifier, file, findAccepted())
-                            .or(() -> unpermittedLoss(file, recovered))
+                            .or(() -> unpermittedLoss(config, file, recovered))
                     : Optional.of("it is for a different cluster or has an invalid signature");
         } catch (MalformedMessage e) {
             refusal = Optional.of(String.valueOf(e.getMessage()));
@@ -149,10 +152,12 @@ public record RepairStore(ReplicaFolder folder) {
         }
     }
 
-    private Optional<String> unpermittedLoss(RepairFile file, Recovered recovered) {
-        return loss(
-                        file,
-                        recovered.checkpoints().stream().map(Signed::statement).toList())
+    private Optional<String> unpermittedLoss(Config config, RepairFile file, Recovered recovered) {
+        List<Checkpoint> signed =
+                recovered.checkpoints().stream().map(Signed::statement).toList();
+        long heldSeq = RepairRules.firstHeldSeq(
+                recovered.outcomes(), recovered.stable().seq(), signed, config.era(), config.parameters());
+        return loss(file, signed, heldSeq)
                 .filter(any -> file.repair().permittedLoss() != Repair.Loss.KNOWN)
                 .map(loss -> loss + ". If the cluster is still stopped, prepare the repair again on this replica");
     }
