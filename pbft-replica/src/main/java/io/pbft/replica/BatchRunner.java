@@ -28,11 +28,11 @@ record BatchRunner(OperationRunner operations, StateStore store, ActiveSettings 
         List<BatchOutcome.CallWrites> calls = new ArrayList<>();
         settings.quotas().startOutcome();
         Input.Executed executed = operations.execute(batch, calls);
-        return new Finished(
-                executed,
-                settings.isActive(Feature.CONFIRMED_OUTCOMES)
-                        ? Optional.of(new BatchOutcome(executed, calls, settings.outcomeEntries()).encode(batch))
-                        : Optional.empty());
+        if (!settings.isActive(Feature.CONFIRMED_OUTCOMES)) {
+            calls.forEach(call -> operations.checksum.addWrites(call.writes()));
+            return new Finished(executed, Optional.empty());
+        }
+        return new Finished(executed, Optional.of(new BatchOutcome(executed, calls, settings.outcomeEntries()).encode(batch)));
     }
 
     private static boolean changesJar(Effect.Execute batch) {

@@ -501,8 +501,9 @@ final class OperationRunner {
     private void recordOutcome(OperationView view) {
         List<BatchOutcome.CallWrites> calls = outcomeWrites;
         view.reportKeptWrites(writes -> {
-            checksum.addWrites(writes);
-            if (calls != null) {
+            if (calls == null) {
+                checksum.addWrites(writes);
+            } else {
                 calls.add(new BatchOutcome.CallWrites(position, writes));
             }
         });

@@ -476,8 +476,7 @@ public final class ReplicaDriver {
         if (batch.calls().stream().anyMatch(call -> call.client() >= Administrators.FIRST_ID)) {
             dependencies.listener().onVersionsMayHaveChanged();
         }
-        long checksum = operationRunner.checksum.finish(finished.executed());
-        OptionalLong unchained = finished.outcome().isEmpty() ? OptionalLong.of(checksum) : OptionalLong.empty();
+        OptionalLong unchained = finished.outcome().isEmpty() ? OptionalLong.of(operationRunner.checksum.finish(finished.executed())) : OptionalLong.empty();
         if (!batch.isNull() && !dependencies.listener().onBatchExecuted(batch, unchained)) {
             handle(new Input.OutcomeDiffered(batch.seq()));
         }
