@@ -1,6 +1,5 @@
 package io.pbft.replica;
 
-import java.util.SortedMap;
 import io.pbft.checkpoint.SizeLimit;
 import io.pbft.checkpoint.StateView;
 import io.pbft.checkpoint.store.StateStore;
@@ -29,6 +28,7 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.OptionalLong;
 import java.util.Set;
+import java.util.SortedMap;
 import java.util.TreeMap;
 import org.jspecify.annotations.Nullable;
 

@@ -1,16 +1,16 @@
 package io.pbft.replica;
 
-import io.pbft.protocol.membership.AdminOperation;
+import io.pbft.checkpoint.store.StateStore;
 import io.pbft.protocol.Administrators;
-import java.util.ArrayList;
-import io.pbft.replica.outcome.BatchOutcome;
-import io.pbft.replica.core.Effect;
+import io.pbft.protocol.membership.AdminOperation;
 import io.pbft.protocol.membership.Feature;
+import io.pbft.protocol.message.OutcomeRecord;
+import io.pbft.replica.core.Effect;
 import io.pbft.replica.core.Input;
+import io.pbft.replica.outcome.BatchOutcome;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
-import io.pbft.protocol.message.OutcomeRecord;
-import io.pbft.checkpoint.store.StateStore;
 
 /** Computes the outcome of a batch, or applies an outcome that is already known. See spec/outcomes.md. Not thread-safe. */
 record BatchRunner(OperationRunner operations, StateStore store, ActiveSettings settings) {
@@ -32,12 +32,14 @@ record BatchRunner(OperationRunner operations, StateStore store, ActiveSettings 
             calls.forEach(call -> operations.checksum.addWrites(call.writes()));
             return new Finished(executed, Optional.empty());
         }
-        return new Finished(executed, Optional.of(new BatchOutcome(executed, calls, settings.outcomeEntries()).encode(batch)));
+        return new Finished(
+                executed, Optional.of(new BatchOutcome(executed, calls, settings.outcomeEntries()).encode(batch)));
     }
 
     private static boolean changesJar(Effect.Execute batch) {
         for (Effect.OperationCall call : batch.calls()) {
-            if (call.client() >= Administrators.FIRST_ID && AdminOperation.decode(call.operation()) instanceof AdminOperation.ChangeJar) {
+            if (call.client() >= Administrators.FIRST_ID
+                    && AdminOperation.decode(call.operation()) instanceof AdminOperation.ChangeJar) {
                 return true;
             }
         }

@@ -37,7 +37,11 @@ final class ClientResponder {
         if (seq < firstHeldSeq()) {
             dependencies.outbox().send(client, message);
         } else {
-            held.add(seq, client.index(), Codec.encodeShared(message).size(), () -> dependencies.outbox().send(client, message));
+            held.add(
+                    seq,
+                    client.index(),
+                    Codec.encodeShared(message).size(),
+                    () -> dependencies.outbox().send(client, message));
         }
     }
 
@@ -54,7 +58,9 @@ final class ClientResponder {
         if (seq < firstHeldSeq()) {
             signAndSend(effect);
         } else {
-            int account = seq > repliedSeq ? HeldResponses.NEW_REPLIES : effect.replies().get(0).client();
+            int account = seq > repliedSeq
+                    ? HeldResponses.NEW_REPLIES
+                    : effect.replies().get(0).client();
             held.add(seq, account, bytes, () -> signAndSend(effect));
         }
         repliedSeq = Math.max(repliedSeq, seq);
@@ -64,7 +70,10 @@ final class ClientResponder {
         dependencies.replyExecutor().execute(() -> {
             if (!isHalted.getAsBoolean()) {
                 replySealer.seal(effect, dependencies.outbox()::send);
-                dependencies.listener().onRepliesSent(effect.replies().get(0).seq(), effect.replies().size());
+                dependencies
+                        .listener()
+                        .onRepliesSent(
+                                effect.replies().get(0).seq(), effect.replies().size());
             }
         });
     }

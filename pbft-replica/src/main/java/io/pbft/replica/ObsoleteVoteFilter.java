@@ -1,6 +1,5 @@
 package io.pbft.replica;
 
-import io.pbft.protocol.message.OutcomeVote;
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 import io.pbft.crypto.Digest;
 import io.pbft.protocol.Administrators;
@@ -12,6 +11,7 @@ import io.pbft.protocol.message.BatchBody;
 import io.pbft.protocol.message.Commit;
 import io.pbft.protocol.message.Decision;
 import io.pbft.protocol.message.Message;
+import io.pbft.protocol.message.OutcomeVote;
 import io.pbft.protocol.message.PrePrepare;
 import io.pbft.protocol.message.Prepare;
 import io.pbft.protocol.message.Proposal;

@@ -1,8 +1,5 @@
 package io.pbft.replica;
 
-import io.pbft.replica.outcome.OutcomeChecksum;
-import io.pbft.replica.outcome.BatchOutcome;
-import java.util.Map;
 import io.pbft.checkpoint.SizeLimit;
 import io.pbft.checkpoint.State;
 import io.pbft.checkpoint.StorageFailure;
@@ -31,6 +28,8 @@ import io.pbft.replica.core.Input;
 import io.pbft.replica.core.ResultBudget;
 import io.pbft.replica.limits.CallWork;
 import io.pbft.replica.limits.WorkBudget;
+import io.pbft.replica.outcome.BatchOutcome;
+import io.pbft.replica.outcome.OutcomeChecksum;
 import io.pbft.replica.service.MissingJarError;
 import io.pbft.replica.service.PinnedServices;
 import io.pbft.replica.timer.DueTimers;
@@ -40,6 +39,7 @@ import io.pbft.replica.timer.TimerAdministration;
 import io.pbft.replica.timer.TimerSchedule;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.function.BiConsumer;
@@ -176,7 +176,8 @@ final class OperationRunner {
     }
 
     static void write(State state, Map<Bytes, Optional<Bytes>> changes) {
-        changes.forEach((key, value) -> value.ifPresentOrElse(present -> state.put(key, present), () -> state.delete(key)));
+        changes.forEach(
+                (key, value) -> value.ifPresentOrElse(present -> state.put(key, present), () -> state.delete(key)));
     }
 
     /** Executes a chained batch, and adds its writes to {@code writes}. */
@@ -227,7 +228,9 @@ final class OperationRunner {
         OperationView.EventBudget events = new OperationView.EventBudget();
         timeMillis = batch.timeMillis();
         long outcomeBytes = outcomeWrites == null ? Long.MAX_VALUE : batch.outcomeBytes();
-        WorkBudget work = settings.isActive(Feature.BATCH_BUDGET) ? new WorkBudget(() -> countClients(batch), outcomeBytes) : null;
+        WorkBudget work = settings.isActive(Feature.BATCH_BUDGET)
+                ? new WorkBudget(() -> countClients(batch), outcomeBytes)
+                : null;
         workBudget = work;
         deferredCalls.clear();
         firedTimers = batch.isNull() ? List.of() : fireDueTimers(batch, tracker, events);
@@ -258,7 +261,11 @@ final class OperationRunner {
 
     /** The timers always count as one client. */
     private static long countClients(Effect.Execute batch) {
-        return 1 + batch.calls().stream().map(Effect.OperationCall::client).distinct().count();
+        return 1
+                + batch.calls().stream()
+                        .map(Effect.OperationCall::client)
+                        .distinct()
+                        .count();
     }
 
     private Operation newOperation(Effect.Execute batch, Effect.OperationCall call, int resultBytesMax) {

@@ -1,8 +1,5 @@
 package io.pbft.replica;
 
-import java.util.Map;
-import java.util.function.Consumer;
-import java.util.SortedMap;
 import io.pbft.checkpoint.SizeLimit;
 import io.pbft.checkpoint.State;
 import io.pbft.checkpoint.store.StateStore;
@@ -12,11 +9,12 @@ import io.pbft.protocol.service.BoundedEncoding;
 import io.pbft.replica.core.Input;
 import io.pbft.replica.limits.CallWork;
 import java.util.ArrayList;
-import java.util.HashSet;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
-import java.util.Set;
+import java.util.SortedMap;
 import java.util.TreeMap;
+import java.util.function.Consumer;
 import java.util.function.Supplier;
 import org.jetbrains.annotations.ApiStatus;
 import org.jspecify.annotations.Nullable;

@@ -58,7 +58,8 @@ final class QuotaTable {
     /** Applies an entry of {@link #addOutcome}. */
     void apply(Bytes key, Optional<Bytes> value) {
         int client = SystemEntry.QUOTA.suffix(key).asReadOnlyBuffer().getInt();
-        value.ifPresentOrElse(present -> quotas.put(client, ClientQuota.read(new WireReader(present))), () -> quotas.remove(client));
+        value.ifPresentOrElse(
+                present -> quotas.put(client, ClientQuota.read(new WireReader(present))), () -> quotas.remove(client));
         markChanged(client);
     }
 

@@ -1,7 +1,5 @@
 package io.pbft.replica;
 
-import java.util.OptionalLong;
-import io.pbft.protocol.message.OutcomeCertificate;
 import io.pbft.checkpoint.journal.Journal;
 import io.pbft.checkpoint.journal.JournalEntry;
 import io.pbft.checkpoint.store.StateStore;
@@ -18,6 +16,7 @@ import io.pbft.protocol.message.BatchFetch;
 import io.pbft.protocol.message.CheckpointCertificate;
 import io.pbft.protocol.message.Commit;
 import io.pbft.protocol.message.Message;
+import io.pbft.protocol.message.OutcomeCertificate;
 import io.pbft.protocol.message.Outline;
 import io.pbft.protocol.message.Proposal;
 import io.pbft.protocol.message.Signed;
@@ -51,6 +50,7 @@ import java.util.Deque;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.OptionalLong;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.concurrent.Executor;
@@ -275,8 +275,9 @@ public final class ReplicaDriver {
 
     /** See {@link Core#divergentOutcome}. Must be called on the driver's thread. */
     public Optional<DivergentBatch> divergentBatch() {
-        return core.divergentOutcome().flatMap(outcome -> Optional.ofNullable(unconfirmedCalls.get(outcome.seq()))
-                .map(calls -> new DivergentBatch(outcome, calls)));
+        return core.divergentOutcome()
+                .flatMap(outcome -> Optional.ofNullable(unconfirmedCalls.get(outcome.seq()))
+                        .map(calls -> new DivergentBatch(outcome, calls)));
     }
 
     /** See {@link Core#waiting}. Must be called on the driver's thread, or after that thread has ended. */
@@ -467,7 +468,10 @@ public final class ReplicaDriver {
         // No other input may see the new state before the core holds its responses.
         finished.outcome().ifPresent(outcome -> pendingInputs.addFirst(new Input.OutcomeChained(outcome)));
         if (finished.outcome().isPresent() && batch.knownOutcome().isEmpty()) {
-            dependencies.journal().appendWithoutSync(List.of(PromiseSealer.outcomeEntry(finished.outcome().get())));
+            dependencies
+                    .journal()
+                    .appendWithoutSync(List.of(
+                            PromiseSealer.outcomeEntry(finished.outcome().get())));
             mayHaveUnsyncedOutcome = true;
         }
         if (batch.knownOutcome().isEmpty()) {
@@ -476,7 +480,9 @@ public final class ReplicaDriver {
         if (batch.calls().stream().anyMatch(call -> call.client() >= Administrators.FIRST_ID)) {
             dependencies.listener().onVersionsMayHaveChanged();
         }
-        OptionalLong unchained = finished.outcome().isEmpty() ? OptionalLong.of(operationRunner.checksum.finish(finished.executed())) : OptionalLong.empty();
+        OptionalLong unchained = finished.outcome().isEmpty()
+                ? OptionalLong.of(operationRunner.checksum.finish(finished.executed()))
+                : OptionalLong.empty();
         if (!batch.isNull() && !dependencies.listener().onBatchExecuted(batch, unchained)) {
             handle(new Input.OutcomeDiffered(batch.seq()));
         }
@@ -495,7 +501,11 @@ public final class ReplicaDriver {
 
     private void journalConfirmation(OutcomeCertificate certificate) {
         obsoleteVotes.setCertifiedOutcomeSeq(certificate.seq());
-        dependencies.journal().append(() -> List.of(PromiseSealer.confirmationEntry(certificate)), () -> handle(new Input.ConfirmationDurable(certificate)));
+        dependencies
+                .journal()
+                .append(
+                        () -> List.of(PromiseSealer.confirmationEntry(certificate)),
+                        () -> handle(new Input.ConfirmationDurable(certificate)));
     }
 
     private void journalPromise(Promise promise) {
@@ -648,10 +658,9 @@ public final class ReplicaDriver {
         Digest digest = Digest.of(result.content());
         Optional<Bytes> content = query.fullResult() ? Optional.of(result.content()) : Optional.empty();
         responder.send(
-                        query.seq(),
-                        NodeId.client(query.client()),
-                        new ReadReply(
-                                query.nonce(), query.seq(), query.timeMillis(), result.outcome(), digest, content));
+                query.seq(),
+                NodeId.client(query.client()),
+                new ReadReply(query.nonce(), query.seq(), query.timeMillis(), result.outcome(), digest, content));
         return query.operation().size() + Math.max(result.content().size(), queryMeter.costBytes());
     }
 

@@ -1,7 +1,5 @@
 package io.pbft.replica;
 
-import io.pbft.protocol.governance.Ownership;
-import java.util.Set;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.pbft.checkpoint.store.MemoryStateStore;
@@ -10,6 +8,7 @@ import io.pbft.crypto.Digest;
 import io.pbft.protocol.Administrators;
 import io.pbft.protocol.Outcome;
 import io.pbft.protocol.governance.Action;
+import io.pbft.protocol.governance.Ownership;
 import io.pbft.protocol.kv.KvOperation;
 import io.pbft.protocol.membership.AdminOperation;
 import io.pbft.protocol.membership.FeatureLevel;
@@ -27,6 +26,7 @@ import io.pbft.replica.service.Services;
 import java.util.Collections;
 import java.util.List;
 import java.util.Optional;
+import java.util.Set;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.Test;
 
@@ -111,13 +111,26 @@ class BatchBudgetTest {
 
     private BatchRunner.Finished runWithin(long outcomeBytes, List<Effect.OperationCall> calls) {
         seq++;
-        return new BatchRunner(runner, store, settings).run(new Effect.Execute(seq, seq, Digest.ZERO, calls, ResultBudget.UNBOUNDED, Set.of(), Ownership.NONE, Digest.ZERO, Digest.ZERO, outcomeBytes, Optional.empty()));
+        return new BatchRunner(runner, store, settings)
+                .run(new Effect.Execute(
+                        seq,
+                        seq,
+                        Digest.ZERO,
+                        calls,
+                        ResultBudget.UNBOUNDED,
+                        Set.of(),
+                        Ownership.NONE,
+                        Digest.ZERO,
+                        Digest.ZERO,
+                        outcomeBytes,
+                        Optional.empty()));
     }
 
     @Test
     void fullOutcomeDefersFirstCallsAndTimers() {
         activateJarAt(5);
-        List<Effect.OperationCall> writes = IntStream.range(0, 5).mapToObj(client -> call(client, "write")).toList();
+        List<Effect.OperationCall> writes =
+                IntStream.range(0, 5).mapToObj(client -> call(client, "write")).toList();
         BatchRunner.Finished cut = runWithin(250_000, writes);
         assertThat(cut.executed().deferredCalls()).containsExactly(3, 4);
         assertThat(cut.outcome().orElseThrow().encoding().size()).isBetween(300_000, 301_000);
@@ -145,7 +158,8 @@ class BatchBudgetTest {
         QueryMeter meter = new QueryMeter(machine);
         OperationRunner queries = new OperationRunner(meter, store, settings, failure -> {});
         for (int nonce = 0; nonce < 2; nonce++) {
-            queries.query(new Effect.RunQuery(0, nonce, seq, seq, true, call(0, "read").operation()));
+            queries.query(new Effect.RunQuery(
+                    0, nonce, seq, seq, true, call(0, "read").operation()));
             assertThat(meter.costBytes()).isBetween(200_000, 300_000);
         }
     }

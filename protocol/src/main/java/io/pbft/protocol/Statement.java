@@ -1,8 +1,8 @@
 package io.pbft.protocol;
 
-import io.pbft.protocol.message.OutcomeVote;
 import io.pbft.protocol.message.Checkpoint;
 import io.pbft.protocol.message.NewView;
+import io.pbft.protocol.message.OutcomeVote;
 import io.pbft.protocol.message.ViewChange;
 import io.pbft.protocol.message.Vote;
 import io.pbft.protocol.message.client.Request;

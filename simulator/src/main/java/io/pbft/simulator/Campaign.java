@@ -163,7 +163,8 @@ public final class Campaign {
         }
         result.count("level " + found.options().featureLevel(), 1);
         for (Check check : Check.values()) {
-            result.count("active " + check.label(), found.runEvents().activeChecks().contains(check) ? 1 : 0);
+            result.count(
+                    "active " + check.label(), found.runEvents().activeChecks().contains(check) ? 1 : 0);
         }
         found.probeHits().forEach(result::addProbeHits);
         if (found.verdict() != SimResult.Verdict.OK || !repeats) {

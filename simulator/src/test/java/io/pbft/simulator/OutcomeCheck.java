@@ -42,7 +42,9 @@ final class OutcomeCheck {
             case OUTCOME -> onOutcomeDurable(replica, OutcomeRecord.of(entry.content()));
             case CONFIRMED -> certifiedSeq = Math.max(certifiedSeq, entry.seq());
             case STABLE ->
-                stableSeq = Math.max(stableSeq, Codec.decodeCheckpointCertificate(entry.content()).seq());
+                stableSeq = Math.max(
+                        stableSeq,
+                        Codec.decodeCheckpointCertificate(entry.content()).seq());
             default -> {}
         }
     }
@@ -69,7 +71,11 @@ final class OutcomeCheck {
     void onSent(int replica, Message message) {
         if (message instanceof Reply reply) {
             for (Reply.Item item : reply.items()) {
-                addResult(replica, item.leaf().seq(), "session " + item.leaf().epoch(), item.result().orElseThrow());
+                addResult(
+                        replica,
+                        item.leaf().seq(),
+                        "session " + item.leaf().epoch(),
+                        item.result().orElseThrow());
             }
         } else if (message instanceof ReadReply read && read.outcome() == Outcome.EXECUTED) {
             String content = read.result().orElseThrow().toUtf8();

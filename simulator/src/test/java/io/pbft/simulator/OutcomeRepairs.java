@@ -45,8 +45,7 @@ record OutcomeRepairs(RepairCluster cluster, Random random) {
     /** Stops the correct replicas, and offers a repair from all their journals. */
     void offerCompleteRepair(Repair.Loss loss) {
         CORRECT.forEach(cluster::stop);
-        prepare(CORRECT, 0, loss)
-                .ifPresentOrElse(file -> offer(file, -1), () -> CORRECT.forEach(cluster::restart));
+        prepare(CORRECT, 0, loss).ifPresentOrElse(file -> offer(file, -1), () -> CORRECT.forEach(cluster::restart));
     }
 
     private void offer(RepairFile file, int omittedReplica) {
@@ -79,17 +78,26 @@ record OutcomeRepairs(RepairCluster cluster, Random random) {
         CheckpointCertificate base = cluster.stableCheckpoint(sources, era);
         Map<Long, PreparedBatch> batches = cluster.preparedBatches(base.seq(), era);
         OutcomeHistory outcomes = new OutcomeHistory(
-                contents(sources, JournalEntry.Kind.OUTCOME, base).map(OutcomeRecord::of).toList(),
-                contents(sources, JournalEntry.Kind.CONFIRMED, base).map(Codec::decodeOutcomeCertificate).toList());
+                contents(sources, JournalEntry.Kind.OUTCOME, base)
+                        .map(OutcomeRecord::of)
+                        .toList(),
+                contents(sources, JournalEntry.Kind.CONFIRMED, base)
+                        .map(Codec::decodeOutcomeCertificate)
+                        .toList());
         long firstDropped = Math.max(base.seq(), outcomes.lastCertifiedSeq()) + 1;
-        List<Long> computed = outcomes.records().stream().map(OutcomeRecord::seq).toList();
+        List<Long> computed =
+                outcomes.records().stream().map(OutcomeRecord::seq).toList();
         while (batches.containsKey(firstDropped) && (excessDropped < 0 || !computed.contains(firstDropped))) {
             firstDropped++;
         }
         List<Digest> digests = RepairFile.digests(base.seq(), batches);
         long end = Math.max(firstDropped, base.seq() + digests.size() + 1);
         for (ReplicaNode replica : cluster.replicas) {
-            end = Math.max(end, replica.acceptedRepair().map(file -> file.repair().resumeSeq() + 1).orElse(0L));
+            end = Math.max(
+                    end,
+                    replica.acceptedRepair()
+                            .map(file -> file.repair().resumeSeq() + 1)
+                            .orElse(0L));
         }
         end += RepairRules.mayEndAt(end, era, cluster.genesis.parameters()) ? 0 : 1;
         if (end > RepairRules.resumeSeqMax(base, cluster.genesis.parameters())) {

@@ -122,7 +122,9 @@ public final class OutcomeScenario {
             cluster.stop(id);
             State state = cluster.replicas.get(id).openStoppedState().state();
             cluster.outcomeCheck.requireNoLoss(
-                    state.get(PREFIX.concat(RandomService.HISTORY_KEY)).orElse(Bytes.EMPTY).toUtf8(),
+                    state.get(PREFIX.concat(RandomService.HISTORY_KEY))
+                            .orElse(Bytes.EMPTY)
+                            .toUtf8(),
                     cluster.storedSeqs[id]);
         }
     }
@@ -139,8 +141,9 @@ public final class OutcomeScenario {
             case 6 -> cluster.sleep(random.nextInt(1_500));
             case 7, 8 -> activate(true);
             case 9 -> {
-                cluster.propose(
-                        new Action.ChangeJar(JarVersion.retired(SERVICE, highestVersion), jar(highestVersion).digest()));
+                cluster.propose(new Action.ChangeJar(
+                        JarVersion.retired(SERVICE, highestVersion),
+                        jar(highestVersion).digest()));
                 cluster.sleep(random.nextInt(60));
                 activate(false);
             }
@@ -164,7 +167,8 @@ public final class OutcomeScenario {
     private void activate(boolean isUpgrade) {
         int highest = Math.min(highestVersion + 1, RepairCluster.VERSION_MAX);
         for (int version = highest; version >= Math.max(2, highest - 1); version--) {
-            cluster.propose(new Action.ChangeJar(jar(version), isUpgrade ? jar(version - 1).digest() : Digest.ZERO));
+            cluster.propose(new Action.ChangeJar(
+                    jar(version), isUpgrade ? jar(version - 1).digest() : Digest.ZERO));
         }
     }
 
@@ -179,7 +183,8 @@ public final class OutcomeScenario {
         cluster.send(sessions.get(Math.max(0, sessions.size() - 1 - random.nextInt(4))));
         Place after = Place.endOf(cluster.stableSeq(1));
         long era = cluster.replicas.get(1).config().era().number();
-        cluster.send(0, new SubscribeRequest(0, random.nextInt(1 << 30), PREFIX, Bytes.EMPTY, after, 0, false, true, era));
+        cluster.send(
+                0, new SubscribeRequest(0, random.nextInt(1 << 30), PREFIX, Bytes.EMPTY, after, 0, false, true, era));
         for (int nonce = 0; nonce < 4; nonce++) {
             cluster.send(0, new ReadRequest(nonce, random.nextBoolean(), true, PREFIX.concat(Bytes.utf8("get")), era));
         }

@@ -64,7 +64,9 @@ class OutcomeSimulationTest {
     /** Returns a cluster in which replicas 1 and 2 have executed a write that they cannot confirm, and replica 3 is down. */
     private static RepairCluster withUnconfirmedWrite() {
         RepairCluster cluster = new RepairCluster(
-                "--disk-latency 20ms..20ms", FeatureLevel.NEWEST, (version, node) -> new RandomService(() -> false, () -> {}));
+                "--disk-latency 20ms..20ms",
+                FeatureLevel.NEWEST,
+                (version, node) -> new RandomService(() -> false, () -> {}));
         Predicate<Statement> copies =
                 vote -> vote instanceof Checkpoint && vote.signer().index() == 1;
         new OutcomeLiar(cluster.world, cluster.replicas.get(0), copies, -1).install();
@@ -103,9 +105,17 @@ class OutcomeSimulationTest {
         long seq = first.repair().firstDroppedSeq() - 1;
         Digest other = Batch.NULL.digest();
         PreparedCertificate later = new PreparedCertificate(
-                cluster.replicas.get(1).sealer().seal(new PrePrepare(1, seq, other, 1)).message(),
+                cluster.replicas
+                        .get(1)
+                        .sealer()
+                        .seal(new PrePrepare(1, seq, other, 1))
+                        .message(),
                 Stream.of(0, 3)
-                        .map(id -> cluster.replicas.get(id).sealer().seal(new Prepare(1, seq, other, id)).message())
+                        .map(id -> cluster.replicas
+                                .get(id)
+                                .sealer()
+                                .seal(new Prepare(1, seq, other, id))
+                                .message())
                         .toList());
         Map<Long, PreparedBatch> batches = new TreeMap<>(first.batches());
         batches.put(seq, new PreparedBatch(later, Batch.NULL));
@@ -114,7 +124,8 @@ class OutcomeSimulationTest {
                 cluster.genesis.clusterId(), 0, 0, seq + 1, end, "", RepairFile.digests(0, batches), Optional.empty());
         RepairFile data = new RepairFile(first.approved(), first.base(), batches, List.of());
 
-        assertThat(cluster.offer(2, cluster.approve(second, data, "b", "c", "d"))).isTrue();
+        assertThat(cluster.offer(2, cluster.approve(second, data, "b", "c", "d")))
+                .isTrue();
         cluster.sleep(2_000);
         assertThat(cluster.signed(2, end)).isEmpty();
     }

@@ -121,13 +121,15 @@ final class RepairCluster {
                 options,
                 false,
                 unused -> new Buggy(),
-                (scheme, keys) -> Optional.of(atLevel(featureLevel, Genesis.build(
-                        IntStream.range(0, 4)
-                                .mapToObj(id -> CharterCluster.descriptor(scheme, id, keys.get(id)))
-                                .toList(),
-                        3,
-                        options.parameters(),
-                        List.of(jar(1, "").version())))));
+                (scheme, keys) -> Optional.of(atLevel(
+                        featureLevel,
+                        Genesis.build(
+                                IntStream.range(0, 4)
+                                        .mapToObj(id -> CharterCluster.descriptor(scheme, id, keys.get(id)))
+                                        .toList(),
+                                3,
+                                options.parameters(),
+                                List.of(jar(1, "").version())))));
         genesis = world.charteredConfig().orElseThrow();
         processes = new ReplicaProcesses(options, world, replicas);
         RunObserver observer = observer(new RunCheckers(world, replicas::get).subscriptionCheck());
@@ -145,7 +147,9 @@ final class RepairCluster {
         byte[] bytes = newest.clusterId().toBytes().toByteArray();
         bytes[Digest.SIZE - 1] = (byte) featureLevel;
         Digest id = Digest.copyOf(bytes, 0, Digest.SIZE);
-        Era era = Era.first(id, 4).withCharter(newest.charter()).withGenesisJars(newest.era().genesisJars());
+        Era era = Era.first(id, 4)
+                .withCharter(newest.charter())
+                .withGenesisJars(newest.era().genesisJars());
         return new ClusterConfig(id, newest.replicas(), List.of(), newest.parameters(), Administrators.NONE, era);
     }
 
@@ -348,16 +352,19 @@ final class RepairCluster {
                 .map(this::signer)
                 .map(signer -> new Approval(signer.publicKey(), signer.sign(repair.signingPayload())))
                 .toList();
-        return RepairFile.decode(
-                new RepairFile(new ApprovedRepair(repair, approvals), data.base(), data.batches(), data.keptEntries(), data.outcomes())
-                        .encode());
+        return RepairFile.decode(new RepairFile(
+                        new ApprovedRepair(repair, approvals),
+                        data.base(),
+                        data.batches(),
+                        data.keptEntries(),
+                        data.outcomes())
+                .encode());
     }
 
     boolean offer(int replica, RepairFile file) {
         replicas.get(replica).offerRepair(file);
         restart(replica);
-        return replicas
-                .get(replica)
+        return replicas.get(replica)
                 .acceptedRepair()
                 .filter(accepted -> accepted.equals(file))
                 .isPresent();

@@ -15,6 +15,7 @@ import io.pbft.crypto.Digest;
 import io.pbft.protocol.Outcome;
 import io.pbft.protocol.governance.Action;
 import io.pbft.protocol.membership.FeatureLevel;
+import io.pbft.protocol.membership.JarRules;
 import io.pbft.protocol.message.Checkpoint;
 import io.pbft.protocol.message.CheckpointCertificate;
 import io.pbft.protocol.message.PreparedBatch;
@@ -22,7 +23,6 @@ import io.pbft.protocol.repair.ApprovedRepair;
 import io.pbft.protocol.repair.KeptState;
 import io.pbft.protocol.repair.Repair;
 import io.pbft.protocol.repair.RepairFile;
-import io.pbft.protocol.membership.JarRules;
 import io.pbft.protocol.service.Service;
 import io.pbft.replica.Operation;
 import io.pbft.replica.StateMachine;
@@ -267,7 +267,8 @@ public final class RepairScenario {
 
     private void offerInvalidRepairs(RepairFile valid) {
         Repair repair = valid.repair();
-        requireRejected(1, cluster.approve(repair, valid, "a", "b", "b operator", "stranger"), "a repair below the threshold");
+        requireRejected(
+                1, cluster.approve(repair, valid, "a", "b", "b operator", "stranger"), "a repair below the threshold");
         requireRejected(
                 1,
                 vary(valid, "", 0).withApprovals(valid.approved().approvals()),

@@ -65,7 +65,8 @@ public record JournalPlan(
         options.otherBackups.forEach(file -> journals.add(readOther(file, header)));
         long checkpoint = header.checkpoint().seq();
         journals.removeIf(journal -> new JournalOutcomes(List.of(journal), checkpoint).lastSeq() == 0
-                && journal.batches().stream().allMatch(each -> each.certificate().seq() <= checkpoint));
+                && journal.batches().stream()
+                        .allMatch(each -> each.certificate().seq() <= checkpoint));
         List<PreparedBatch> all = journals.stream()
                 .flatMap(journal -> journal.batches().stream())
                 .filter(prepared -> prepared.certificate().seq() > checkpoint)

@@ -158,7 +158,10 @@ public final class JournalReplay {
             throw CliException.failed("cannot execute the journal, because the backups lack an outcome that the"
                     + " replicas certified at sequence number " + seq + ", and it was not reproduced. Add the backups"
                     + " of more replicas with --other-backup, or "
-                    + limitAdvice(uncertified.isEmpty() ? seq : uncertified.get(0).certificate().seq()));
+                    + limitAdvice(
+                            uncertified.isEmpty()
+                                    ? seq
+                                    : uncertified.get(0).certificate().seq()));
         }
         if (outcomes.certifiedAt(seq).isPresent()) {
             uncertified.clear();

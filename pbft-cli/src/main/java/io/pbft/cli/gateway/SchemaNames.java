@@ -15,10 +15,14 @@ final class SchemaNames {
     /** Maps the keys of {@link io.pbft.protocol.service.TypedOperations.Schemas#definitions} to names. */
     static Map<String, String> of(Set<String> keys) {
         List<String> all = keys.stream().flatMap(key -> candidates(key, keys)).toList();
-        return keys.stream().collect(Collectors.toMap(key -> key, key -> candidates(key, keys)
-                .filter(name -> all.indexOf(name) == all.lastIndexOf(name))
-                .findFirst()
-                .orElse("Record" + Digest.of(Bytes.utf8(key)).toHex().substring(0, 12))));
+        return keys.stream()
+                .collect(Collectors.toMap(
+                        key -> key,
+                        key -> candidates(key, keys)
+                                .filter(name -> all.indexOf(name) == all.lastIndexOf(name))
+                                .findFirst()
+                                .orElse("Record"
+                                        + Digest.of(Bytes.utf8(key)).toHex().substring(0, 12))));
     }
 
     /** Starts with the simple name, and adds the type arguments, the enclosing classes and finally the packages. */

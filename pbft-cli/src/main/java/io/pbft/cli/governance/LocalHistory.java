@@ -250,7 +250,9 @@ record LocalHistory(
                 .flatMap(opened -> {
                     try (StateSnapshot snapshot = opened) {
                         boolean found = snapshot.changesSince(
-                                base.seq(), base.state(), (entry, present) -> (entry.system() ? system : application)
+                                base.seq(),
+                                base.state(),
+                                (entry, present) -> (entry.system() ? system : application)
                                         .put(
                                                 entry.key(),
                                                 Optional.of(entry.value()).filter(any -> present)));
@@ -272,10 +274,11 @@ record LocalHistory(
     /** Returns the ledger's entries between {@code base} and a signed state, even if a restart has replaced them. */
     Optional<List<RepairFile.KeptEntry>> entries(Checkpoint vote, CheckpointCertificate base) {
         LedgerFiles files = new DiskLedgerFiles(folder.ledger());
-        return entries(LedgerSource.of(files), vote, base).or(() -> new SupersededTails(files)
-                .sources().stream()
-                        .flatMap(tail -> entries(tail, vote, base).stream())
-                        .findFirst());
+        return entries(LedgerSource.of(files), vote, base)
+                .or(() -> new SupersededTails(files)
+                        .sources().stream()
+                                .flatMap(tail -> entries(tail, vote, base).stream())
+                                .findFirst());
     }
 
     private static Optional<List<RepairFile.KeptEntry>> entries(

@@ -135,10 +135,11 @@ final class RepairEvidence {
                         .filter(call -> Collections.frequency(reported, call)
                                 >= latest.cluster().quorum().weak()));
         return last(stuck)
-                .or(() -> last(replicas.stream().flatMap(each -> LongStream.rangeClosed(
-                                1, latest.cluster().parameters().window())
-                        .boxed()
-                        .flatMap(offset -> each.executed().unfinishedCall(stable.seq() + offset).stream()))));
+                .or(() -> last(replicas.stream()
+                        .flatMap(each -> LongStream.rangeClosed(
+                                        1, latest.cluster().parameters().window())
+                                .boxed()
+                                .flatMap(offset -> each.executed().unfinishedCall(stable.seq() + offset).stream()))));
     }
 
     private Optional<UnfinishedCall> last(Stream<UnfinishedCall> calls) {
@@ -165,10 +166,12 @@ final class RepairEvidence {
     }
 
     private boolean outcomesDiffer(long seq) {
-        return outcomes.records().stream().filter(one -> one.seq() == seq).anyMatch(one -> outcomes.records().stream()
-                .filter(other ->
-                        other.parent().equals(one.parent()) && other.batch().equals(one.batch()))
-                .anyMatch(other -> !other.digest().equals(one.digest())));
+        return outcomes.records().stream()
+                .filter(one -> one.seq() == seq)
+                .anyMatch(one -> outcomes.records().stream()
+                        .filter(other -> other.parent().equals(one.parent())
+                                && other.batch().equals(one.batch()))
+                        .anyMatch(other -> !other.digest().equals(one.digest())));
     }
 
     /** Returns whether a checkpoint within the log differs locally, or lacks a quorum although the peers vote. */

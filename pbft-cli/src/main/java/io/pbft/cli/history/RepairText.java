@@ -30,8 +30,9 @@ public final class RepairText {
                 .put("service", repair.service())
                 .put("baseSeq", repair.baseSeq())
                 .put("firstDroppedSeq", repair.firstDroppedSeq());
-        repair.kept().ifPresent(kept -> fields.put("keptSeq", kept.seq())
-                .put("keptRoot", kept.root().toHex()));
+        repair.kept()
+                .ifPresent(kept -> fields.put("keptSeq", kept.seq())
+                        .put("keptRoot", kept.root().toHex()));
         if (repair.permittedLoss() != Repair.Loss.NONE) {
             fields.put("permittedLoss", repair.permittedLoss().name());
         }

@@ -176,7 +176,11 @@ final class ReplayCommand implements Callable<Integer> {
 
     private void reportUnreproduced(long lastSeq, LedgerReplay.ReplayException cause) {
         String reason = cause.difference().orElseThrow();
-        unreproduced.addObject().put("firstSeq", checkedSeq + 1).put("lastSeq", lastSeq).put("reason", reason);
+        unreproduced
+                .addObject()
+                .put("firstSeq", checkedSeq + 1)
+                .put("lastSeq", lastSeq)
+                .put("reason", reason);
         PrintWriter err = spec.commandLine().getErr();
         err.println("pbft: sequence numbers " + (checkedSeq + 1) + " to " + lastSeq + " are not reproduced: " + reason);
         err.flush();
@@ -221,11 +225,8 @@ final class ReplayCommand implements Callable<Integer> {
         PrintWriter out = spec.commandLine().getOut();
         if (json) {
             ObjectNode document = Verdict.VALID.document().put("replayedAfterSeq", firstSeq);
-            document.put("replayedEntries", size - first)
-                    .put("entries", size)
-                    .setAll(origin.fields());
-            repairs.forEach(
-                    (record, repair) -> document.withArray("repairs").add(RepairText.toJson(record, repair)));
+            document.put("replayedEntries", size - first).put("entries", size).setAll(origin.fields());
+            repairs.forEach((record, repair) -> document.withArray("repairs").add(RepairText.toJson(record, repair)));
             Json.print(
                     out,
                     document.put("seq", head.seq())
@@ -239,8 +240,8 @@ final class ReplayCommand implements Callable<Integer> {
                         ? ", but the kept state of a repair was not computed again."
                         : "."));
         repairs.forEach((record, repair) -> out.println(RepairText.line(record, repair)));
-        out.println("Reproduced the certified state root " + head.state().toHex() + " at sequence number "
-                + head.seq() + ".");
+        out.println("Reproduced the certified state root " + head.state().toHex() + " at sequence number " + head.seq()
+                + ".");
         origin.lines().forEach(out::println);
         out.flush();
         return Exit.OK;

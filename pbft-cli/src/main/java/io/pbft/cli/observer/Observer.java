@@ -219,7 +219,8 @@ final class Observer implements AutoCloseable {
             LOG.debug("The replay was stopped", e);
         } catch (RuntimeException | Error e) {
             String reason = Objects.toString(e.getMessage(), e.toString());
-            if (e instanceof LedgerReplay.ReplayException failure && failure.difference().isPresent()) {
+            if (e instanceof LedgerReplay.ReplayException failure
+                    && failure.difference().isPresent()) {
                 reason += ". To continue without reproducing it, ask any member for a new backup, and restart the"
                         + " observer with that file as --backup";
             }

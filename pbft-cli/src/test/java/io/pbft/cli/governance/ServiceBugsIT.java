@@ -246,8 +246,9 @@ class ServiceBugsIT {
     }
 
     private void awaitAll(String description, Predicate<ReplicaStatus> condition) {
-        Eventually.holds(description, () -> ids().allMatch(
-                        id -> status(id).filter(condition).isPresent()));
+        Eventually.holds(
+                description,
+                () -> ids().allMatch(id -> status(id).filter(condition).isPresent()));
     }
 
     private Optional<ReplicaStatus> status(int id) {

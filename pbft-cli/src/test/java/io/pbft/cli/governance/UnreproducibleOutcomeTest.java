@@ -93,8 +93,10 @@ class UnreproducibleOutcomeTest {
             backUp();
             client.call(echo("fixed"));
             lastSeq = client.call(echo("journaled")).seq();
-            Eventually.holds("replica 0 confirms", () -> SegmentJournal.readWithoutLock(replica(""), loss -> {}).stream()
-                    .anyMatch(entry -> entry.kind() == JournalEntry.Kind.CONFIRMED && entry.seq() == lastSeq));
+            Eventually.holds(
+                    "replica 0 confirms",
+                    () -> SegmentJournal.readWithoutLock(replica(""), loss -> {}).stream()
+                            .anyMatch(entry -> entry.kind() == JournalEntry.Kind.CONFIRMED && entry.seq() == lastSeq));
             stop();
         }
         stopped = backUp();
@@ -123,7 +125,8 @@ class UnreproducibleOutcomeTest {
     @Test
     void certifiedOutcomesOfAnEmbeddedReplicaAreKept() throws Exception {
         BackupJournal all = header(stopped).journal();
-        assertThat(restoredValue(rewrite(all.batches(), List.of(), all.outcomes()))).isEqualTo("confirmed");
+        assertThat(restoredValue(rewrite(all.batches(), List.of(), all.outcomes())))
+                .isEqualTo("confirmed");
     }
 
     @Test
@@ -145,7 +148,8 @@ class UnreproducibleOutcomeTest {
         assertThat(Files.readAllBytes(withoutOutcomes)["PBFTBKUP".length()]).isEqualTo((byte) 4);
         assertThat(export(withoutOutcomes).err()).contains("no certified outcome for 2 operations");
         assertThat(export(withoutBatches).err()).contains("outcomes up to " + lastSeq);
-        assertThat(restoredValue(withoutOutcomes, "--other-backup", withoutBatches)).isEqualTo("confirmed");
+        assertThat(restoredValue(withoutOutcomes, "--other-backup", withoutBatches))
+                .isEqualTo("confirmed");
     }
 
     @Test
@@ -153,8 +157,8 @@ class UnreproducibleOutcomeTest {
         OutcomeRecord altered = alteredOutcome();
         List<OutcomeRecord> records = List.of(outcomes().records().get(0), altered);
         List<OutcomeCertificate> signed = outcomes().certificates();
-        OutcomeCertificate unsigned =
-                new OutcomeCertificate(lastSeq, altered.digest(), signed.get(signed.size() - 1).votes());
+        OutcomeCertificate unsigned = new OutcomeCertificate(
+                lastSeq, altered.digest(), signed.get(signed.size() - 1).votes());
 
         assertThat(verify(withOutcomes(records, List.of(unsigned)))).contains("did not sign the outcome");
         Path backup = withOutcomes(records, signed);
@@ -169,7 +173,8 @@ class UnreproducibleOutcomeTest {
     void inspectVerifiesTheDigestOfAnOutcome() throws Exception {
         assertThat(orgs.run("acme", "inspect --id 0")).contains("OUTCOME", "CONFIRMED");
         long key = PromiseSealer.outcomeEntry(outcomes().records().get(1)).view();
-        JournalEntry entry = new JournalEntry(JournalEntry.Kind.OUTCOME, lastSeq, key, alteredOutcome().encoding());
+        JournalEntry entry = new JournalEntry(
+                JournalEntry.Kind.OUTCOME, lastSeq, key, alteredOutcome().encoding());
         CompletableFuture<Boolean> durable = new CompletableFuture<>();
         Path replica = orgs.dir("delta").resolve("replica-3");
         try (SegmentJournal journal = SegmentJournal.open(replica, Runnable::run, durable::completeExceptionally)) {
@@ -193,13 +198,20 @@ class UnreproducibleOutcomeTest {
         Path next = found("2", sources, sources, sources.subList(0, 1));
         try (PbftClient client = connect(next)) {
             client.call(echo("fixed"));
-            assertThat(client.query(echo("journaled"), ReadMode.FAST_RESULT_ONLY).result().toUtf8()).isEqualTo("confirmed");
+            assertThat(client.query(echo("journaled"), ReadMode.FAST_RESULT_ONLY)
+                            .result()
+                            .toUtf8())
+                    .isEqualTo("confirmed");
         }
         orgs.run("acme2", "backup --id 0", orgs.newMail());
         stop();
 
-        assertThat(replay("2", next, "--predecessor-backup=" + stopped).path("verdict").asText()).isEqualTo("valid");
-        assertThat(replay("2", next, "--predecessor-backup=" + withOutcomes(List.of(), List.of())).toString())
+        assertThat(replay("2", next, "--predecessor-backup=" + stopped)
+                        .path("verdict")
+                        .asText())
+                .isEqualTo("valid");
+        assertThat(replay("2", next, "--predecessor-backup=" + withOutcomes(List.of(), List.of()))
+                        .toString())
                 .contains("does not follow from its backup");
     }
 
@@ -214,7 +226,9 @@ class UnreproducibleOutcomeTest {
         assertThat(report.findValues("lastSeq"))
                 .extracting(JsonNode::asLong)
                 .containsExactly(seq(afterHiddenWrite), seq(afterResult));
-        assertThat(replay("", genesis, from + afterHiddenWrite).at("/unreproduced/1/lastSeq").asLong())
+        assertThat(replay("", genesis, from + afterHiddenWrite)
+                        .at("/unreproduced/1/lastSeq")
+                        .asLong())
                 .isEqualTo(seq(stopped));
     }
 
@@ -229,7 +243,8 @@ class UnreproducibleOutcomeTest {
         try (ObserverProcess observer = new ObserverProcess()) {
             observer.start(data, genesis, from, "--service=" + jar);
             publishHead(copy, afterHiddenWrite);
-            Eventually.holds("the replay stops", () -> observer.get("/status").toString().contains("as --backup"));
+            Eventually.holds(
+                    "the replay stops", () -> observer.get("/status").toString().contains("as --backup"));
         }
         // The observer's wrong state is as new as the backup.
         for (int start = 0; start < 2; start++) {
@@ -240,9 +255,12 @@ class UnreproducibleOutcomeTest {
                 assertThat(ranges).hasSize(1);
                 assertThat(ranges.at("/0/firstSeq").asLong()).isEqualTo(seq(beforeDifferences) + 1);
                 assertThat(ranges.at("/0/lastSeq").asLong()).isEqualTo(seq(afterHiddenWrite));
-                assertThat(lookUp(observer, "/key", "hidden").path("value").asText()).isEqualTo("confirmed");
-                assertThat(lookUp(observer, "/history", "hidden").required("changes")).isEmpty();
-                assertThat(lookUp(observer, "/history", "fixed").required("changes")).hasSize(1);
+                assertThat(lookUp(observer, "/key", "hidden").path("value").asText())
+                        .isEqualTo("confirmed");
+                assertThat(lookUp(observer, "/history", "hidden").required("changes"))
+                        .isEmpty();
+                assertThat(lookUp(observer, "/history", "fixed").required("changes"))
+                        .hasSize(1);
             }
         }
     }
@@ -252,7 +270,9 @@ class UnreproducibleOutcomeTest {
     }
 
     private static void publishHead(Path ledger, Path backup) throws IOException {
-        DurableFile.write(ledger.resolve("head"), HeadFrames.encode(header(backup).checkpoint()).toByteArray());
+        DurableFile.write(
+                ledger.resolve("head"),
+                HeadFrames.encode(header(backup).checkpoint()).toByteArray());
     }
 
     /** Founds and starts a cluster in the directories with a suffix, and returns its genesis. */
@@ -272,7 +292,8 @@ class UnreproducibleOutcomeTest {
         }
         Path file = Files.copy(orgs.dir("acme" + suffix).resolve("cluster.json"), orgs.newMail());
         for (String org : ORGS) {
-            StateMachine machine = BuiltInServices.of(ClusterConfig.read(file, new Ed25519())).withJars(JarStore.of(jar));
+            StateMachine machine =
+                    BuiltInServices.of(ClusterConfig.read(file, new Ed25519())).withJars(JarStore.of(jar));
             replicas.add(ReplicaServer.fromDirectory(orgs.dir(org + suffix), ORGS.indexOf(org), machine));
         }
         return file;
@@ -313,7 +334,8 @@ class UnreproducibleOutcomeTest {
     }
 
     private JsonNode replay(String suffix, Path config, String... options) {
-        List<Object> words = new ArrayList<>(List.of("ledger", "replay", replica(suffix).resolve("ledger"), "--json"));
+        List<Object> words =
+                new ArrayList<>(List.of("ledger", "replay", replica(suffix).resolve("ledger"), "--json"));
         words.addAll(List.of("--genesis=" + config, "--service=" + jar));
         words.addAll(List.of(options));
         CommandRun run = CommandRun.of(words.toArray());
@@ -345,7 +367,8 @@ class UnreproducibleOutcomeTest {
     }
 
     private OutcomeRecord alteredOutcome() throws IOException {
-        return OutcomeRecord.of(Bytes.wrap(alter(outcomes().records().get(1).encoding().toByteArray())));
+        return OutcomeRecord.of(
+                Bytes.wrap(alter(outcomes().records().get(1).encoding().toByteArray())));
     }
 
     private static byte[] alter(byte[] bytes) {

@@ -89,10 +89,14 @@ class DivergedJarTest {
     }
 
     private void awaitHeldReplies() {
-        Eventually.holds("all replicas hold their replies", () -> replicas.stream()
-                .map(replica -> replica.status().concerns().stream().map(Concern::kind).toList())
-                .allMatch(kinds -> kinds.contains(Concern.Kind.REPLIES_HELD)
-                        && Collections.frequency(kinds, Concern.Kind.STATE_DIFFERS) == 3));
+        Eventually.holds(
+                "all replicas hold their replies",
+                () -> replicas.stream()
+                        .map(replica -> replica.status().concerns().stream()
+                                .map(Concern::kind)
+                                .toList())
+                        .allMatch(kinds -> kinds.contains(Concern.Kind.REPLIES_HELD)
+                                && Collections.frequency(kinds, Concern.Kind.STATE_DIFFERS) == 3));
     }
 
     @Test
@@ -135,7 +139,16 @@ class DivergedJarTest {
 
         Path restored = temp.resolve("restored");
         int port = ClusterFixture.reserveFourPorts();
-        ClusterFixture.run("restore", "--dir", restored, "--base-port", port, "--replay-service", jar, "--allow-different-outcomes", backup);
+        ClusterFixture.run(
+                "restore",
+                "--dir",
+                restored,
+                "--base-port",
+                port,
+                "--replay-service",
+                jar,
+                "--allow-different-outcomes",
+                backup);
         start(restored, List.of(jar, corrected));
         ClusterFixture.run("service", "activate", "--dir", restored, corrected);
         assertThat(ClusterFixture.run("get", "--dir", restored, "acknowledged")).isEqualTo("kept");

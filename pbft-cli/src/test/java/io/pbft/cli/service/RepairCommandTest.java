@@ -97,8 +97,10 @@ class RepairCommandTest {
         run("put", "--dir", dir, "deleted", "1");
         run("backup", "--dir", dir, temp.resolve("early.backup"));
         long stable = cluster.parameters().checkpointInterval();
-        Eventually.holds("a stable checkpoint", () -> replicas.values().stream()
-                .allMatch(replica -> replica.status().stableCheckpoint() >= stable));
+        Eventually.holds(
+                "a stable checkpoint",
+                () -> replicas.values().stream()
+                        .allMatch(replica -> replica.status().stableCheckpoint() >= stable));
     }
 
     @AfterEach
@@ -397,9 +399,11 @@ class RepairCommandTest {
     }
 
     private void awaitHeldOutcomes() {
-        Eventually.holds("an outcome without a certificate", () -> replicas.keySet().stream()
-                .allMatch(id -> lastJournaled(id, JournalEntry.Kind.OUTCOME)
-                        > replicas.get(id).status().stableCheckpoint()));
+        Eventually.holds(
+                "an outcome without a certificate",
+                () -> replicas.keySet().stream()
+                        .allMatch(id -> lastJournaled(id, JournalEntry.Kind.OUTCOME)
+                                > replicas.get(id).status().stableCheckpoint()));
     }
 
     private long lastJournaled(int id, JournalEntry.Kind kind) {
@@ -462,9 +466,11 @@ class RepairCommandTest {
 
     /** Returns the sequence number of the batch that contains the text, once the replica has executed it. */
     private long awaitExecution(int id, String text) {
-        Eventually.holds("replica " + id + " has executed " + text, () -> preparedSeq(id, text)
-                .filter(seq -> seq <= replicas.get(id).status().lastExecuted())
-                .isPresent());
+        Eventually.holds(
+                "replica " + id + " has executed " + text,
+                () -> preparedSeq(id, text)
+                        .filter(seq -> seq <= replicas.get(id).status().lastExecuted())
+                        .isPresent());
         return preparedSeq(id, text).orElseThrow();
     }
 

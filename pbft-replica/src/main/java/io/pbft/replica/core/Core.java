@@ -1,8 +1,8 @@
 package io.pbft.replica.core;
 
-import io.pbft.protocol.message.OutcomeRecord;
 import io.pbft.protocol.Rights;
 import io.pbft.protocol.governance.Ownership;
+import io.pbft.protocol.message.OutcomeRecord;
 import io.pbft.protocol.message.Signed;
 import io.pbft.protocol.message.client.Request;
 import java.util.List;

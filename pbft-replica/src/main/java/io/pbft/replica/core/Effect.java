@@ -1,7 +1,5 @@
 package io.pbft.replica.core;
 
-import io.pbft.protocol.message.OutcomeCertificate;
-import io.pbft.protocol.message.OutcomeRecord;
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Digest;
 import io.pbft.crypto.PublicKey;
@@ -17,6 +15,8 @@ import io.pbft.protocol.membership.Succession;
 import io.pbft.protocol.message.Batch;
 import io.pbft.protocol.message.CheckpointCertificate;
 import io.pbft.protocol.message.Message;
+import io.pbft.protocol.message.OutcomeCertificate;
+import io.pbft.protocol.message.OutcomeRecord;
 import io.pbft.protocol.message.Proposal;
 import io.pbft.protocol.message.Signed;
 import io.pbft.protocol.message.client.Request;
@@ -78,8 +78,27 @@ public sealed interface Effect {
         }
 
         /** Creates a batch that follows no chained outcome. */
-        public Execute(long seq, long timeMillis, Digest seed, List<OperationCall> calls, ResultBudget budget, Set<Integer> revokedClients, Ownership ownership, Digest orderedDigest) {
-            this(seq, timeMillis, seed, calls, budget, revokedClients, ownership, orderedDigest, Digest.ZERO, Long.MAX_VALUE, Optional.empty());
+        public Execute(
+                long seq,
+                long timeMillis,
+                Digest seed,
+                List<OperationCall> calls,
+                ResultBudget budget,
+                Set<Integer> revokedClients,
+                Ownership ownership,
+                Digest orderedDigest) {
+            this(
+                    seq,
+                    timeMillis,
+                    seed,
+                    calls,
+                    budget,
+                    revokedClients,
+                    ownership,
+                    orderedDigest,
+                    Digest.ZERO,
+                    Long.MAX_VALUE,
+                    Optional.empty());
         }
 
         /** Returns whether the batch is executed as a null request, which fires no timers. */

@@ -1,6 +1,5 @@
 package io.pbft.replica.core;
 
-import io.pbft.protocol.repair.OutcomeHistory;
 import io.pbft.checkpoint.StateView;
 import io.pbft.crypto.Digest;
 import io.pbft.protocol.Era;
@@ -13,6 +12,7 @@ import io.pbft.protocol.message.PreparedCertificate;
 import io.pbft.protocol.message.Proposal;
 import io.pbft.protocol.message.Signed;
 import io.pbft.protocol.message.ViewChange;
+import io.pbft.protocol.repair.OutcomeHistory;
 import io.pbft.protocol.repair.RepairFile;
 import java.util.List;
 import java.util.Optional;

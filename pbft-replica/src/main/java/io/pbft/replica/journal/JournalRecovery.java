@@ -1,8 +1,5 @@
 package io.pbft.replica.journal;
 
-import io.pbft.protocol.message.OutcomeCertificate;
-import io.pbft.protocol.repair.OutcomeHistory;
-import io.pbft.protocol.message.OutcomeRecord;
 import io.pbft.checkpoint.StateView;
 import io.pbft.checkpoint.StorageFailure;
 import io.pbft.checkpoint.StorageFailure.Part;
@@ -21,12 +18,15 @@ import io.pbft.protocol.message.CheckpointCertificate;
 import io.pbft.protocol.message.Commit;
 import io.pbft.protocol.message.Message;
 import io.pbft.protocol.message.NewView;
+import io.pbft.protocol.message.OutcomeCertificate;
+import io.pbft.protocol.message.OutcomeRecord;
 import io.pbft.protocol.message.PrePrepare;
 import io.pbft.protocol.message.Prepare;
 import io.pbft.protocol.message.PreparedCertificate;
 import io.pbft.protocol.message.Proposal;
 import io.pbft.protocol.message.Signed;
 import io.pbft.protocol.message.ViewChange;
+import io.pbft.protocol.repair.OutcomeHistory;
 import io.pbft.replica.core.Config;
 import io.pbft.replica.core.Recovered;
 import io.pbft.replica.core.Reservation;
@@ -235,7 +235,8 @@ public final class JournalRecovery {
 
     private void restoreOutcome(JournalEntry entry) {
         OutcomeRecord outcome = OutcomeRecord.of(entry.content());
-        requireSeqAndView(entry, outcome.seq(), PromiseSealer.outcomeEntry(outcome).view());
+        requireSeqAndView(
+                entry, outcome.seq(), PromiseSealer.outcomeEntry(outcome).view());
         outcomes.add(outcome);
     }
 

@@ -1,7 +1,5 @@
 package io.pbft.replica.journal;
 
-import io.pbft.protocol.message.OutcomeCertificate;
-import io.pbft.protocol.message.OutcomeRecord;
 import io.pbft.checkpoint.journal.JournalEntry;
 import io.pbft.checkpoint.journal.JournalEntry.Kind;
 import io.pbft.crypto.Bytes;
@@ -11,6 +9,8 @@ import io.pbft.protocol.Verified;
 import io.pbft.protocol.codec.Codec;
 import io.pbft.protocol.message.CheckpointCertificate;
 import io.pbft.protocol.message.NewView;
+import io.pbft.protocol.message.OutcomeCertificate;
+import io.pbft.protocol.message.OutcomeRecord;
 import io.pbft.protocol.message.PrePrepare;
 import io.pbft.protocol.message.Proposal;
 import io.pbft.protocol.message.Signed;

@@ -7,7 +7,6 @@ import io.pbft.crypto.MerkleTree;
 import io.pbft.crypto.PublicKey;
 import io.pbft.protocol.Limits;
 import io.pbft.protocol.MalformedMessage;
-import io.pbft.protocol.Outcome;
 import io.pbft.protocol.ReplyLeaf;
 import io.pbft.protocol.codec.Codec;
 import io.pbft.protocol.ledger.FiredTimer;

@@ -2,18 +2,18 @@ package io.pbft.replica.outcome;
 
 import io.pbft.crypto.Bytes;
 import io.pbft.protocol.codec.Codec;
-import java.util.function.Consumer;
-import io.pbft.replica.core.Effect;
-import io.pbft.replica.core.Input;
-import io.pbft.protocol.repair.KeptState;
-import java.util.List;
-import java.util.Optional;
 import io.pbft.protocol.message.OutcomeRecord;
-import java.util.SortedMap;
-import java.util.stream.Stream;
-import java.util.function.Supplier;
+import io.pbft.protocol.repair.KeptState;
 import io.pbft.protocol.wire.WireReader;
 import io.pbft.protocol.wire.WireWriter;
+import io.pbft.replica.core.Effect;
+import io.pbft.replica.core.Input;
+import java.util.List;
+import java.util.Optional;
+import java.util.SortedMap;
+import java.util.function.Consumer;
+import java.util.function.Supplier;
+import java.util.stream.Stream;
 
 /**
  * All effects of a batch outside the core. The replicated state contains a digest of this encoding, so a change needs a
@@ -22,7 +22,8 @@ import io.pbft.protocol.wire.WireWriter;
  * @param calls the writes of each call that has some, in the order of execution
  * @param settings the driver's system entries after the batch, with only the quotas that it changed
  */
-public record BatchOutcome(Input.Executed executed, List<CallWrites> calls, SortedMap<Bytes, Optional<Bytes>> settings) {
+public record BatchOutcome(
+        Input.Executed executed, List<CallWrites> calls, SortedMap<Bytes, Optional<Bytes>> settings) {
     /**
      * The final value of each key that one call wrote. An empty value is a deletion.
      *
@@ -75,7 +76,8 @@ public record BatchOutcome(Input.Executed executed, List<CallWrites> calls, Sort
     }
 
     private static Input.Result readResult(WireReader in) {
-        return new Input.Result(Codec.readOutcome(in), bytes(in), readAll(in, () -> new Input.Event(bytes(in), bytes(in))));
+        return new Input.Result(
+                Codec.readOutcome(in), bytes(in), readAll(in, () -> new Input.Event(bytes(in), bytes(in))));
     }
 
     /** Copies the bytes, because a cached result outlives its outcome. */
@@ -89,6 +91,8 @@ public record BatchOutcome(Input.Executed executed, List<CallWrites> calls, Sort
     }
 
     private static <T> List<T> readAll(WireReader in, Supplier<T> reader) {
-        return Stream.generate(reader).limit(in.elementCount("list", Integer.MAX_VALUE, 1)).toList();
+        return Stream.generate(reader)
+                .limit(in.elementCount("list", Integer.MAX_VALUE, 1))
+                .toList();
     }
 }

@@ -72,7 +72,8 @@ public final class Range<V> {
 
     /** Returns all rows of a range that is known to be small. The caller may change the table while it uses the list. */
     public List<V> list(StateView view) {
-        return read(view, start, Integer.MAX_VALUE, Long.MAX_VALUE, Long.MAX_VALUE).rows();
+        return read(view, start, Integer.MAX_VALUE, Long.MAX_VALUE, Long.MAX_VALUE)
+                .rows();
     }
 
     /**

@@ -1,8 +1,5 @@
 package io.pbft.replica.core;
 
-import io.pbft.replica.core.state.LogSize;
-import io.pbft.protocol.message.OutcomeRecord;
-import io.pbft.protocol.repair.OutcomeHistory;
 import io.pbft.checkpoint.StateView;
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Digest;
@@ -33,6 +30,7 @@ import io.pbft.protocol.message.CommitCertificate;
 import io.pbft.protocol.message.Decision;
 import io.pbft.protocol.message.Message;
 import io.pbft.protocol.message.NewView;
+import io.pbft.protocol.message.OutcomeRecord;
 import io.pbft.protocol.message.Outline;
 import io.pbft.protocol.message.PrePrepare;
 import io.pbft.protocol.message.Prepare;
@@ -44,9 +42,11 @@ import io.pbft.protocol.message.ViewChange;
 import io.pbft.protocol.message.client.BroadcastRequest;
 import io.pbft.protocol.message.client.Request;
 import io.pbft.protocol.proof.Equivocation;
+import io.pbft.protocol.repair.OutcomeHistory;
 import io.pbft.replica.core.engine.Learner;
 import io.pbft.replica.core.engine.Replica;
 import io.pbft.replica.core.replicated.StoredSettings;
+import io.pbft.replica.core.state.LogSize;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Deque;
@@ -247,7 +247,6 @@ public final class CoreHarness {
 
     /** Whether batches are chained. An operation that starts with "fill" then uses up the outcome budget. */
     public boolean chainsOutcomes;
-
 
     /** The feature level after each batch that is executed from now on. */
     public int featureLevel = FeatureLevel.BASE;
@@ -612,9 +611,11 @@ public final class CoreHarness {
                     StoredSettings.KEY, settings.withLevelAtLeast(featureLevel).encode());
         }
         if (chainsOutcomes && !execute.isNull()) {
-            Digest digest = OutcomeRecord.of(execute.seq(), execute.parentOutcome(), execute.seed(), out -> {}).digest();
+            Digest digest = OutcomeRecord.of(execute.seq(), execute.parentOutcome(), execute.seed(), out -> {})
+                    .digest();
             Bytes encoding = outcomeBytes == 0 ? Bytes.EMPTY : FullOutcome.ENCODING;
-            node.inputs.add(new Input.OutcomeChained(new OutcomeRecord(execute.seq(), execute.parentOutcome(), execute.seed(), digest, encoding)));
+            node.inputs.add(new Input.OutcomeChained(
+                    new OutcomeRecord(execute.seq(), execute.parentOutcome(), execute.seed(), digest, encoding)));
         }
         if (!heavySteps.isEmpty()) {
             node.inputs.add(new Input.WorkMeasured(heavySteps));

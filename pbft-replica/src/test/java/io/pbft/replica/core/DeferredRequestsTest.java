@@ -1,11 +1,11 @@
 package io.pbft.replica.core;
 
-import io.pbft.protocol.message.ViewChange;
-import io.pbft.crypto.Bytes;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.pbft.crypto.Bytes;
 import io.pbft.protocol.NodeId;
 import io.pbft.protocol.message.Signed;
+import io.pbft.protocol.message.ViewChange;
 import io.pbft.protocol.message.client.Request;
 import java.util.List;
 import java.util.stream.IntStream;

@@ -1,13 +1,14 @@
 package io.pbft.replica.core;
 
-import io.pbft.protocol.message.Batch;
-import org.junit.jupiter.api.BeforeEach;
-import java.util.List;
-import io.pbft.protocol.message.Proposal;
-import io.pbft.protocol.message.client.Request;
-import io.pbft.protocol.message.Signed;
-import org.junit.jupiter.api.Test;
 import static org.assertj.core.api.Assertions.assertThat;
+
+import io.pbft.protocol.message.Batch;
+import io.pbft.protocol.message.Proposal;
+import io.pbft.protocol.message.Signed;
+import io.pbft.protocol.message.client.Request;
+import java.util.List;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
 
 /** Tests how cores bound their retained outcomes (rule: outcome budget). */
 class OutcomeBudgetTest {
@@ -60,7 +61,10 @@ class OutcomeBudgetTest {
     void primaryThatOrdersAClientOnlyIntoFullIntervalsIsReplaced() {
         world.link = letter -> letter.to() != 0;
         Signed<Request> victim = world.submit(1, 1, "put", 1, 2, 3);
-        for (int tick = 0; tick < 2 * world.ticks(world.parameters.fairnessTimeoutMillis()) && world.node(1).report().view() == 0; tick++) {
+        for (int tick = 0;
+                tick < 2 * world.ticks(world.parameters.fairnessTimeoutMillis())
+                        && world.node(1).report().view() == 0;
+                tick++) {
             proposeAsFaultyPrimary(seq % interval == 0 ? world.request(0, 1 + seq / interval, "fill") : victim);
             world.tick(1);
         }

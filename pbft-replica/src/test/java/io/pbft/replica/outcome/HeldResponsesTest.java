@@ -1,9 +1,10 @@
 package io.pbft.replica.outcome;
 
+import static org.assertj.core.api.Assertions.assertThat;
+
 import java.util.ArrayList;
 import java.util.List;
 import org.junit.jupiter.api.Test;
-import static org.assertj.core.api.Assertions.assertThat;
 
 class HeldResponsesTest {
     private static final int MIB = 1 << 20;
@@ -22,7 +23,9 @@ class HeldResponsesTest {
         }
         hold(1, 1);
         held.sendBefore(2);
-        assertThat(sent).hasSize((int) (HeldResponses.CLIENT_BYTES_MAX / MIB) + 1).endsWith(1);
+        assertThat(sent)
+                .hasSize((int) (HeldResponses.CLIENT_BYTES_MAX / MIB) + 1)
+                .endsWith(1);
     }
 
     @Test

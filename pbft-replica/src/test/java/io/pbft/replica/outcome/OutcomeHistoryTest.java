@@ -1,19 +1,20 @@
 package io.pbft.replica.outcome;
 
-import io.pbft.crypto.Bytes;
-import io.pbft.crypto.Digest;
-import java.util.List;
-import io.pbft.protocol.message.OutcomeCertificate;
-import io.pbft.protocol.repair.OutcomeHistory;
-import io.pbft.protocol.message.OutcomeRecord;
-import io.pbft.protocol.message.OutcomeVote;
-import io.pbft.protocol.message.Signed;
-import org.junit.jupiter.api.Test;
-import io.pbft.protocol.wire.WireReader;
-import io.pbft.protocol.wire.WireWriter;
 import static io.pbft.replica.DriverFixture.VERIFIER;
 import static io.pbft.replica.DriverFixture.signed;
 import static org.assertj.core.api.Assertions.assertThat;
+
+import io.pbft.crypto.Bytes;
+import io.pbft.crypto.Digest;
+import io.pbft.protocol.message.OutcomeCertificate;
+import io.pbft.protocol.message.OutcomeRecord;
+import io.pbft.protocol.message.OutcomeVote;
+import io.pbft.protocol.message.Signed;
+import io.pbft.protocol.repair.OutcomeHistory;
+import io.pbft.protocol.wire.WireReader;
+import io.pbft.protocol.wire.WireWriter;
+import java.util.List;
+import org.junit.jupiter.api.Test;
 
 class OutcomeHistoryTest {
     private final OutcomeRecord first = outcome(1, Digest.ZERO, "x");
@@ -33,10 +34,12 @@ class OutcomeHistoryTest {
 
     @Test
     void certificateCoversOnlyItsOwnChain() {
-        List<OutcomeRecord> all = List.of(outcome(3, second.digest(), "x"), second, outcome(1, Digest.ZERO, "y"), first);
+        List<OutcomeRecord> all =
+                List.of(outcome(3, second.digest(), "x"), second, outcome(1, Digest.ZERO, "y"), first);
         WireWriter out = new WireWriter();
         new OutcomeHistory(all, List.of(certificateWith(vote(second, 2)))).put(out);
-        assertThat(OutcomeHistory.read(new WireReader(out.toBytes())).certifiedRecords()).containsExactly(first, second);
+        assertThat(OutcomeHistory.read(new WireReader(out.toBytes())).certifiedRecords())
+                .containsExactly(first, second);
     }
 
     @Test
@@ -49,7 +52,8 @@ class OutcomeHistoryTest {
                         certificateWith(vote(outcome(2, first.digest(), "y"), 2)),
                         certificateWith(signed(new OutcomeVote(0, 3, second.digest(), 2))),
                         certificateWith(signed(new OutcomeVote(1, 2, second.digest(), 2))),
-                        certificateWith(new Signed<>(vote(second, 2).statement(), vote(second, 3).signature()))))
+                        certificateWith(new Signed<>(
+                                vote(second, 2).statement(), vote(second, 3).signature()))))
                 .allMatch(certificate -> VERIFIER.verify(certificate).isPresent());
     }
 }

@@ -1,6 +1,5 @@
 package io.pbft.protocol.codec;
 
-import io.pbft.protocol.message.OutcomeCertificate;
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Digest;
 import io.pbft.protocol.Limits;
@@ -22,6 +21,7 @@ import io.pbft.protocol.message.BroadcastAck;
 import io.pbft.protocol.message.CheckpointCertificate;
 import io.pbft.protocol.message.Decision;
 import io.pbft.protocol.message.Message;
+import io.pbft.protocol.message.OutcomeCertificate;
 import io.pbft.protocol.message.Outline;
 import io.pbft.protocol.message.PreparedCertificate;
 import io.pbft.protocol.message.Proposal;

@@ -1,10 +1,10 @@
 package io.pbft.protocol.message;
 
 import io.pbft.crypto.Bytes;
-import java.util.function.Consumer;
 import io.pbft.crypto.Digest;
 import io.pbft.protocol.wire.WireReader;
 import io.pbft.protocol.wire.WireWriter;
+import java.util.function.Consumer;
 
 /**
  * The encoded outcome of a batch, with its position in a chain. Create it with {@link #of}.

@@ -1,17 +1,17 @@
 package io.pbft.protocol.repair;
 
-import java.util.ArrayList;
 import io.pbft.crypto.Bytes;
-import io.pbft.protocol.codec.Codec;
-import java.util.Comparator;
 import io.pbft.crypto.Digest;
-import java.util.List;
-import java.util.Map;
+import io.pbft.protocol.codec.Codec;
 import io.pbft.protocol.message.OutcomeCertificate;
 import io.pbft.protocol.message.OutcomeRecord;
-import java.util.TreeMap;
 import io.pbft.protocol.wire.WireReader;
 import io.pbft.protocol.wire.WireWriter;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.List;
+import java.util.Map;
+import java.util.TreeMap;
 
 /** The outcomes and certificates after a stable checkpoint, as journals contain them. They may belong to several chains. */
 public record OutcomeHistory(List<OutcomeRecord> records, List<OutcomeCertificate> certificates) {

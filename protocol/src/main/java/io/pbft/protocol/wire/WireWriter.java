@@ -1,6 +1,5 @@
 package io.pbft.protocol.wire;
 
-import java.util.function.Consumer;
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Digest;
 import io.pbft.crypto.Signature;
@@ -9,6 +8,7 @@ import java.lang.invoke.VarHandle;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
 import java.util.Arrays;
+import java.util.function.Consumer;
 
 /**
  * Writes fixed-width big-endian fields into a growing array. Not thread-safe.

@@ -20,7 +20,8 @@ final class BudgetCheck {
 
     /** Returns the batch without its deferred calls, which {@link OrderCheck} compares between replicas. */
     Effect.Execute onExecuted(int replica, Effect.Execute batch, Input.Executed executed) {
-        Integer timers = timerCountBySeq.putIfAbsent(batch.seq(), executed.timers().size());
+        Integer timers =
+                timerCountBySeq.putIfAbsent(batch.seq(), executed.timers().size());
         if (timers != null && timers != executed.timers().size()) {
             report(Check.AGREEMENT, replica, batch, "fired a different number of timers than its peers");
         }

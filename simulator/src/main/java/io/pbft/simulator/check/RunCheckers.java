@@ -137,7 +137,8 @@ public final class RunCheckers implements RunObserver {
         int window = options.parameters().window();
         this.accessCheck =
                 new AccessCheck(findings, world.genesis(), world.clusterId(), world.scheme(), boundaryCheck, window);
-        this.logReplayCheck = new LogReplayCheck(findings, world.clusterId(), world.application().jars());
+        this.logReplayCheck = new LogReplayCheck(
+                findings, world.clusterId(), world.application().jars());
         this.evidenceCheck = new EvidenceCheck(
                 findings,
                 options.faultyReplicas(),

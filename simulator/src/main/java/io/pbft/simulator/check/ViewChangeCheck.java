@@ -34,13 +34,19 @@ final class ViewChangeCheck {
     void onEffect(int replica, Effect effect, Supplier<Config> config, long micros) {
         if (effect instanceof Effect.ReportEvent note && note.event() == CoreEvent.STATUS_CHANGED) {
             lastStatusChange = note.detail();
-            if (HandoverCheck.isHandover(note) && replica != config.get().parameters().preferredPrimary()) {
+            if (HandoverCheck.isHandover(note)
+                    && replica != config.get().parameters().preferredPrimary()) {
                 requestedView = Math.max(requestedView, note.view());
             }
         } else if (effect instanceof Effect.JournalAndSend send
                 && send.promise() instanceof Promise.SendViewChange leave) {
             long view = leave.viewChange().view() - 1;
-            onLeaving(replica, view, config.get().era().members().primary(view), config.get().parameters(), micros);
+            onLeaving(
+                    replica,
+                    view,
+                    config.get().era().members().primary(view),
+                    config.get().parameters(),
+                    micros);
         }
     }
 
@@ -63,7 +69,8 @@ final class ViewChangeCheck {
     /** Returns whether no fault up to this time justifies the replacement of {@code primary}. */
     boolean protects(long view, int primary, ProtocolParameters parameters, long micros) {
         Set<Integer> impaired = impairedReplicas(primary, parameters, micros);
-        // A backup drops the proposals that precede its first tick or its entry into the view, until a STATUS reports the gap.
+        // A backup drops the proposals that precede its first tick or its entry into the view, until a STATUS reports
+        // the gap.
         boolean mayMissProposals = view > 0 || micros < 2_000L * parameters.requestTimeoutMillis();
         return isTimely(parameters, micros)
                 && !(mayMissProposals && 2 * parameters.statusIntervalMillis() > parameters.requestTimeoutMillis())

@@ -411,7 +411,8 @@ public final class ReplicaNode implements SimNetwork.Endpoint, ProcessHost {
     public Recovered withRepair(Recovered recovered, Verifier verifier) {
         acceptedRepair = offeredRepair
                 .filter(file -> file.approved().isSigned(world.clusterId(), world.scheme())
-                        && RepairRules.refusal(config(), recovered, verifier, file, acceptedRepair.map(RepairFile::repair))
+                        && RepairRules.refusal(
+                                        config(), recovered, verifier, file, acceptedRepair.map(RepairFile::repair))
                                 .isEmpty())
                 .or(() -> acceptedRepair);
         offeredRepair = Optional.empty();

@@ -26,7 +26,8 @@ public record UnusedJarApplication(Application inner) implements Application {
 
     @Override
     public StateMachine newMachine(String node, boolean correct) {
-        return Services.of(inner.newMachine(node, correct)).withJars(JarStore.of().add(JAR));
+        return Services.of(inner.newMachine(node, correct))
+                .withJars(JarStore.of().add(JAR));
     }
 
     @Override

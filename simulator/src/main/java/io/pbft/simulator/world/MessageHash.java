@@ -1,6 +1,5 @@
 package io.pbft.simulator.world;
 
-import io.pbft.protocol.message.OutcomeVote;
 import io.pbft.crypto.Bytes;
 import io.pbft.protocol.Link;
 import io.pbft.protocol.ReplyRoot;
@@ -14,6 +13,7 @@ import io.pbft.protocol.message.Commit;
 import io.pbft.protocol.message.Decision;
 import io.pbft.protocol.message.Message;
 import io.pbft.protocol.message.NewView;
+import io.pbft.protocol.message.OutcomeVote;
 import io.pbft.protocol.message.Outline;
 import io.pbft.protocol.message.PrePrepare;
 import io.pbft.protocol.message.Prepare;
@@ -166,7 +166,10 @@ public final class MessageHash {
             return SplitMix64.mix(
                     SplitMix64.mix(type, s.replica()), s.seq(), s.state().prefix());
         } else if (statement instanceof OutcomeVote s) {
-            return SplitMix64.mix(SplitMix64.mix(type, s.replica(), s.era()), s.seq(), s.digest().prefix());
+            return SplitMix64.mix(
+                    SplitMix64.mix(type, s.replica(), s.era()),
+                    s.seq(),
+                    s.digest().prefix());
         } else if (statement instanceof ViewChange s) {
             long key = SplitMix64.mix(
                     SplitMix64.mix(type, s.replica()),

@@ -509,7 +509,8 @@ public final class Checkpoints {
             state.outcomes.confirmUpTo(recovered.stateSeq());
         }
         // The rollback regains the votes and decisions of the unconfirmed batches, which peers may need.
-        boolean isUnconfirmed = !state.outcomes.unconfirmed().isEmpty() && recovered.holdsStable() && !recovered.rejoining();
+        boolean isUnconfirmed =
+                !state.outcomes.unconfirmed().isEmpty() && recovered.holdsStable() && !recovered.rejoining();
         if (state.lowWaterMark() > recovered.stateSeq() || rootMismatch || precedesRepair || isUnconfirmed) {
             transferTrigger.requestTransfer(state.stableCheckpoint());
         }

@@ -1,8 +1,5 @@
 package io.pbft.replica.core.engine;
 
-import io.pbft.replica.core.outcome.OutcomeConfirmer;
-import io.pbft.protocol.message.OutcomeRecord;
-import io.pbft.protocol.message.OutcomeVote;
 import io.pbft.protocol.Administrators;
 import io.pbft.protocol.Era;
 import io.pbft.protocol.Link;
@@ -18,6 +15,8 @@ import io.pbft.protocol.message.Checkpoint;
 import io.pbft.protocol.message.Commit;
 import io.pbft.protocol.message.Decision;
 import io.pbft.protocol.message.NewView;
+import io.pbft.protocol.message.OutcomeRecord;
+import io.pbft.protocol.message.OutcomeVote;
 import io.pbft.protocol.message.Outline;
 import io.pbft.protocol.message.PrePrepare;
 import io.pbft.protocol.message.Prepare;
@@ -62,6 +61,7 @@ import io.pbft.replica.core.ordering.PendingProposals;
 import io.pbft.replica.core.ordering.Proposer;
 import io.pbft.replica.core.ordering.RedundantRequestMeter;
 import io.pbft.replica.core.ordering.RequestForwarder;
+import io.pbft.replica.core.outcome.OutcomeConfirmer;
 import io.pbft.replica.core.state.ClockEstimator;
 import io.pbft.replica.core.state.Invariants;
 import io.pbft.replica.core.state.PeerProgress;
@@ -271,7 +271,8 @@ public final class Replica implements Core {
         finishRejoinIfReady(out);
         proposer.markAssignedUpTo(Math.max(state.lowWaterMark(), state.lastExecuted()));
         deferredProposals.releaseReady(proposal -> agreement.onPrePrepare(proposal, out));
-        // No further batch could be confirmed, and a repair must list each one. Execution continues for the sake of peers.
+        // No further batch could be confirmed, and a repair must list each one. Execution continues for the sake of
+        // peers.
         if (!inBurst && confirmer.divergence().isEmpty()) {
             proposer.propose(out);
         }
@@ -332,7 +333,9 @@ public final class Replica implements Core {
             case COMMIT -> agreement.onCommit(message.signed(Commit.class), out);
             case CHECKPOINT -> checkpoints.onCheckpoint(message.signed(Checkpoint.class), out);
             case OUTCOME -> {
-                execution.repairAnnouncements().onVote(message.signed(OutcomeVote.class).statement());
+                execution
+                        .repairAnnouncements()
+                        .onVote(message.signed(OutcomeVote.class).statement());
                 confirmer.onVote(from, message.signed(OutcomeVote.class), out);
             }
             case VIEW_CHANGE -> viewChanger.onViewChange(message.signed(ViewChange.class), out);
@@ -483,7 +486,9 @@ public final class Replica implements Core {
         if (checkpoints.isDivergenceProven()) {
             concerns.add(new Concern(Concern.Kind.REPLIES_HELD, state.self, 0));
         } else {
-            confirmer.divergence().ifPresent(at -> concerns.add(new Concern(Concern.Kind.REPLIES_HELD, state.self, at.seq())));
+            confirmer
+                    .divergence()
+                    .ifPresent(at -> concerns.add(new Concern(Concern.Kind.REPLIES_HELD, state.self, at.seq())));
         }
         concerns.addAll(execution.repairAnnouncements().concerns());
         concerns.addAll(state.registry.reconfiguration().unreadyLearnerConcerns());

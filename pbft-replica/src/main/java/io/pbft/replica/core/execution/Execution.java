@@ -326,7 +326,9 @@ public final class Execution {
                         replies.buildReply(planned, newCachedReply(done.seq(), planned, refused, Bytes.EMPTY)));
                 continue;
             }
-            if (hasResult && !executed.deferredCalls().isEmpty() && Collections.binarySearch(executed.deferredCalls(), call++) >= 0) {
+            if (hasResult
+                    && !executed.deferredCalls().isEmpty()
+                    && Collections.binarySearch(executed.deferredCalls(), call++) >= 0) {
                 defer(done.seq(), planned, served);
                 continue;
             }

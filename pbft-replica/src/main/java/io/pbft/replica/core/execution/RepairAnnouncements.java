@@ -83,7 +83,10 @@ public final class RepairAnnouncements {
         out.add(new Effect.JournalAndSend(new Promise.SendOutcome(announcement)));
         if (!awaitedMembers.isEmpty() && awaitedMembers.size() != reportedCount) {
             reportedCount = awaitedMembers.size();
-            state.reportEvent(out, CoreEvent.REPAIR, state.rejoinBound(),
+            state.reportEvent(
+                    out,
+                    CoreEvent.REPAIR,
+                    state.rejoinBound(),
                     "waiting until the replicas " + awaitedMembers + " accept the repair, because they may have"
                             + " acknowledged a batch that it drops");
         }

@@ -27,6 +27,7 @@ public final class Proposer {
 
     /** The next sequence number that this replica assigns while it is primary. */
     private long nextSeq = 1;
+
     private long viewStartSeq;
 
     public Proposer(

@@ -4,8 +4,8 @@ import io.pbft.protocol.message.Decision;
 import io.pbft.replica.core.Effect;
 import io.pbft.replica.core.Effects;
 import io.pbft.replica.core.state.LogSize;
-import java.util.Map;
 import io.pbft.replica.core.state.ReplicaState;
+import java.util.Map;
 import java.util.TreeMap;
 
 /**
@@ -37,7 +37,9 @@ final class DecisionForwarder {
         long waitTicks = state.toTicks(state.parameters.statusIntervalMillis() / STATUS_INTERVAL_DIVISOR)
                 + state.connections.distanceTicks();
         Map.Entry<Long, Long> oldest = executedTicks.firstEntry();
-        while (oldest != null && state.currentTick() - oldest.getValue() >= waitTicks && forwardedSeq < oldest.getKey()) {
+        while (oldest != null
+                && state.currentTick() - oldest.getValue() >= waitTicks
+                && forwardedSeq < oldest.getKey()) {
             Decision decision = state.log.archive().decision(++forwardedSeq);
             for (int peer = 0; decision != null && peer < state.members.idLimit(); peer++) {
                 if (peer != state.self && state.members.has(peer) && mayLack(peer, decision)) {
@@ -51,6 +53,7 @@ final class DecisionForwarder {
     private boolean mayLack(int peer, Decision decision) {
         return votes.of(peer).ceilingKey(decision.certificate().seq()) == null
                 && !(state.isLargeMessage(LogSize.batchBytes(decision.batch()))
-                        && decision.certificate().commits().stream().anyMatch(vote -> vote.statement().replica() == peer));
+                        && decision.certificate().commits().stream()
+                                .anyMatch(vote -> vote.statement().replica() == peer));
     }
 }

@@ -1,23 +1,23 @@
 package io.pbft.replica.core.outcome;
 
-import io.pbft.replica.core.state.CheckpointVotes;
-import io.pbft.replica.core.checkpoint.Checkpoints;
-import io.pbft.replica.core.CoreEvent;
 import io.pbft.crypto.Digest;
+import io.pbft.protocol.message.OutcomeCertificate;
+import io.pbft.protocol.message.OutcomeVote;
+import io.pbft.protocol.message.Signed;
+import io.pbft.replica.core.CoreEvent;
 import io.pbft.replica.core.Effect;
 import io.pbft.replica.core.Effects;
 import io.pbft.replica.core.IgnoreReason;
-import java.util.NavigableMap;
-import org.jspecify.annotations.Nullable;
-import java.util.Optional;
-import io.pbft.protocol.message.OutcomeCertificate;
-import io.pbft.replica.core.state.OutcomeLog;
-import io.pbft.protocol.message.OutcomeVote;
 import io.pbft.replica.core.Promise;
 import io.pbft.replica.core.Recovered;
+import io.pbft.replica.core.checkpoint.Checkpoints;
+import io.pbft.replica.core.state.CheckpointVotes;
+import io.pbft.replica.core.state.OutcomeLog;
 import io.pbft.replica.core.state.ReplicaState;
-import io.pbft.protocol.message.Signed;
+import java.util.NavigableMap;
+import java.util.Optional;
 import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
 
 /** Votes for this replica's chain of outcomes, and confirms it once a quorum shares it. See spec/outcomes.md. Not thread-safe. */
 public final class OutcomeConfirmer {
@@ -45,7 +45,10 @@ public final class OutcomeConfirmer {
         this.checkpoints = checkpoints;
         this.votes = new OutcomeVotes(2 * state.parameters.window());
         this.forwarder = new DecisionForwarder(state, votes);
-        recovered.outcomes().certificates().forEach(certificate -> certificate.votes().forEach(votes::add));
+        recovered
+                .outcomes()
+                .certificates()
+                .forEach(certificate -> certificate.votes().forEach(votes::add));
     }
 
     /** Runs after each input, and votes if the chain has changed. */
@@ -118,7 +121,13 @@ public final class OutcomeConfirmer {
     private void resendVotes(Effects out) {
         NavigableMap<Long, Signed<OutcomeVote>> own = votes.of(state.self);
         Stream.concat(
-                        own.subMap(state.outcomes.confirmedSeq(), state.outcomes.head().seq()).values().stream().limit(RESENT_VOTES_MAX),
+                        own
+                                .subMap(
+                                        state.outcomes.confirmedSeq(),
+                                        state.outcomes.head().seq())
+                                .values()
+                                .stream()
+                                .limit(RESENT_VOTES_MAX),
                         Stream.ofNullable(own.get(state.outcomes.head().seq())))
                 .forEach(vote -> out.add(new Effect.Broadcast(vote)));
     }
@@ -126,7 +135,8 @@ public final class OutcomeConfirmer {
     /** Returns the first batch for which no outcome has a quorum. An outvoted replica requests a checkpoint to fetch. */
     private CheckpointVotes.@Nullable Divergence compareVotes() {
         CheckpointVotes.Divergence first = null;
-        for (long seq : state.outcomes.unconfirmed().tailMap(certifiedSeq, false).keySet()) {
+        for (long seq :
+                state.outcomes.unconfirmed().tailMap(certifiedSeq, false).keySet()) {
             CheckpointVotes.Divergence signers = votes.signersAt(seq);
             if (signers.largestGroupSize() >= state.quorum.quorum()) {
                 checkpoints.setAwaitedCheckpoint(seq);

@@ -1,17 +1,17 @@
 package io.pbft.replica.core.outcome;
 
-import java.util.ArrayList;
-import io.pbft.replica.core.state.CheckpointVotes;
 import io.pbft.crypto.Digest;
+import io.pbft.protocol.message.OutcomeCertificate;
+import io.pbft.protocol.message.OutcomeVote;
+import io.pbft.protocol.message.Signed;
+import io.pbft.replica.core.state.CheckpointVotes;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.NavigableMap;
 import java.util.Optional;
-import io.pbft.protocol.message.OutcomeCertificate;
-import io.pbft.protocol.message.OutcomeVote;
-import io.pbft.protocol.message.Signed;
-import java.util.stream.Stream;
 import java.util.TreeMap;
+import java.util.stream.Stream;
 
 /**
  * Stores each replica's OUTCOMEs for a bounded number of sequence numbers. A later vote replaces an earlier one, because a
@@ -42,13 +42,18 @@ final class OutcomeVotes {
     }
 
     Optional<OutcomeCertificate> certificate(long seq, Digest digest, int quorum) {
-        List<Signed<OutcomeVote>> matching = at(seq).filter(vote -> vote.statement().digest().equals(digest)).limit(quorum).toList();
+        List<Signed<OutcomeVote>> matching = at(seq).filter(
+                        vote -> vote.statement().digest().equals(digest))
+                .limit(quorum)
+                .toList();
         return matching.size() < quorum ? Optional.empty() : Optional.of(new OutcomeCertificate(seq, digest, matching));
     }
 
     CheckpointVotes.Divergence signersAt(long seq) {
         Map<Digest, List<Integer>> signers = new TreeMap<>();
-        at(seq).map(Signed::statement).forEach(vote -> signers.computeIfAbsent(vote.digest(), first -> new ArrayList<>()).add(vote.replica()));
+        at(seq).map(Signed::statement)
+                .forEach(vote -> signers.computeIfAbsent(vote.digest(), first -> new ArrayList<>())
+                        .add(vote.replica()));
         return new CheckpointVotes.Divergence(seq, signers);
     }
 }

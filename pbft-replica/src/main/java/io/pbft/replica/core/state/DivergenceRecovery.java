@@ -1,12 +1,8 @@
 package io.pbft.replica.core.state;
 
-import io.pbft.crypto.Digest;
 import io.pbft.protocol.message.Batch;
 import io.pbft.replica.core.CoreEvent;
 import io.pbft.replica.core.Effects;
-import java.util.List;
-import java.util.Map;
-import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
 /**

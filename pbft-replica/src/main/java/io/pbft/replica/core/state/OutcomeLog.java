@@ -1,22 +1,22 @@
 package io.pbft.replica.core.state;
 
-import java.util.stream.LongStream;
-import java.util.ArrayDeque;
+import io.pbft.checkpoint.StateView;
 import io.pbft.crypto.Bytes;
-import java.util.Collections;
 import io.pbft.crypto.Digest;
+import io.pbft.protocol.message.OutcomeRecord;
+import io.pbft.protocol.wire.WireReader;
+import io.pbft.protocol.wire.WireWriter;
 import io.pbft.replica.core.InvariantViolation;
+import io.pbft.replica.core.replicated.SystemEntry;
+import java.util.ArrayDeque;
+import java.util.Collections;
 import java.util.List;
 import java.util.Map;
 import java.util.NavigableMap;
 import java.util.Optional;
-import io.pbft.protocol.message.OutcomeRecord;
-import java.util.function.Predicate;
-import io.pbft.checkpoint.StateView;
-import io.pbft.replica.core.replicated.SystemEntry;
 import java.util.TreeMap;
-import io.pbft.protocol.wire.WireReader;
-import io.pbft.protocol.wire.WireWriter;
+import java.util.function.Predicate;
+import java.util.stream.LongStream;
 
 /**
  * The known outcomes above the stable checkpoint, and the chain that leads to the current state. See spec/outcomes.md. Not
@@ -47,7 +47,8 @@ public final class OutcomeLog {
 
     /** Adds an outcome, which takes precedence over any known outcome of the same batch and parent. */
     public void add(OutcomeRecord outcome) {
-        if (find(outcome.seq(), other -> other.digest().equals(outcome.digest())).isEmpty()) {
+        if (find(outcome.seq(), other -> other.digest().equals(outcome.digest()))
+                .isEmpty()) {
             known.computeIfAbsent(outcome.seq(), seq -> new ArrayDeque<>(1)).addFirst(outcome);
             logSize.addOutcomeBytes(outcome.encoding().size());
         }
@@ -55,7 +56,10 @@ public final class OutcomeLog {
 
     /** Returns the outcome with which the current chain must continue (rule: one outcome for a batch). */
     public Optional<OutcomeRecord> next(long seq, Digest batch) {
-        return find(seq, outcome -> outcome.parent().equals(head.digest()) && outcome.batch().equals(batch));
+        return find(
+                seq,
+                outcome -> outcome.parent().equals(head.digest())
+                        && outcome.batch().equals(batch));
     }
 
     /** Returns an unconfirmed outcome of the current chain. */
@@ -65,7 +69,9 @@ public final class OutcomeLog {
 
     private Optional<OutcomeRecord> find(long seq, Predicate<OutcomeRecord> condition) {
         ArrayDeque<OutcomeRecord> candidates = known.get(seq);
-        return candidates == null ? Optional.empty() : candidates.stream().filter(condition).findFirst();
+        return candidates == null
+                ? Optional.empty()
+                : candidates.stream().filter(condition).findFirst();
     }
 
     public void append(OutcomeRecord outcome) {
@@ -122,7 +128,10 @@ public final class OutcomeLog {
 
     public void discardUpTo(long seq) {
         while (!known.isEmpty() && known.firstKey() <= seq) {
-            known.pollFirstEntry().getValue().forEach(outcome -> logSize.addOutcomeBytes(-outcome.encoding().size()));
+            known.pollFirstEntry()
+                    .getValue()
+                    .forEach(outcome ->
+                            logSize.addOutcomeBytes(-outcome.encoding().size()));
         }
     }
 

@@ -582,7 +582,8 @@ public final class RequestQueue {
 
     public boolean isDeferred(Request request) {
         QueuedRequest pending = withSameNumber(request);
-        return pending != null && clientQueue(request.client()).deferred.requests.contains(pending);
+        return pending != null
+                && clientQueue(request.client()).deferred.requests.contains(pending);
     }
 
     private void markUnproposed(QueuedRequest pending) {

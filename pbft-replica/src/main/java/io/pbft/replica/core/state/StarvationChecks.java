@@ -39,7 +39,8 @@ final class StarvationChecks {
         for (ClientQueue queue : clientQueues.values()) {
             QueuedRequest first = queue.byArrival.firstEntry().getValue();
             long since = Math.max(first.waitStartTick, queue.servedTick);
-            since = Math.max(since, pacing.excusedUntilTick(first.request.statement().client()));
+            since = Math.max(
+                    since, pacing.excusedUntilTick(first.request.statement().client()));
             if (tick - since >= ticksMax && first.arrivalNumber < highestExecutedArrival) {
                 return true;
             }

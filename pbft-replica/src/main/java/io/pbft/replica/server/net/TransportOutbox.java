@@ -128,8 +128,17 @@ public final class TransportOutbox implements Outbox {
     /** Gives priority to the messages that restore progress over those that carry load. */
     static Lane lane(MessageType type) {
         return switch (type) {
-            case PREPARE, COMMIT, HELD, NOTICE, CHECKPOINT, OUTCOME, VIEW_CHANGE, NEW_VIEW, STATUS, STABLE_PROOF, LINK ->
-                Lane.PRIORITY;
+            case PREPARE,
+                    COMMIT,
+                    HELD,
+                    NOTICE,
+                    CHECKPOINT,
+                    OUTCOME,
+                    VIEW_CHANGE,
+                    NEW_VIEW,
+                    STATUS,
+                    STABLE_PROOF,
+                    LINK -> Lane.PRIORITY;
             case REQUEST,
                     PRE_PREPARE,
                     REPLY_ROOT,

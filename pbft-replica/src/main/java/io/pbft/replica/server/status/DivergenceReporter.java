@@ -1,7 +1,7 @@
 package io.pbft.replica.server.status;
 
-import io.pbft.crypto.io.DurableFiles;
 import io.pbft.crypto.Bytes;
+import io.pbft.crypto.io.DurableFiles;
 import io.pbft.replica.outcome.DivergentBatch;
 import io.pbft.replica.server.status.OutcomeComparison.Fingerprints;
 import java.io.IOException;

@@ -105,7 +105,8 @@ final class OutcomeComparison {
     /** Later calls may differ only because they read the writes of this call. */
     private Optional<Call> firstDifference(Fingerprints peer) {
         return IntStream.range(0, Math.min(calls.size(), peer.calls().size()))
-                .filter(i -> peer.seq() == seq && calls.get(i).hash() != peer.calls().get(i))
+                .filter(i ->
+                        peer.seq() == seq && calls.get(i).hash() != peer.calls().get(i))
                 .mapToObj(calls::get)
                 .findFirst();
     }
@@ -168,7 +169,8 @@ final class OutcomeComparison {
         for (int i = 0; i < Math.min(bytes.size(), QUOTED_BYTES_MAX); i++) {
             byte next = bytes.get(i);
             boolean isPlain = next >= ' ' && next <= '~' && next != '\'' && next != '\\';
-            text.append(isPlain ? Character.toString(next) : "\\x" + HexFormat.of().toHexDigits(next));
+            text.append(
+                    isPlain ? Character.toString(next) : "\\x" + HexFormat.of().toHexDigits(next));
         }
         return text + (bytes.size() > QUOTED_BYTES_MAX ? "'..." : "'");
     }

@@ -1,15 +1,16 @@
 package io.pbft.replica.core.state;
 
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.pbft.checkpoint.StateView;
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Digest;
+import io.pbft.protocol.message.OutcomeRecord;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
-import io.pbft.protocol.message.OutcomeRecord;
-import io.pbft.checkpoint.StateView;
-import org.junit.jupiter.api.Test;
 import java.util.TreeMap;
-import static org.assertj.core.api.Assertions.assertThat;
+import org.junit.jupiter.api.Test;
 
 class OutcomeLogTest {
     @Test

@@ -59,8 +59,7 @@ public final class FairnessCommand implements Callable<Integer> {
     private int burst = 2_048;
 
     @Option(names = "--attacks", split = ",", paramLabel = "NAME", description = "Any of ${COMPLETION-CANDIDATES}.")
-    private List<Attack> attacks =
-            new ArrayList<>(List.of(Attack.ORDERED, Attack.ENDLESS, Attack.SMALL, Attack.STALE));
+    private List<Attack> attacks = new ArrayList<>(List.of(Attack.ORDERED, Attack.ENDLESS, Attack.SMALL, Attack.STALE));
 
     @Override
     public Integer call() {
@@ -121,7 +120,8 @@ public final class FairnessCommand implements Callable<Integer> {
             writes.add(store.putAsync(key, key).thenApply(done -> (System.nanoTime() - start) / 1_000_000));
             Thread.sleep(WRITE_INTERVAL_MILLIS);
         }
-        long[] millis = writes.stream().mapToLong(CompletableFuture::join).sorted().toArray();
+        long[] millis =
+                writes.stream().mapToLong(CompletableFuture::join).sorted().toArray();
         long p99 = millis[millis.length * 99 / 100];
         long changes = writer.status().join().view() - view;
         return new Verdict(
@@ -130,7 +130,10 @@ public final class FairnessCommand implements Callable<Integer> {
     }
 
     private static long medianMillis(PbftClient client, int count) {
-        return LongStream.generate(() -> latencyMillis(client, count)).limit(11).sorted().toArray()[5];
+        return LongStream.generate(() -> latencyMillis(client, count))
+                .limit(11)
+                .sorted()
+                .toArray()[5];
     }
 
     /** Returns -1 if the query fails. */

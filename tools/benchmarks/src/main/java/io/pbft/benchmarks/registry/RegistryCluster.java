@@ -1,13 +1,10 @@
 package io.pbft.benchmarks.registry;
 
-import java.nio.charset.StandardCharsets;
 import io.pbft.benchmarks.compare.Ports;
 import io.pbft.benchmarks.compare.Subprocess;
 import io.pbft.benchmarks.programs.Poll;
-import io.pbft.cli.Main;
 import java.io.IOException;
-import java.io.PrintWriter;
-import java.io.StringWriter;
+import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -73,7 +70,9 @@ record RegistryCluster(Path launcher, Path directory, int gatewayPort) {
 
     private String run(String command) throws IOException {
         Path log = directory.resolve("command.log");
-        Process process = new ProcessBuilder(commandLine(command)).redirectError(log.toFile()).start();
+        Process process = new ProcessBuilder(commandLine(command))
+                .redirectError(log.toFile())
+                .start();
         String out = new String(process.getInputStream().readAllBytes(), StandardCharsets.UTF_8);
         if (process.onExit().join().exitValue() != 0) {
             throw new IOException("pbft " + command + " failed: " + Files.readString(log) + out);
@@ -83,9 +82,7 @@ record RegistryCluster(Path launcher, Path directory, int gatewayPort) {
 
     private void serve(String name, String command, String ready) throws IOException, InterruptedException {
         Path log = directory.resolve(name + ".log");
-        Subprocess server = Subprocess.startLogged(
-                commandLine(command),
-                log);
+        Subprocess server = Subprocess.startLogged(commandLine(command), log);
         Poll.everyMillis(200, Duration.ofMinutes(2)).until(name + " has started", () -> {
             server.checkAlive();
             return Files.readString(log).contains(ready);

@@ -1,9 +1,7 @@
 package io.pbft.benchmarks.registry;
 
-import java.nio.file.Files;
-import org.jspecify.annotations.Nullable;
-import io.pbft.benchmarks.compare.Subprocess;
 import io.pbft.benchmarks.compare.Ports;
+import io.pbft.benchmarks.compare.Subprocess;
 import io.pbft.benchmarks.compare.Verdict;
 import io.pbft.cli.load.LoadGenerator;
 import io.pbft.cli.load.LoadGenerator.IntervalResult;
@@ -11,6 +9,7 @@ import io.pbft.client.ClientConfig;
 import io.pbft.client.PbftClient;
 import io.pbft.crypto.NativeProvider;
 import java.io.IOException;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.Comparator;
@@ -20,6 +19,7 @@ import java.util.concurrent.Callable;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.IntFunction;
 import org.HdrHistogram.Histogram;
+import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 
@@ -39,7 +39,10 @@ public final class RegistryCommand implements Callable<Integer> {
 
     private static final double BASELINE_RATIO_MIN = 0.9;
 
-    @Option(names = "--baseline", paramLabel = "CHECKOUT", description = "Compare only the transfers with those of this release.")
+    @Option(
+            names = "--baseline",
+            paramLabel = "CHECKOUT",
+            description = "Compare only the transfers with those of this release.")
     private @Nullable Path baseline;
 
     @Option(names = "--gateway-only", description = "Compare only the gateway's transfers with those from Java.")
@@ -97,8 +100,10 @@ public final class RegistryCommand implements Callable<Integer> {
                     false, "--rounds and --turn-millis must be at least 1, and --warm-up-rounds at least 0.");
         }
         NativeProvider.register();
-        RegistryCluster cluster =
-                new RegistryCluster(Path.of(Subprocess.launcherPath()), directory, Ports.reserveConsecutive(1).get(0));
+        RegistryCluster cluster = new RegistryCluster(
+                Path.of(Subprocess.launcherPath()),
+                directory,
+                Ports.reserveConsecutive(1).get(0));
         cluster.start();
         try (PbftClient client = PbftClient.connect(ClientConfig.fromDirectory(directory.resolve("client-0"), 0))) {
             Writes java = Writes.fromJava(client);
@@ -124,10 +129,15 @@ public final class RegistryCommand implements Callable<Integer> {
         Path other = Files.createDirectory(directory.resolve("baseline"));
         new RegistryCluster(launcher, other, Ports.reserveConsecutive(1).get(0)).start();
         try (PbftClient client = PbftClient.connect(ClientConfig.fromDirectory(other.resolve("client-0"), 0))) {
-            Pair pair = new Pair("this checkout against the baseline", tested.transfer(), Writes.fromJava(client).transfer());
+            Pair pair = new Pair(
+                    "this checkout against the baseline",
+                    tested.transfer(),
+                    Writes.fromJava(client).transfer());
             runRounds("warm-up", pair, Writes.ASSETS, warmUpRounds);
             runRounds("warm-up", pair, 1, warmUpRounds / 4);
-            return Verdict.all("the ratios of the rates", List.of(measure(pair, 1, 0), measure(pair, Writes.ASSETS, BASELINE_RATIO_MIN)));
+            return Verdict.all(
+                    "the ratios of the rates",
+                    List.of(measure(pair, 1, 0), measure(pair, Writes.ASSETS, BASELINE_RATIO_MIN)));
         }
     }
 

@@ -60,9 +60,14 @@ public final class StepsCommand implements Runnable {
         // This pass also warms up the JIT compiler, so the finalists are measured again.
         List<Cost> all = rank(cases.stream(), 1);
         PrintWriter out = spec.commandLine().getOut();
-        out.printf("%5.1f ns per step: the median of %d cases%n", all.get(all.size() / 2).nanosPerStep(), all.size());
-        rank(all.stream().limit(FINALISTS).map(Cost::of), 3).subList(0, 10)
-                .forEach(cost -> out.printf("%5.1f ns per step: %s%n", cost.nanosPerStep(), cost.of().name()));
+        out.printf(
+                "%5.1f ns per step: the median of %d cases%n",
+                all.get(all.size() / 2).nanosPerStep(), all.size());
+        rank(all.stream().limit(FINALISTS).map(Cost::of), 3)
+                .subList(0, 10)
+                .forEach(cost -> out.printf(
+                        "%5.1f ns per step: %s%n",
+                        cost.nanosPerStep(), cost.of().name()));
     }
 
     private static Map<String, Consumer<State>> workOn(Bytes json) {
