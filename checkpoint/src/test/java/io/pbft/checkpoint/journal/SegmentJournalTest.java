@@ -249,7 +249,9 @@ class SegmentJournalTest {
                 "NEW_VIEW3",
                 "RESERVED1",
                 "RESERVED2",
-                "RESERVED3")) {
+                "RESERVED3",
+                "OUTCOME3",
+                "CONFIRMED3")) {
             left.addAll(Collections.nCopies(entry.equals("next") ? 1 : 2, entry));
         }
         try (SegmentJournal journal = open()) {
