@@ -318,7 +318,7 @@ class PinnedServicesTest {
                 .containsOnly(DONE);
         settings.reload(systemEntries());
         assertThat(settings.rules()).containsEntry("log", new JarRules(WorkLimits.DEFAULT, 5, true));
-        assertThat(new ActiveSettings(store, Digest.ZERO, List.of(first.version()), 5).confirmsOutcomes("log"))
+        assertThat(new ActiveSettings(store, Digest.ZERO, List.of(first.version()), 5).confirmsOutcomes())
                 .isTrue();
     }
 
@@ -333,7 +333,7 @@ class PinnedServicesTest {
         settings.reload(systemEntries());
         assertThat(settings.rules()).containsEntry("log", new JarRules(WorkLimits.DEFAULT, 5, false));
         run(change(second.version(), Digest.ZERO));
-        assertThat(settings.confirmsOutcomes("log")).isTrue();
+        assertThat(settings.confirmsOutcomes()).isTrue();
     }
 
     @Test

@@ -35,7 +35,7 @@ public record Repair(
         List<Digest> batches,
         Optional<KeptState> kept,
         Loss permittedLoss) {
-    /** The loss that the approvers permit. The ordinal is part of the encoding. */
+    /** The loss that the approvers permit. */
     public enum Loss {
         NONE,
         /** Results may be lost if only a replica that does not take part in the repair knows that they were acknowledged. */
@@ -48,6 +48,7 @@ public record Repair(
     public static final int BYTES_MAX = 64 << 20;
 
     private static final int SERVICE_BYTES_MAX = 32;
+    private static final List<Loss> LOSS_BY_CODE = List.of(Loss.NONE, Loss.UNKNOWN, Loss.KNOWN);
 
     /** @throws IllegalArgumentException if the sequence numbers are out of order or the name is invalid */
     public Repair {
@@ -121,7 +122,7 @@ public record Repair(
         out.u32(batches.size());
         batches.forEach(out::digest);
         // Without a permission, this byte is the boolean of release 0.6.0.
-        out.u8(2 * permittedLoss.ordinal() + (kept.isPresent() ? 1 : 0));
+        out.u8(2 * LOSS_BY_CODE.indexOf(permittedLoss) + (kept.isPresent() ? 1 : 0));
         kept.ifPresent(state -> state.put(out));
     }
 
@@ -134,7 +135,7 @@ public record Repair(
             long resumeSeq = in.i64("resumeSeq");
             String service = in.bytes("service", SERVICE_BYTES_MAX).toUtf8();
             List<Digest> batches = readList(in, each -> each.digest("batch"));
-            int flags = in.u8("flags", 2 * Loss.values().length - 1);
+            int flags = in.u8("flags", 2 * LOSS_BY_CODE.size() - 1);
             Optional<KeptState> kept = flags % 2 == 1 ? Optional.of(KeptState.read(in)) : Optional.empty();
             return new Repair(
                     clusterId,
@@ -145,7 +146,7 @@ public record Repair(
                     service,
                     batches,
                     kept,
-                    Loss.values()[flags / 2]);
+                    LOSS_BY_CODE.get(flags / 2));
         } catch (IllegalArgumentException e) {
             throw new MalformedMessage(MalformedMessage.Reason.OUT_OF_RANGE, String.valueOf(e.getMessage()));
         }
