@@ -110,7 +110,7 @@ import picocli.CommandLine.Spec;
             "  pbft sim --seed 7 --byzantine 0=equivocate --drop 0.05 --crash 1@500",
             "  pbft sim --service bank.jar --byzantine 0=equivocate",
             "  pbft sim --service bank-1.jar --service bank-2.jar --organizations a,b,c,d",
-            "  pbft sim --seed 39 --byzantine 0=collude --byzantine 1=collude"
+            "  pbft sim --seed 216 --byzantine 0=collude --byzantine 1=collude"
         })
 public final class SimCommand implements Callable<Integer> {
     @Spec

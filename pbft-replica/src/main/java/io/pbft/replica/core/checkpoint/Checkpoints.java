@@ -1,5 +1,6 @@
 package io.pbft.replica.core.checkpoint;
 
+import java.util.Objects;
 import io.pbft.crypto.Digest;
 import io.pbft.protocol.Link;
 import io.pbft.protocol.message.Checkpoint;
@@ -504,7 +505,7 @@ public final class Checkpoints {
                 && recovered.stateSeq() == state.lowWaterMark()
                 && !recovered.stateRoot().equals(state.stableCheckpoint().state());
         boolean precedesRepair = repair != null && recovered.stateSeq() > state.lowWaterMark();
-        boolean wasSigned = repair == null && recovered.stateRoot().equals(signedRoots.get(recovered.stateSeq()));
+        boolean wasSigned = repair == null && Objects.equals(recovered.stateRoot(), signedRoots.get(recovered.stateSeq()));
         if (wasSigned || (recovered.stateSeq() == state.lowWaterMark() && !rootMismatch)) {
             state.outcomes.confirmUpTo(recovered.stateSeq());
         }

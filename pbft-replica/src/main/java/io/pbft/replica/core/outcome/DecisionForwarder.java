@@ -34,7 +34,7 @@ final class DecisionForwarder {
         forwardedSeq = Math.max(forwardedSeq, Math.max(certifiedSeq, state.lowWaterMark()));
         executedTicks.putIfAbsent(state.outcomes.head().seq(), state.currentTick());
         executedTicks.headMap(forwardedSeq, true).clear();
-        long waitTicks = state.toTicks(state.parameters.statusIntervalMillis() / STATUS_INTERVAL_DIVISOR)
+        long waitTicks = (long) state.toTicks(state.parameters.statusIntervalMillis() / STATUS_INTERVAL_DIVISOR)
                 + state.connections.distanceTicks();
         Map.Entry<Long, Long> oldest = executedTicks.firstEntry();
         while (oldest != null

@@ -1,5 +1,6 @@
 package io.pbft.replica.core.outcome;
 
+import java.util.Objects;
 import io.pbft.crypto.Digest;
 import io.pbft.protocol.message.OutcomeCertificate;
 import io.pbft.protocol.message.OutcomeVote;
@@ -89,7 +90,7 @@ public final class OutcomeConfirmer {
     }
 
     public void onConfirmationDurable(OutcomeCertificate certificate, Effects out) {
-        if (certificate.digest().equals(state.outcomes.unconfirmed().get(certificate.seq()))) {
+        if (Objects.equals(certificate.digest(), state.outcomes.unconfirmed().get(certificate.seq()))) {
             checkpoints.onOutcomesConfirmed(certificate.seq(), out);
         }
     }

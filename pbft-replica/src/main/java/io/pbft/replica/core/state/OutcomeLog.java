@@ -1,5 +1,6 @@
 package io.pbft.replica.core.state;
 
+import java.util.Objects;
 import io.pbft.checkpoint.StateView;
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Digest;
@@ -64,7 +65,7 @@ public final class OutcomeLog {
 
     /** Returns an unconfirmed outcome of the current chain. */
     public Optional<OutcomeRecord> unconfirmedAt(long seq) {
-        return find(seq, outcome -> outcome.digest().equals(unconfirmed.get(seq)));
+        return find(seq, outcome -> Objects.equals(outcome.digest(), unconfirmed.get(seq)));
     }
 
     private Optional<OutcomeRecord> find(long seq, Predicate<OutcomeRecord> condition) {
