@@ -123,11 +123,11 @@ class JournalRecoveryTest {
     void corruptEntryFailsRecoveryAndIsIdentified() {
         Signed<Prepare> good = signed(new Prepare(1, 7, D, 0));
         Signed<Prepare> forged = new Signed<>(good.statement(), Signature.copyOf(new byte[Signature.SIZE], 0, 64));
-        refused(entry(Kind.PREPARE, 7, 1, forged), "PREPARE at sequence number 7, view 1: it does not verify: BAD_SIG");
+        refused(entry(Kind.PREPARE, 7, 1, forged), "PREPARE of sequence number 7 in view 1: it does not verify: BAD_SIG");
         refused(entry(Kind.PREPARE, 8, 1, good), "it is about sequence number 7 in view 1");
         refused(entry(Kind.PREPARE, 7, 1, signed(new Prepare(1, 7, D, 2))), "replica-2's, not this replica's own");
-        refused(entry(Kind.COMMIT, 7, 1, good), "COMMIT at sequence number 7");
-        refused(new JournalEntry(Kind.PREPARED, 7, 1, Bytes.utf8("?")), "PREPARED at sequence number 7");
+        refused(entry(Kind.COMMIT, 7, 1, good), "COMMIT of sequence number 7");
+        refused(new JournalEntry(Kind.PREPARED, 7, 1, Bytes.utf8("?")), "PREPARED of sequence number 7");
         refused(
                 new JournalEntry(Kind.PROPOSAL, 7, 1, Bytes.wrap(Codec.encode(good))),
                 "it is not what this kind of entry holds");
@@ -137,7 +137,7 @@ class JournalRecoveryTest {
         refused(
                 PromiseSealer.stableCheckpointEntry(new CheckpointCertificate(
                         128, D, checkpoint(128, D).proof().subList(0, 2))),
-                "STABLE at sequence number 0");
+                "STABLE of sequence number 0");
     }
 
     @Test

@@ -237,6 +237,8 @@ public final class SimJournal implements Journal {
             disk.truncate(inFlightTruncationSeq);
             inFlightTruncationSeq = 0;
         }
+        // A callback may halt the replica, whose crash must not write a part of this group again.
+        group.replaceAll(append -> new InFlightAppend(List.of(), append.onDurable));
         for (InFlightAppend append : group) {
             append.onDurable.run();
         }

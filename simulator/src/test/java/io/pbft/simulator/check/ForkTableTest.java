@@ -1,5 +1,7 @@
 package io.pbft.simulator.check;
 
+import io.pbft.replica.core.Input;
+import io.pbft.protocol.Outcome;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.pbft.crypto.Bytes;
@@ -27,6 +29,7 @@ class ForkTableTest {
                         Digest.of(bytes),
                         List.of(new Effect.OperationCall(0, bytes)),
                         ResultBudget.UNBOUNDED));
+        checks.onResults(replica, new Input.Executed(seq, List.of(new Input.Result(Outcome.EXECUTED, Bytes.EMPTY))));
     }
 
     @Test

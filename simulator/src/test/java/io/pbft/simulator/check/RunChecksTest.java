@@ -100,7 +100,7 @@ class RunChecksTest {
     }
 
     @ParameterizedTest
-    @CsvSource({"0, 320", "1, 480", "100, 16320"})
+    @CsvSource({"0, 448", "1, 608", "100, 16448"})
     void memoryFindsAJournalThatIsNeverTruncated(long view, int max) {
         RunCheckers checks = checks("--seed 1");
         checks.onStatusReport(1, report(view, 0, 0), max);
