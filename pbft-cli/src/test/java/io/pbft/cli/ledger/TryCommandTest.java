@@ -248,11 +248,11 @@ class TryCommandTest {
     @Test
     void reportsHowCloseTheSamplesComeToTheChosenLimits() throws IOException {
         Path jar = version2(TrialJars.ReadsMuch.class);
-        CommandRun run = attempt(jar, "--backup", backup, "--service", notes, "--max-steps", 2_000_000, "--json");
+        CommandRun run = attempt(jar, "--backup", backup, "--service", notes, "--max-steps", 1_500_000, "--json");
         JsonNode work = report(run, "WORK_LIMIT").at("/services/0/work");
-        assertThat(work.at("/samples/steps").asLong()).isBetween(2_000_001L, 2_001_000L);
-        assertThat(work.at("/samples/stepsMax").asLong()).isEqualTo(2_000_000);
-        assertThat(work.at("/migration/stepsMax").asLong()).isEqualTo(20_000_000);
+        assertThat(work.at("/samples/steps").asLong()).isBetween(1_500_001L, 1_501_000L);
+        assertThat(work.at("/samples/stepsMax").asLong()).isEqualTo(1_500_000);
+        assertThat(work.at("/migration/stepsMax").asLong()).isEqualTo(15_000_000);
         assertUsage(attempt(jar, "--backup", backup, "--max-depth", 100_000), "must be 16 to 1500");
     }
 

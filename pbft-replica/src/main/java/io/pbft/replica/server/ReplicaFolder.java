@@ -1,5 +1,6 @@
 package io.pbft.replica.server;
 
+import org.jetbrains.annotations.ApiStatus;
 import io.pbft.protocol.ClusterConfig;
 import io.pbft.protocol.ConfigException;
 import io.pbft.protocol.wire.Addresses;
@@ -119,6 +120,8 @@ public record ReplicaFolder(Path path) {
     }
 
     /** Returns the file that names the differing call and keys while the outcome of a batch has no quorum. */
+    @ApiStatus.Internal
+    @SuppressWarnings("exports")
     public Path divergence() {
         return path.resolve("divergence.txt");
     }
