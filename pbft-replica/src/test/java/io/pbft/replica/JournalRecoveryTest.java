@@ -123,7 +123,9 @@ class JournalRecoveryTest {
     void corruptEntryFailsRecoveryAndIsIdentified() {
         Signed<Prepare> good = signed(new Prepare(1, 7, D, 0));
         Signed<Prepare> forged = new Signed<>(good.statement(), Signature.copyOf(new byte[Signature.SIZE], 0, 64));
-        refused(entry(Kind.PREPARE, 7, 1, forged), "PREPARE of sequence number 7 in view 1: it does not verify: BAD_SIG");
+        refused(
+                entry(Kind.PREPARE, 7, 1, forged),
+                "PREPARE of sequence number 7 in view 1: it does not verify: BAD_SIG");
         refused(entry(Kind.PREPARE, 8, 1, good), "it is about sequence number 7 in view 1");
         refused(entry(Kind.PREPARE, 7, 1, signed(new Prepare(1, 7, D, 2))), "replica-2's, not this replica's own");
         refused(entry(Kind.COMMIT, 7, 1, good), "COMMIT of sequence number 7");

@@ -31,7 +31,8 @@ import java.util.stream.Stream;
 record OutcomeRepairs(RepairCluster cluster, Random random) {
     /** Offers a repair from only one journal, which may also drop too much or too little, to running replicas. */
     void offerCarelessRepair() {
-        Repair.Loss loss = List.of(Repair.Loss.NONE, Repair.Loss.UNKNOWN, Repair.Loss.KNOWN).get(Math.max(0, random.nextInt(5) - 2));
+        Repair.Loss loss = List.of(Repair.Loss.NONE, Repair.Loss.UNKNOWN, Repair.Loss.KNOWN)
+                .get(Math.max(0, random.nextInt(5) - 2));
         prepare(List.of(1 + random.nextInt(3)), random.nextInt(4) - 1, loss)
                 .ifPresent(file -> offer(file, random.nextInt(10)));
     }

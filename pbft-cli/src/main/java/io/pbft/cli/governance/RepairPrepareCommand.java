@@ -306,7 +306,9 @@ final class RepairPrepareCommand implements Callable<Integer> {
         // Even a member that responds may refuse to apply the repair.
         // Replicas also wait for every member if this repair may exchange a batch that the previous one executed.
         boolean mayExchangeBatch = previous.isPresent() && evidence.outcomes.lastComputedSeq() > repair.baseSeq();
-        return mayExchangeBatch || RepairRules.needsEveryMember(repair, evidence.outcomes) ? Repair.Loss.UNKNOWN : before;
+        return mayExchangeBatch || RepairRules.needsEveryMember(repair, evidence.outcomes)
+                ? Repair.Loss.UNKNOWN
+                : before;
     }
 
     /** Chooses the end of a repair after the sequence number {@code used}. Only a wrong --at puts it after {@code last}. */

@@ -46,7 +46,7 @@ public final class CallWork {
     }
 
     /**
-     * Adds the counts of a {@link WorkMeter}. Even the exact count of code is not agreed, because it varies with the collisions in
+     * Adds the counts of a {@link WorkMeter}. No count of code is agreed, because it varies with the collisions in
      * a library's hash table. A call that exceeds a limit may stop at different points, so its charge is fixed.
      */
     void addMetered(long exactDataSteps, long otherSteps, boolean hasExceededLimit, boolean isDataAgreed) {

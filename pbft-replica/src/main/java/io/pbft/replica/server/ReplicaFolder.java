@@ -1,6 +1,5 @@
 package io.pbft.replica.server;
 
-import org.jetbrains.annotations.ApiStatus;
 import io.pbft.protocol.ClusterConfig;
 import io.pbft.protocol.ConfigException;
 import io.pbft.protocol.wire.Addresses;
@@ -10,6 +9,7 @@ import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Optional;
+import org.jetbrains.annotations.ApiStatus;
 
 /**
  * A replica's data directory, which is {@code replica-I} next to {@code cluster.json}.

@@ -1,12 +1,12 @@
 package io.pbft.simulator.check;
 
-import io.pbft.replica.core.Input;
-import io.pbft.protocol.Outcome;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Digest;
+import io.pbft.protocol.Outcome;
 import io.pbft.replica.core.Effect;
+import io.pbft.replica.core.Input;
 import io.pbft.replica.core.ResultBudget;
 import io.pbft.simulator.SimOptions;
 import io.pbft.simulator.node.World;

@@ -1,6 +1,5 @@
 package io.pbft.replica.core.checkpoint;
 
-import java.util.Objects;
 import io.pbft.crypto.Digest;
 import io.pbft.protocol.Link;
 import io.pbft.protocol.message.Checkpoint;
@@ -22,6 +21,7 @@ import io.pbft.replica.core.state.DivergenceRecovery;
 import io.pbft.replica.core.state.ReplicaState;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.TreeMap;
 import org.jspecify.annotations.Nullable;
 
@@ -505,7 +505,8 @@ public final class Checkpoints {
                 && recovered.stateSeq() == state.lowWaterMark()
                 && !recovered.stateRoot().equals(state.stableCheckpoint().state());
         boolean precedesRepair = repair != null && recovered.stateSeq() > state.lowWaterMark();
-        boolean wasSigned = repair == null && Objects.equals(recovered.stateRoot(), signedRoots.get(recovered.stateSeq()));
+        boolean wasSigned =
+                repair == null && Objects.equals(recovered.stateRoot(), signedRoots.get(recovered.stateSeq()));
         if (wasSigned || (recovered.stateSeq() == state.lowWaterMark() && !rootMismatch)) {
             state.outcomes.confirmUpTo(recovered.stateSeq());
         }

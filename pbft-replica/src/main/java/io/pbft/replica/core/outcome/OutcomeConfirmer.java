@@ -1,6 +1,5 @@
 package io.pbft.replica.core.outcome;
 
-import java.util.Objects;
 import io.pbft.crypto.Digest;
 import io.pbft.protocol.message.OutcomeCertificate;
 import io.pbft.protocol.message.OutcomeVote;
@@ -16,6 +15,7 @@ import io.pbft.replica.core.state.CheckpointVotes;
 import io.pbft.replica.core.state.OutcomeLog;
 import io.pbft.replica.core.state.ReplicaState;
 import java.util.NavigableMap;
+import java.util.Objects;
 import java.util.Optional;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
