@@ -59,7 +59,7 @@ public final class FairnessCommand implements Callable<Integer> {
     private int burst = 2_048;
 
     @Option(names = "--attacks", split = ",", paramLabel = "NAME", description = "Any of ${COMPLETION-CANDIDATES}.")
-    private List<Attack> attacks = new ArrayList<>(List.of(Attack.ORDERED, Attack.ENDLESS, Attack.SMALL, Attack.STALE));
+    private List<Attack> attacks = new ArrayList<>(List.of(Attack.values()));
 
     @Override
     public Integer call() {
