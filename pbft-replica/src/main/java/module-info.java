@@ -62,6 +62,11 @@ module io.pbft.replica {
     exports io.pbft.replica.outcome to
             io.pbft.cli,
             io.pbft.simulator;
+    exports io.pbft.replica.schema to
+            io.pbft.cli,
+            io.pbft.protocol,
+            io.pbft.simulator,
+            io.pbft.testing;
     exports io.pbft.replica.server.admin to
             io.pbft.benchmarks,
             io.pbft.cli;

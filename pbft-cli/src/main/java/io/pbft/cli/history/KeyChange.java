@@ -6,6 +6,7 @@ import io.pbft.etcd.store.EtcdMachine;
 import io.pbft.etcd.store.StoredKeys;
 import io.pbft.protocol.service.Service;
 import io.pbft.replica.StateWrite;
+import io.pbft.replica.schema.ServiceSchema;
 import io.pbft.replica.timer.TimerSchedule;
 import io.pbft.zookeeper.tree.StoredNodes;
 import io.pbft.zookeeper.tree.TreeRequest;
@@ -24,11 +25,12 @@ import java.util.function.BiConsumer;
  * @param value the new value, or empty if the key was deleted
  */
 public record KeyChange(String service, Bytes key, Optional<Bytes> value) {
-    /** Interprets the writes of one operation. It omits the bookkeeping entries of timers, etcd and ZooKeeper. */
+    /** Interprets the writes of one operation. It omits the bookkeeping entries of timers, schemas, etcd and ZooKeeper. */
     public static List<KeyChange> of(List<StateWrite> writes) {
         Map<String, SortedMap<Bytes, StateWrite>> byService = new TreeMap<>();
         for (StateWrite write : writes) {
-            if (write.key().startsWith(TimerSchedule.KEY_PREFIX)) {
+            if (write.key().startsWith(TimerSchedule.KEY_PREFIX)
+                    || write.key().startsWith(ServiceSchema.KEY_PREFIX)) {
                 continue;
             }
             byService

@@ -4,9 +4,11 @@ import java.io.IOException;
 import java.io.InputStream;
 import java.io.UncheckedIOException;
 import java.nio.charset.StandardCharsets;
+import java.util.List;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.Set;
+import java.util.function.Predicate;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.objectweb.asm.ClassReader;
@@ -20,37 +22,70 @@ import org.objectweb.asm.tree.MethodInsnNode;
 import org.objectweb.asm.tree.MethodNode;
 
 /**
- * Hides the API that release 0.5.0 lacks from a jar without limits. A replica of that release may run the same jar, so each use
- * must fail at the same instruction and with the same error as there.
+ * Hides the API of a feature level from a jar that was activated at a lower one. A replica of an earlier release may run the same
+ * jar, so each use must fail at the same instruction and with the same error as there.
  */
 public final class NewApi {
-    /** Types as "owner" and members as "owner.name descriptor". NewApiTest generates the file. */
-    private static final Set<String> NAMES = readNames();
+    /** The API that release 0.5.0 lacks. */
+    public static final NewApi LEVEL_4 = new NewApi(4, "new-api.txt");
 
-    private static final String ADVICE = "this API needs a jar that was activated at feature level 4";
+    /** The API that release 0.6.0 lacks. */
+    public static final NewApi LEVEL_5 = new NewApi(5, "new-api-5.txt");
+
+    private static final String ADVICE = "this API needs a jar that was activated at a higher feature level";
 
     // The tags in the constant pool: a class, and the range of references to fields and methods.
     private static final int CLASS = 7;
     private static final int FIELD = 9;
     private static final int INTERFACE_METHOD = 11;
 
-    private NewApi() {}
+    private final int level;
 
-    private static Set<String> readNames() {
-        try (InputStream in = Objects.requireNonNull(NewApi.class.getResourceAsStream("new-api.txt"))) {
+    /** Types as "owner" and members as "owner.name descriptor". NewApiTest generates the files. */
+    private final Set<String> names;
+
+    private NewApi(int level, String file) {
+        this.level = level;
+        this.names = readNames(file);
+    }
+
+    public static List<NewApi> hiddenAt(int level) {
+        return Stream.of(LEVEL_4, LEVEL_5).filter(api -> api.level > level).toList();
+    }
+
+    public int level() {
+        return level;
+    }
+
+    private static Set<String> readNames(String file) {
+        try (InputStream in = Objects.requireNonNull(NewApi.class.getResourceAsStream(file))) {
             return new String(in.readAllBytes(), StandardCharsets.UTF_8).lines().collect(Collectors.toSet());
         } catch (IOException e) {
             throw new UncheckedIOException(e);
         }
     }
 
-    public static boolean isNewClass(String className) {
+    public boolean isNewClass(String className) {
         // Release 0.5.0 has the test kit, but its pbft.jar does not.
-        return NAMES.contains(className.replace('.', '/')) || className.startsWith("io.pbft.testing.");
+        return names.contains(className.replace('.', '/')) || (level == 4 && className.startsWith("io.pbft.testing."));
+    }
+
+    /** A call of an inherited method names the jar's subclass. Release 0.6.0 did not hide those calls for level 4. */
+    private boolean isNew(String name, JarClasses jar) {
+        int dot = name.indexOf('.');
+        if (names.contains(name) || level == 4 || dot < 0) {
+            return names.contains(name);
+        }
+        String member = name.substring(dot);
+        Predicate<String> hasMember = type -> names.contains(type + member);
+        return names.stream().anyMatch(each -> each.endsWith(member))
+                && jar.findDeclaration(name.substring(0, dot), member.substring(1), hasMember)
+                        .filter(hasMember)
+                        .isPresent();
     }
 
     /** Returns the name of the first new type or member that a class refers to. */
-    public static Optional<String> firstUse(byte[] classFile) {
+    public Optional<String> firstUse(byte[] classFile, JarClasses jar) {
         try {
             ClassReader reader = ClassRewriter.reader(classFile);
             char[] buffer = new char[reader.getMaxStringLength()];
@@ -63,7 +98,7 @@ public final class NewApi {
                     name = reader.readClass(offset, buffer) + "." + reader.readUTF8(member, buffer) + " "
                             + reader.readUTF8(member + 2, buffer);
                 }
-                if (NAMES.contains(name)) {
+                if (isNew(name, jar)) {
                     return Optional.of(name.replaceAll(" .*", "").replace('/', '.'));
                 }
             }
@@ -74,19 +109,19 @@ public final class NewApi {
     }
 
     /** Returns a class in which each use of a new member throws. The class loader must hide the new types. */
-    public static byte[] hideMembers(byte[] classFile, ClassLoader loader) {
-        if (firstUse(classFile).isEmpty()) {
+    public byte[] hideMembers(byte[] classFile, JarClasses jar, ClassLoader loader) {
+        if (firstUse(classFile, jar).isEmpty()) {
             return classFile;
         }
         NewApi.class.getModule().addExports(NewApi.class.getPackageName(), loader.getUnnamedModule());
         return ClassRewriter.rewrite(classFile, type -> {
-            // Release 0.5.0 never calls the override of a new method, such as State.timers in a wrapper of the state.
+            // An earlier release never calls the override of a new method, such as State.timers in a wrapper of the state.
             type.methods.removeIf(
                     method -> isNewClass(Type.getReturnType(method.desc).getClassName())
-                            && NAMES.stream().anyMatch(name -> name.endsWith("." + method.name + " " + method.desc)));
+                            && names.stream().anyMatch(name -> name.endsWith("." + method.name + " " + method.desc)));
             for (MethodNode method : type.methods) {
                 for (AbstractInsnNode node : method.instructions.toArray()) {
-                    if (members(node).anyMatch(NAMES::contains)) {
+                    if (members(node).anyMatch(member -> isNew(member, jar))) {
                         String name = node instanceof FieldInsnNode ? "missingField" : "missingMethod";
                         method.instructions.insertBefore(
                                 node,

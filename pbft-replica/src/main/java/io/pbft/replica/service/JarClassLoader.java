@@ -1,6 +1,8 @@
 package io.pbft.replica.service;
 
+import io.pbft.protocol.membership.JarRules;
 import io.pbft.replica.limits.Instrumenter;
+import io.pbft.replica.limits.JarClasses;
 import io.pbft.replica.limits.NewApi;
 import java.io.ByteArrayInputStream;
 import java.io.InputStream;
@@ -13,6 +15,7 @@ import java.util.Collections;
 import java.util.Enumeration;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.Set;
 import java.util.jar.Attributes;
 import java.util.regex.Pattern;
@@ -65,9 +68,13 @@ final class JarClassLoader extends ClassLoader {
     /** Whether the jar's activation records work limits. Otherwise the jar must behave exactly as in release 0.5.0. */
     private final boolean limited;
 
-    JarClassLoader(Map<String, byte[]> entries, boolean limited) {
+    /** The feature level of the jar's activation. */
+    private final int level;
+
+    JarClassLoader(Map<String, byte[]> entries, int level) {
         super("pinned-jar", getPlatformClassLoader());
-        this.limited = limited;
+        this.level = level;
+        this.limited = level >= JarRules.FIRST_LEVEL;
         this.content = limited ? new JarContent(entries) : null;
         this.entries = content == null ? entries : content.entries();
         this.domain = limited ? new ProtectionDomain(JarContent.codeSource(), null, this, null) : null;
@@ -107,9 +114,12 @@ final class JarClassLoader extends ClassLoader {
         boolean isShared = limited
                 ? SHARED.matcher(name).matches()
                 : SHARED_PACKAGES.stream().anyMatch(name::startsWith);
-        if (!limited && NewApi.isNewClass(name)) {
+        List<NewApi> hidden = NewApi.hiddenAt(level);
+        Optional<NewApi> hiding = hidden.stream().filter(api -> api.isNewClass(name)).findFirst();
+        if (hiding.isPresent()) {
             if (code == null) {
-                throw new ClassNotFoundException(name + " needs a jar that was activated at feature level 4");
+                throw new ClassNotFoundException(name + " needs a jar that was activated at feature level "
+                        + hiding.get().level());
             }
         } else if (isShared || (code == null && mayBelongToPbft(name))) {
             try {
@@ -120,7 +130,11 @@ final class JarClassLoader extends ClassLoader {
         }
         if (code != null) {
             describePackage(packageOf(name));
-            code = limited ? Instrumenter.instrument(code, this, this::isInJar) : NewApi.hideMembers(code, this);
+            code = limited ? Instrumenter.instrument(code, this, this::isInJar) : code;
+            // This follows the instrumentation, so that the steps equal those of the earlier release.
+            for (NewApi api : hidden) {
+                code = api.hideMembers(code, new JarClasses(entries), this);
+            }
             return defineClass(name, code, 0, code.length, domain);
         } else if (!limited) {
             return getParent().loadClass(name);

@@ -3,8 +3,11 @@ package io.pbft.replica.service;
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Digest;
 import io.pbft.protocol.MachineErrors;
+import io.pbft.protocol.membership.FeatureLevel;
+import io.pbft.protocol.membership.JarRules;
 import io.pbft.protocol.service.JarVersion;
 import io.pbft.protocol.service.Rejection;
+import io.pbft.replica.limits.JarClasses;
 import io.pbft.replica.limits.NewApi;
 import java.io.ByteArrayInputStream;
 import java.io.EOFException;
@@ -20,7 +23,7 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
-import java.util.function.Function;
+import java.util.function.IntFunction;
 import java.util.function.Supplier;
 import java.util.jar.Attributes;
 import java.util.jar.JarFile;
@@ -58,12 +61,12 @@ public final class PinnedJar {
 
     private final JarVersion version;
 
-    /** Creates a provider, given whether the jar's activation records work limits. */
-    private final Function<Boolean, ServiceProvider> providers;
+    /** Creates a provider, given the feature level of the jar's activation. */
+    private final IntFunction<ServiceProvider> providers;
 
     private final Map<String, byte[]> entries;
 
-    private PinnedJar(JarVersion version, Map<String, byte[]> entries, Function<Boolean, ServiceProvider> providers) {
+    private PinnedJar(JarVersion version, Map<String, byte[]> entries, IntFunction<ServiceProvider> providers) {
         this.entries = entries;
         this.version = version;
         this.providers = providers;
@@ -75,7 +78,7 @@ public final class PinnedJar {
      */
     public static PinnedJar of(String service, int version, Supplier<? extends ServiceProvider> providers) {
         Digest digest = Digest.of(Bytes.utf8("pbft.test-jar " + service + " " + version));
-        return new PinnedJar(new JarVersion(service, version, digest), Map.of(), limited -> providers.get());
+        return new PinnedJar(new JarVersion(service, version, digest), Map.of(), level -> providers.get());
     }
 
     /**
@@ -128,7 +131,9 @@ public final class PinnedJar {
         requireSupportedClasses(entries);
         String provider = providerClass(entries);
         return new PinnedJar(
-                version, entries, limited -> instantiate(provider, new JarClassLoader(entries, limited), limited));
+                version,
+                entries,
+                level -> instantiate(provider, new JarClassLoader(entries, level), level >= JarRules.FIRST_LEVEL));
     }
 
     private static IOException tooLarge() {
@@ -221,12 +226,16 @@ public final class PinnedJar {
         return JarClassLoader.isSupplied(className);
     }
 
-    private static String providerClass(Map<String, byte[]> entries) throws IOException {
-        List<String> names = new String(entries.getOrDefault(PROVIDER_FILE, new byte[0]), StandardCharsets.UTF_8)
+    private static List<String> providerNames(Map<String, byte[]> entries) {
+        return new String(entries.getOrDefault(PROVIDER_FILE, new byte[0]), StandardCharsets.UTF_8)
                 .lines()
                 .map(line -> line.replaceAll("^\uFEFF|#.*", "").strip())
                 .filter(line -> !line.isEmpty())
                 .toList();
+    }
+
+    private static String providerClass(Map<String, byte[]> entries) throws IOException {
+        List<String> names = providerNames(entries);
         if (names.size() != 1
                 || !(entries.containsKey(JarClassLoader.entryName(names.get(0)))
                         || JarClassLoader.mayBelongToPbft(names.get(0)))) {
@@ -277,19 +286,37 @@ public final class PinnedJar {
     @ApiStatus.Internal
     @SuppressWarnings("exports")
     public Optional<String> firstUseOfNewApi() {
+        return firstUseOfNewApi(NewApi.LEVEL_4);
+    }
+
+    /** Internal. Returns a type or member of this API that the jar uses. */
+    @ApiStatus.Internal
+    @SuppressWarnings("exports")
+    public Optional<String> firstUseOfNewApi(NewApi api) {
         return entries.entrySet().stream()
                 .filter(entry -> entry.getKey().endsWith(".class")
                         && !isSupplied(entry.getKey().replace('/', '.')))
-                .flatMap(entry -> NewApi.firstUse(entry.getValue()).stream())
+                .flatMap(entry -> api.firstUse(entry.getValue(), new JarClasses(entries)).stream())
                 .min(Comparator.naturalOrder());
+    }
+
+    /** Internal. Returns whether the provider overrides {@link ServiceProvider#migrate}, without running the jar's code. */
+    @ApiStatus.Internal
+    @SuppressWarnings("exports")
+    public boolean hasUnversionedMigration() {
+        String method = "migrate (Lio/pbft/checkpoint/State;)V";
+        JarClasses classes = new JarClasses(entries);
+        return providerNames(entries).stream()
+                .flatMap(name -> classes.findDeclaration(name.replace('.', '/'), method, type -> false).stream())
+                .anyMatch(owner -> !isSupplied(owner.replace('/', '.')));
     }
 
     /** Runs the jar's code to create its provider. Each call uses a new class loader, so providers share no static fields. */
     public ServiceProvider newProvider() {
-        return newProvider(true);
+        return newProvider(FeatureLevel.NEWEST);
     }
 
-    ServiceProvider newProvider(boolean limited) {
-        return providers.apply(limited);
+    ServiceProvider newProvider(int level) {
+        return providers.apply(level);
     }
 }

@@ -6,6 +6,7 @@ import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Digest;
 import io.pbft.protocol.ConfigException;
 import io.pbft.protocol.governance.Action;
+import io.pbft.protocol.membership.FeatureLevel;
 import io.pbft.protocol.membership.JarRules;
 import io.pbft.protocol.service.JarVersion;
 import io.pbft.protocol.service.Service;
@@ -143,7 +144,8 @@ public final class PinnedServices {
 
     /** A jar from a file sets its own class loader, which does not exist before this call. */
     private static ServiceProvider newProvider(PinnedJar jar, Optional<JarRules> rules) {
-        return JarCode.run(PinnedServices.class.getClassLoader(), () -> jar.newProvider(rules.isPresent()));
+        int level = rules.map(JarRules::level).orElse(FeatureLevel.BASE);
+        return JarCode.run(PinnedServices.class.getClassLoader(), () -> jar.newProvider(level));
     }
 
     private static StateMachine create(JarVersion version, PinnedJar jar, ServiceProvider provider) {
@@ -175,6 +177,17 @@ public final class PinnedServices {
     @SuppressWarnings("exports")
     public List<JarVersion> change(
             List<JarVersion> active, Action.ChangeJar change, Optional<JarRules> rules, State state) {
+        return change(active, change, rules, Operation.of(Bytes.EMPTY), state);
+    }
+
+    @ApiStatus.Internal
+    @SuppressWarnings("exports")
+    public List<JarVersion> change(
+            List<JarVersion> active,
+            Action.ChangeJar change,
+            Optional<JarRules> rules,
+            Operation context,
+            State state) {
         JarVersion next = change.next();
         State own = ServiceState.ofService(state, Service.prefix(next.service()), false);
         Optional<JarVersion> before = JarVersion.find(active, next.service());

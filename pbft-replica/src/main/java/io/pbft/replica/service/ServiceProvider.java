@@ -30,9 +30,19 @@ public interface ServiceProvider {
      * Converts the data of the previous version when this pinned jar is activated. It must be deterministic, and is not called
      * for a new service. If it throws, all replicas roll it back and the previous version stays active.
      *
+     * <p>It runs again for every later jar that still overrides it, so prefer {@link TypedService#onMigration}.
+     *
      * @param state all keys of the service, including those of layers such as {@link Timers}
      */
     default void migrate(State state) {}
+
+    /**
+     * Returns the typed service whose migration an activation runs, and whose timers it checks. Override this method and {@link
+     * #tables} in a provider that wraps a typed service, unless its layers change the stored keys or values.
+     */
+    default Optional<TypedService> typedService() {
+        return this instanceof TypedService typed ? Optional.of(typed) : Optional.empty();
+    }
 
     /** Returns all tables of this version. Its activation checks them and builds their indexes after {@link #migrate}. */
     default Tables tables() {

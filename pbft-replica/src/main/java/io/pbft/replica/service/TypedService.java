@@ -1,5 +1,6 @@
 package io.pbft.replica.service;
 
+import io.pbft.checkpoint.State;
 import io.pbft.crypto.Bytes;
 import io.pbft.protocol.service.Command;
 import io.pbft.protocol.service.Query;
@@ -7,16 +8,20 @@ import io.pbft.protocol.service.Rejection;
 import io.pbft.protocol.service.Service;
 import io.pbft.protocol.service.TypedOperation;
 import io.pbft.protocol.service.TypedOperations;
+import io.pbft.replica.Operation;
 import io.pbft.replica.StateMachine;
 import io.pbft.replica.table.Table;
 import io.pbft.replica.table.Tables;
+import java.util.Collection;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.function.BiConsumer;
 import java.util.function.BiFunction;
+import java.util.function.Consumer;
 import java.util.random.RandomGenerator;
+import org.jetbrains.annotations.ApiStatus;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -38,6 +43,7 @@ import org.jspecify.annotations.Nullable;
  * another exception.
  */
 public abstract class TypedService implements ServiceProvider {
+    final Migrations migrations = new Migrations();
     private final String name;
     private final Map<Class<?>, TypedDispatcher.Handler> handlers = new LinkedHashMap<>();
     private final Tables tables;
@@ -78,6 +84,22 @@ public abstract class TypedService implements ServiceProvider {
         register(timerHandlers, type, (value, tx) -> handler.accept(type.cast(value), tx));
     }
 
+    /**
+     * Registers code that converts the stored data once, when the pinned jar with this version replaces its predecessor. It does
+     * not run for a new service. If it throws, it is rolled back and the predecessor stays active. It needs feature level 5.
+     *
+     * <p>Later versions must keep the declaration of the latest migration, but may empty its body. This lets an activation refuse
+     * older code, which would misread the converted data.
+     */
+    protected void onMigration(int version, Consumer<Transaction> migration) {
+        // This method is not final, because a jar for release 0.6.0 may declare the same signature.
+        migrations.add(version, migration);
+    }
+
+    Transaction newTransaction(Operation operation, State state) {
+        return new Transaction(operation, state, timerHandlers.keySet());
+    }
+
     private static <H> void register(Map<Class<?>, H> all, Class<?> type, H handler) {
         TypedDispatcher.require(all.put(type, handler) == null, type.getName() + " has two handlers. Remove one.");
     }
@@ -95,6 +117,13 @@ public abstract class TypedService implements ServiceProvider {
     /** Returns the records of the commands and queries, in the order of their registration. */
     public final List<Class<?>> operationTypes() {
         return List.copyOf(handlers.keySet());
+    }
+
+    /** Internal. Returns the records of the timers, in the order of their registration. */
+    @ApiStatus.Internal
+    @SuppressWarnings("exports")
+    public Collection<Class<?>> timerTypes() {
+        return List.copyOf(timerHandlers.keySet());
     }
 
     @Override

@@ -9,17 +9,19 @@ import java.util.Map;
 import java.util.Set;
 import java.util.TreeSet;
 import java.util.stream.Stream;
-import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 import org.objectweb.asm.tree.ClassNode;
 
-/** Generates the list of the API that release 0.5.0 lacks, which replicas hide from a jar without work limits. */
+/** Generates the lists of the API that earlier releases lack, which replicas hide from a jar of a lower feature level. */
 class NewApiTest {
-    private static final Path LIST =
-            Path.of("../../pbft-replica/src/main/resources/io/pbft/replica/limits/new-api.txt");
+    private static final Path DIRECTORY = Path.of("../../pbft-replica/src/main/resources/io/pbft/replica/limits");
 
-    @Test
-    void replicasKnowAllApiThatRelease050Lacks() throws IOException {
-        Map<String, byte[]> released = ApiRecord.recorded("0.5.0");
+    @ParameterizedTest
+    @CsvSource({"0.5.0, new-api.txt", "0.6.0, new-api-5.txt"})
+    void replicasKnowAllApiThatAReleaseLacks(String release, String file) throws IOException {
+        Path list = DIRECTORY.resolve(file);
+        Map<String, byte[]> released = ApiRecord.recorded(release);
         Map<String, byte[]> today = ApiRecord.todaysClasses();
         Set<String> names = new TreeSet<>();
         for (String type : ApiRecord.promised(today)) {
@@ -38,10 +40,10 @@ class NewApiTest {
         // Release 0.5.0 has this class, although its baseline omits it.
         names.removeIf(name -> name.startsWith("io/pbft/protocol/MalformedMessage"));
         if (Boolean.getBoolean("docs.rewrite")) {
-            Files.writeString(LIST, String.join("\n", names) + "\n");
+            Files.writeString(list, String.join("\n", names) + "\n");
         }
-        assertThat(Files.readAllLines(LIST))
-                .as("%s is stale; run this test with -Ddocs.rewrite", LIST)
+        assertThat(Files.readAllLines(list))
+                .as("%s is stale; run this test with -Ddocs.rewrite", list)
                 .containsExactlyElementsOf(names);
     }
 

@@ -1,0 +1,50 @@
+package io.pbft.replica.service;
+
+import java.util.NavigableMap;
+import java.util.Optional;
+import java.util.TreeMap;
+import java.util.function.Consumer;
+
+/**
+ * The migrations of a {@link TypedService}. A service passes through each version exactly once, so an activation runs at most the
+ * migration of its own version. The messages become replicated results, so they must not change.
+ */
+final class Migrations {
+    private final NavigableMap<Integer, Consumer<Transaction>> byVersion = new TreeMap<>();
+
+    void add(int version, Consumer<Transaction> migration) {
+        TypedDispatcher.require(version > 1, "A migration needs a version above 1. Pass the version of its jar.");
+        TypedDispatcher.require(
+                byVersion.put(version, migration) == null, "Version " + version + " has two migrations. Merge them.");
+    }
+
+    int latest() {
+        return byVersion.isEmpty() ? 0 : byVersion.lastKey();
+    }
+
+    void requireNoneAfter(int version) {
+        if (latest() > version) {
+            throw new IllegalStateException("the jar has version " + version + ", so its migration for version "
+                    + latest() + " would not run. Declare it for version " + version);
+        }
+    }
+
+    /** @param migrated the latest migration that the data has received, if that is known */
+    void run(int version, Optional<Integer> migrated, Transaction transaction) {
+        requireNoneAfter(version);
+        int expected = Optional.ofNullable(byVersion.lowerKey(version)).orElse(0);
+        int actual = migrated.orElse(expected);
+        if (expected > actual) {
+            throw new IllegalStateException("the migration for version " + expected + " has never run. Declare it for"
+                    + " version " + version + ", or remove it if the data does not need it");
+        }
+        Consumer<Transaction> migration = byVersion.get(version);
+        if (migration != null) {
+            migration.accept(transaction);
+        } else if (expected < actual) {
+            throw new IllegalStateException("the jar lacks the migration for version " + actual + ", so it may misread"
+                    + " the data. Keep that declaration, or convert the data back in a migration for version "
+                    + version);
+        }
+    }
+}
