@@ -5,12 +5,14 @@ import io.pbft.checkpoint.SizeLimit;
 import io.pbft.checkpoint.State;
 import io.pbft.checkpoint.store.MemoryStateStore;
 import io.pbft.crypto.Bytes;
+import io.pbft.protocol.Administrators;
 import io.pbft.protocol.Limits;
 import io.pbft.protocol.MachineErrors;
 import io.pbft.protocol.Outcome;
 import io.pbft.protocol.Rights;
 import io.pbft.protocol.governance.Ownership;
 import io.pbft.protocol.ledger.FiredTimer;
+import io.pbft.protocol.membership.JarRules;
 import io.pbft.protocol.service.TypedOperation;
 import io.pbft.protocol.service.TypedOperations;
 import io.pbft.protocol.service.WorkLimits;
@@ -22,6 +24,9 @@ import io.pbft.replica.VersionedService;
 import io.pbft.replica.core.Input;
 import io.pbft.replica.limits.LimitedMachine;
 import io.pbft.replica.limits.WorkBudget;
+import io.pbft.replica.limits.WorkMeter;
+import io.pbft.replica.schema.ServiceSchema;
+import io.pbft.replica.service.Activation;
 import io.pbft.replica.service.TypedService;
 import io.pbft.replica.timer.DueTimers;
 import io.pbft.replica.timer.ScheduledTimer;
@@ -238,6 +243,22 @@ public final class InMemoryState implements State {
                     + "\", because the state machine contains only versions " + found.versions());
         }
         runAtomically(true, state -> found.activation().activate(found.activeVersion(state), version, state));
+    }
+
+    /**
+     * Replaces a typed service with its next version, as the activation of a pinned jar does. It runs that version's migration, and
+     * compares the types of the rows and timers. If it throws, the state is unchanged.
+     *
+     * @param version the version of {@code next}
+     */
+    public void upgrade(TypedService active, TypedService next, int version) {
+        Operation context = inContext(Operation.of(Bytes.EMPTY).withClient(Administrators.FIRST_ID))
+                .nested(appliedCount++);
+        Optional<ServiceSchema> before = Optional.of(Activation.schemaOf(active));
+        JarRules rules = JarRules.newest(limits.orElse(WorkLimits.DEFAULT));
+        runAtomically(
+                true,
+                state -> WorkMeter.runMigration(rules, () -> Activation.run(next, version, before, context, state)));
     }
 
     /** Returns all events so far, oldest first. */

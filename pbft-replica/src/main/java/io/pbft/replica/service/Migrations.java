@@ -33,18 +33,17 @@ final class Migrations {
     void run(int version, Optional<Integer> migrated, Transaction transaction) {
         requireNoneAfter(version);
         int expected = Optional.ofNullable(byVersion.lowerKey(version)).orElse(0);
-        int actual = migrated.orElse(expected);
+        // No activation has checked a jar of the genesis, so it may declare a migration for a later version.
+        int actual = migrated.filter(latest -> latest < version).orElse(expected);
         if (expected > actual) {
             throw new IllegalStateException("the migration for version " + expected + " has never run. Declare it for"
                     + " version " + version + ", or remove it if the data does not need it");
         }
-        Consumer<Transaction> migration = byVersion.get(version);
-        if (migration != null) {
-            migration.accept(transaction);
-        } else if (expected < actual) {
-            throw new IllegalStateException("the jar lacks the migration for version " + actual + ", so it may misread"
-                    + " the data. Keep that declaration, or convert the data back in a migration for version "
-                    + version);
+        if (expected < actual) {
+            throw new IllegalStateException("the jar lacks the migration for version " + actual + ", which has already"
+                    + " converted the data. Keep that declaration under its number. To return to older code, also"
+                    + " convert the data back in a migration for version " + version);
         }
+        byVersion.getOrDefault(version, none -> {}).accept(transaction);
     }
 }

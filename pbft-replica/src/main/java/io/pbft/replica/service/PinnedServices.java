@@ -5,7 +5,9 @@ import io.pbft.checkpoint.StateView;
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Digest;
 import io.pbft.protocol.ConfigException;
+import io.pbft.protocol.MachineErrors;
 import io.pbft.protocol.governance.Action;
+import io.pbft.protocol.membership.Feature;
 import io.pbft.protocol.membership.FeatureLevel;
 import io.pbft.protocol.membership.JarRules;
 import io.pbft.protocol.service.JarVersion;
@@ -16,12 +18,14 @@ import io.pbft.replica.VersionedService;
 import io.pbft.replica.limits.LimitedMachine;
 import io.pbft.replica.limits.MeteredState;
 import io.pbft.replica.limits.WorkMeter;
+import io.pbft.replica.schema.ServiceSchema;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.TreeMap;
 import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.function.Function;
 import java.util.stream.Stream;
 import org.jetbrains.annotations.ApiStatus;
 import org.jspecify.annotations.Nullable;
@@ -39,6 +43,9 @@ public final class PinnedServices {
 
     /** The loaded services by prefix. A replaced version becomes unreachable together with its class loader. */
     private Map<Bytes, LoadedService> services = Map.of();
+
+    /** The jars by service, which an activation may need although an operator has replaced the file with its successor. */
+    private final Map<String, PinnedJar> lastLoaded = new TreeMap<>();
 
     private volatile List<JarVersion> jarsInUse = List.of();
 
@@ -128,6 +135,7 @@ public final class PinnedServices {
             return new RetiredMachine(version.service());
         }
         PinnedJar jar = store.require(version);
+        lastLoaded.put(version.service(), jar);
         try {
             ServiceProvider provider = newProvider(jar, rules);
             ClassLoader loader = provider.getClass().getClassLoader();
@@ -170,8 +178,9 @@ public final class PinnedServices {
      * Internal. Checks an approved change against the active jars, runs its migration, and returns the jars that are then
      * active. If it throws an exception, the caller must roll back the state.
      *
+     * @param context supplies the time, the organizations and the random values of a typed migration
      * @param state the state of all services
-     * @throws MissingJarError if the change is valid but the store lacks its jar. The state is then unchanged
+     * @throws MissingJarError if the change is valid but the store lacks a jar that it needs. The state is then unchanged
      */
     @ApiStatus.Internal
     @SuppressWarnings("exports")
@@ -210,7 +219,21 @@ public final class PinnedServices {
         if (before.isEmpty()) {
             own.delete(VersionedService.ACTIVE_VERSION_KEY);
         }
-        if (jar != null && rules.isPresent()) {
+        if (jar != null && rules.isPresent() && rules.get().has(Feature.JAR_LEVELS)) {
+            Optional<ServiceSchema> stored = ServiceSchema.read(state, next.service());
+            Optional<ServiceSchema> known =
+                    stored.or(() -> before.flatMap(old -> predecessorSchema(old, jar, rules.get())));
+            ServiceSchema schema = withProvider(
+                    next,
+                    jar,
+                    rules.get(),
+                    provider -> previous == 0
+                            ? Activation.runFirst(provider, next.version(), own)
+                            : Activation.run(provider, next.version(), known, context, own));
+            if (stored.isPresent() || schema.hasTypes()) {
+                schema.write(state, next.service());
+            }
+        } else if (jar != null && rules.isPresent()) {
             WorkMeter.runMigration(rules.get(), () -> migrate(next, jar, rules, previous, MeteredState.of(own)));
         } else if (jar != null) {
             migrate(next, jar, rules, previous, own);
@@ -220,6 +243,39 @@ public final class PinnedServices {
                 .toList();
     }
 
+    /** Derives the schema of a jar that stored none, because it belongs to the genesis or to a level below 5. */
+    private Optional<ServiceSchema> predecessorSchema(JarVersion old, PinnedJar next, JarRules rules) {
+        if (old.isRetired()
+                || deriveSchema(next, rules).filter(ServiceSchema::hasTypes).isEmpty()) {
+            return Optional.empty();
+        }
+        PinnedJar loaded = lastLoaded.get(old.service());
+        return deriveSchema(loaded != null && loaded.version().equals(old) ? loaded : store.require(old), rules);
+    }
+
+    private static Optional<ServiceSchema> deriveSchema(PinnedJar jar, JarRules rules) {
+        try {
+            return Optional.of(withProvider(jar.version(), jar, rules, Activation::schemaOf));
+        } catch (RuntimeException e) {
+            // A jar that no longer starts must remain replaceable.
+            MachineErrors.rethrow(e);
+            return Optional.empty();
+        }
+    }
+
+    /** Runs work within the limits of a migration, with classes that are discarded afterwards. */
+    private static <T> T withProvider(
+            JarVersion version, PinnedJar jar, JarRules rules, Function<ServiceProvider, T> work) {
+        return WorkMeter.runMigration(rules, () -> {
+            ServiceProvider provider = newProvider(jar, Optional.of(rules));
+            return JarCode.run(provider.getClass().getClassLoader(), () -> {
+                create(version, jar, provider);
+                return work.apply(provider);
+            });
+        });
+    }
+
+    /** Activates a jar below feature level 5. */
     private static StateMachine migrate(
             JarVersion next, PinnedJar jar, Optional<JarRules> rules, int previous, State own) {
         // These classes are discarded, so a replica that has restarted since has the same static fields.

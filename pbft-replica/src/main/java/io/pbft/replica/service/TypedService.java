@@ -88,8 +88,8 @@ public abstract class TypedService implements ServiceProvider {
      * Registers code that converts the stored data once, when the pinned jar with this version replaces its predecessor. It does
      * not run for a new service. If it throws, it is rolled back and the predecessor stays active. It needs feature level 5.
      *
-     * <p>Later versions must keep the declaration of the latest migration, but may empty its body. This lets an activation refuse
-     * older code, which would misread the converted data.
+     * <p>Later versions must keep the declaration of the last migration that has run, but may empty its body. This lets an
+     * activation refuse older code, which would misread the converted data.
      */
     protected void onMigration(int version, Consumer<Transaction> migration) {
         // This method is not final, because a jar for release 0.6.0 may declare the same signature.

@@ -1,0 +1,153 @@
+package io.pbft.replica.service;
+
+import io.pbft.checkpoint.State;
+import io.pbft.checkpoint.StateView;
+import io.pbft.crypto.Bytes;
+import io.pbft.protocol.service.Format;
+import io.pbft.protocol.service.Service;
+import io.pbft.protocol.service.TypeSchema;
+import io.pbft.protocol.service.TypedOperations;
+import io.pbft.replica.Operation;
+import io.pbft.replica.limits.MeteredState;
+import io.pbft.replica.schema.ServiceSchema;
+import io.pbft.replica.schema.StoredValues;
+import io.pbft.replica.table.TableChanges;
+import io.pbft.replica.timer.ScheduledTimer;
+import io.pbft.replica.timer.StateWithTimers;
+import io.pbft.replica.timer.TimerSchedule;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.TreeMap;
+import org.jetbrains.annotations.ApiStatus;
+
+/**
+ * Internal. Migrates and checks the data of a service for its next version, from feature level 5 on. The messages become replicated
+ * results, so they must not change.
+ */
+@ApiStatus.Internal
+@SuppressWarnings("exports")
+public final class Activation {
+    private Activation() {}
+
+    /** Describes the data that a version expects. */
+    public static ServiceSchema schemaOf(ServiceProvider provider) {
+        Map<String, Map<Integer, TypeSchema>> tables = new TreeMap<>();
+        new TableChanges(provider.tables()).rowTypes().forEach((table, types) -> {
+            Map<Integer, TypeSchema> schemas = new TreeMap<>();
+            types.forEach((rowVersion, type) -> schemas.put(rowVersion, TypeSchema.of(type)));
+            tables.put(table, schemas);
+        });
+        Optional<TypedService> typed = provider.typedService();
+        return new ServiceSchema(
+                typed.map(service -> service.migrations.latest()).orElse(0),
+                tables,
+                typed.map(service -> TypeSchema.ofRecords(service.timerTypes())));
+    }
+
+    /** Prepares the state of a new service, which runs no migration. */
+    static ServiceSchema runFirst(ServiceProvider provider, int version, State own) {
+        provider.typedService().ifPresent(typed -> typed.migrations.requireNoneAfter(version));
+        TableChanges tables = new TableChanges(provider.tables());
+        tables.prepare(MeteredState.of(own));
+        tables.activate(MeteredState.of(own));
+        return schemaOf(provider);
+    }
+
+    /**
+     * Upgrades a service and returns its new schema. If it throws, the caller must roll back the state.
+     *
+     * @param before is empty if the types of the stored data are unknown
+     * @param own the state of the service, without a meter
+     */
+    public static ServiceSchema run(
+            ServiceProvider provider, int version, Optional<ServiceSchema> before, Operation context, State own) {
+        State metered = MeteredState.of(own);
+        Optional<TypedService> typed = provider.typedService();
+        Optional<Integer> migrated = before.map(ServiceSchema::migration);
+        TableChanges tables = new TableChanges(provider.tables());
+        tables.prepare(metered);
+        provider.migrate(metered);
+        typed.ifPresent(service -> service.migrations.run(version, migrated, service.newTransaction(context, metered)));
+
+        // The checks follow the migration, which may delete or replace the values that a change would affect.
+        ServiceSchema next = schemaOf(provider);
+        before.ifPresent(stored -> checkRows(stored, next, tables, metered));
+        typed.ifPresent(service -> checkTimers(
+                before.flatMap(ServiceSchema::timers), next.timers().orElseThrow(), timersOf(service, own)));
+        tables.activate(metered);
+        return typed.isPresent() ? next : new ServiceSchema(migrated.orElse(0), next.tables(), next.timers());
+    }
+
+    private static void checkRows(ServiceSchema before, ServiceSchema next, TableChanges tables, StateView own) {
+        next.tables().forEach((table, types) -> {
+            Map<Integer, TypeSchema> stored = before.tables().getOrDefault(table, Map.of());
+            Optional<String> change = types.entrySet().stream()
+                    .flatMap(type ->
+                            Optional.ofNullable(stored.get(type.getKey()))
+                                    .flatMap(type.getValue()::findIncompatibility)
+                                    .stream())
+                    .findFirst();
+            if (change.isPresent() && TableChanges.hasRows(own, table)) {
+                rowsOf(tables, table, own)
+                        .requireUnaffected(
+                                "cannot read the rows of the table " + table + ", because " + change.get(),
+                                "Undo the change, or raise the table's row version and add a conversion from the old"
+                                        + " record");
+            }
+        });
+    }
+
+    private static void checkTimers(Optional<TypeSchema> before, TypeSchema next, StoredValues timers) {
+        if (before.isEmpty()) {
+            timers.decode(StoredValues.CHECKED_BYTES_MAX);
+        }
+        before.flatMap(next::findIncompatibility)
+                .ifPresent(change -> timers.requireUnaffected(
+                        "cannot read the waiting and failed timers, because " + change,
+                        "Keep the old record and its handler, and give a changed record a new name"));
+    }
+
+    /**
+     * Decodes every row and timer of a service, and returns their number.
+     *
+     * @param state the state of all services, including the entries of the timers
+     * @throws RuntimeException for the first row or timer that the provider cannot read
+     */
+    public static long decodeAll(ServiceProvider provider, State state) {
+        return JarCode.run(provider.getClass().getClassLoader(), () -> {
+            State own = ServiceState.ofService(
+                    new StateWithTimers(new TimerSchedule(state)), Service.prefix(provider.name()), false);
+            TableChanges tables = new TableChanges(provider.tables());
+            List<StoredValues> all = new ArrayList<>();
+            tables.rowTypes().keySet().stream()
+                    .filter(table -> TableChanges.hasRows(own, table))
+                    .forEach(table -> all.add(rowsOf(tables, table, own)));
+            provider.typedService().ifPresent(service -> all.add(timersOf(service, own)));
+            return all.stream()
+                    .mapToLong(values -> values.decode(Long.MAX_VALUE).orElseThrow())
+                    .sum();
+        });
+    }
+
+    private static StoredValues rowsOf(TableChanges tables, String table, StateView own) {
+        return new StoredValues(own, Bytes.utf8(table + "#"), row -> tables.checkRow(table, row));
+    }
+
+    private static StoredValues timersOf(TypedService service, State own) {
+        TimerSchedule schedule = (TimerSchedule) own.timers();
+        Format<Object> format = TypedOperations.format("the timer", service.timerTypes());
+        return new StoredValues(MeteredState.ofView(schedule.state()), schedule.keyPrefix(), entry -> {
+            ScheduledTimer timer = ScheduledTimer.decode(entry.value());
+            try {
+                timer.payload().ifPresent(format::decode);
+            } catch (IllegalArgumentException e) {
+                throw new IllegalStateException(
+                        "cannot read the timer " + timer.name() + ". Keep its record, or cancel it in a migration. "
+                                + e.getMessage(),
+                        e);
+            }
+        });
+    }
+}
