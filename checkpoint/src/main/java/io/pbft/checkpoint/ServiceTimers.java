@@ -14,7 +14,7 @@ import org.jetbrains.annotations.ApiStatus;
  * <p>A timer fires once, before the operations of the first batch whose time has reached its deadline. The replicas then pass
  * its payload to the service's {@code apply}, in an operation whose {@code isTimer()} is true. That operation has all permissions
  * and no organization, and commits on its own. If it throws, it is rolled back, and the timer remains as {@linkplain #status
- * failed} until the service sets or cancels it.
+ * failed} until the service sets or cancels it. From feature level 5 on, it fires again after the service's next activation.
  *
  * <p>One batch fires at most {@value #FIRED_PER_BATCH_MAX} timers, earliest first, or fewer if they emit 2 MiB of events
  * or use up the batch's budget of work. The remaining timers fire in the following batches, so an operation can then precede a

@@ -16,8 +16,10 @@ import io.pbft.protocol.membership.JarRules;
 import io.pbft.protocol.membership.LayerChecks;
 import io.pbft.protocol.membership.QuotaChange;
 import io.pbft.protocol.membership.ServiceChange;
+import io.pbft.protocol.membership.ServiceCondition;
 import io.pbft.protocol.membership.SettingsChange;
 import io.pbft.protocol.service.JarVersion;
+import io.pbft.protocol.service.Rejection;
 import io.pbft.protocol.service.WorkLimits;
 import io.pbft.replica.core.execution.Execution;
 import io.pbft.replica.core.replicated.ClientTable;
@@ -190,9 +192,16 @@ final class ActiveSettings {
 
     /** Retires the pinned jar of a service, if it has one. The activation of the next version ends the suspension. */
     void suspend(String service) {
+        List<JarVersion> before = jars();
         setJars(jars().stream()
                 .map(jar -> jar.service().equals(service) ? JarVersion.retired(service, jar.version()) : jar)
                 .toList());
+        if (isActive(Feature.JAR_LEVELS)) {
+            storedSettings = storedSettings.withSuspended(jars().stream()
+                    .filter(jar ->
+                            !before.contains(jar) || storedSettings.suspended().contains(jar))
+                    .toList());
+        }
     }
 
     QuotaTable quotas() {
@@ -352,8 +361,17 @@ final class ActiveSettings {
         return isActive(Feature.LAYER_CHECKS);
     }
 
-    /** Fails an operation or query for a disabled service, before any of that service's code runs. */
+    /** Fails an operation or query for a disabled or suspended service, before any of that service's code runs. */
     void requireEnabled(Bytes payload) {
+        for (JarVersion jar : storedSettings.suspended()) {
+            if (ServiceCallTracker.servicesOf(payload).contains(jar.service())) {
+                // This message becomes a replicated result, so it must not change.
+                throw new Rejection(
+                        ServiceCondition.SUSPENDED_CODE,
+                        "the service " + jar.service() + " is unavailable until its next version is activated,"
+                                + " because a repair has suspended it");
+            }
+        }
         for (BuiltInService service : get().disabled()) {
             if (payload.startsWith(service.prefix())) {
                 throw service.disabledException();

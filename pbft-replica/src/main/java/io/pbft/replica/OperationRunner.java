@@ -33,6 +33,7 @@ import io.pbft.replica.outcome.OutcomeChecksum;
 import io.pbft.replica.service.MissingJarError;
 import io.pbft.replica.service.PinnedServices;
 import io.pbft.replica.timer.DueTimers;
+import io.pbft.replica.timer.FailedTimers;
 import io.pbft.replica.timer.ScheduledTimer;
 import io.pbft.replica.timer.StateWithTimers;
 import io.pbft.replica.timer.TimerAdministration;
@@ -90,6 +91,9 @@ final class OperationRunner {
 
     /** The budget of the current batch, or null below its feature level. */
     private @Nullable WorkBudget workBudget;
+
+    /** The remaining share of the timers in the current batch's outcome (rule: outcome budget). */
+    private long timerOutcomeBytes;
 
     /** Whether the current batch may have changed the next deadline. */
     private boolean timersChanged;
@@ -232,6 +236,7 @@ final class OperationRunner {
                 ? new WorkBudget(() -> countClients(batch), outcomeBytes)
                 : null;
         workBudget = work;
+        timerOutcomeBytes = work == null ? Long.MAX_VALUE : outcomeBytes / 2;
         deferredCalls.clear();
         firedTimers = batch.isNull() ? List.of() : fireDueTimers(batch, tracker, events);
         for (Effect.OperationCall call : batch.calls()) {
@@ -245,12 +250,15 @@ final class OperationRunner {
                 continue;
             }
             useActiveJars();
-            if (work != null && !work.tryBegin(call.client())) {
+            if (work == null) {
+                CallWork.ofThisThread().reset();
+            } else if (!work.tryBegin(call.client())) {
                 deferredCalls.add(position + deferredCalls.size());
                 continue;
             }
             Operation operation = newOperation(batch, call, budgetMeter.availableBytes(call.client()));
             results.add(apply(operation.nested(position), budgetMeter, events));
+            tracker.onResult(results.get(position).outcome());
             if (work != null) {
                 work.end(call.operation().size());
             }
@@ -291,7 +299,9 @@ final class OperationRunner {
         timersChanged = true;
         Operation context =
                 newOperation(batch, new Effect.OperationCall(FiredTimer.CLIENT, Bytes.EMPTY), Limits.RESULT_BYTES_MAX);
-        return DueTimers.fire(context, workBudget, this::earliestTimer, stateMachine::apply, (index, timer, work) -> {
+        Supplier<Optional<ScheduledTimer>> next = () -> timerOutcomeBytes > 0 ? earliestTimer() : Optional.empty();
+        boolean keepsPayloads = settings.isActive(Feature.JAR_LEVELS);
+        return DueTimers.fire(context, workBudget, keepsPayloads, next, stateMachine::apply, (index, timer, work) -> {
             tracker.begin(
                     ServiceCallTracker.Kind.TIMER,
                     FiredTimer.CLIENT,
@@ -405,6 +415,7 @@ final class OperationRunner {
         ServiceCallTracker.ofThisThread().beginMigration(change.next().service());
         return runActivation(client, budgetMeter, events, view -> {
             Optional<JarRules> rules = settings.rulesFor(change);
+            retryFailedTimers(view, change.next().service()::equals);
             settings.setJars(retryWithJar(() -> services.change(settings.jars(), change, rules, view)));
             rules.ifPresent(recorded -> settings.setRules(change.next().service(), recorded));
             return change.next().version();
@@ -426,12 +437,24 @@ final class OperationRunner {
             if (namesActivation(change, FeatureLevel.SERVICE) && settings.applyLevelChange(change)) {
                 return settings.featureLevel();
             }
-            return namesActivation(change, LayerChecks.SERVICE) && settings.applyLayerChange(change)
-                    ? LayerChecks.CHECKED_VERSION
-                    : VersionedService.find(unpinnedServices(), change.service())
-                            .activation()
-                            .activate(change.fromVersion(), change.toVersion(), view);
+            if (namesActivation(change, LayerChecks.SERVICE) && settings.applyLayerChange(change)) {
+                return LayerChecks.CHECKED_VERSION;
+            }
+            if (!change.isVersionQuery()) {
+                // A Releases may wrap several services, and its name need not be one of theirs.
+                retryFailedTimers(
+                        view, name -> JarVersion.find(settings.jars(), name).isEmpty());
+            }
+            return VersionedService.find(unpinnedServices(), change.service())
+                    .activation()
+                    .activate(change.fromVersion(), change.toVersion(), view);
         });
+    }
+
+    private static void retryFailedTimers(State view, Predicate<String> services) {
+        if (view.timers() instanceof TimerSchedule schedule) {
+            FailedTimers.retry(schedule.state(), services);
+        }
     }
 
     /** Omits the services that have moved to pinned jars, because only some replicas may still have their old code. */
@@ -521,7 +544,12 @@ final class OperationRunner {
         boolean keep = result.outcome() == Outcome.EXECUTED;
         view.end(keep);
         if (outcomeWrites != null && workBudget != null) {
-            workBudget.addOutcomeBytes(result.content().size() + (keep ? view.outcomeBytes() : 0));
+            long bytes = result.content().size() + (keep ? view.outcomeBytes() : 0);
+            if (position < 0) {
+                bytes = Math.min(bytes, timerOutcomeBytes);
+                timerOutcomeBytes -= bytes;
+            }
+            workBudget.addOutcomeBytes(bytes);
         }
         if (keep && onWrites != null) {
             onWrites.accept(position, view.writes());
@@ -539,7 +567,9 @@ final class OperationRunner {
         ServiceCallTracker tracker = ServiceCallTracker.ofThisThread();
         tracker.begin(ServiceCallTracker.Kind.QUERY, query.client(), query.seq(), query.operation());
         try {
-            return runQuery(query);
+            Input.Result result = runQuery(query);
+            tracker.onResult(result.outcome());
+            return result;
         } catch (VirtualMachineError e) {
             tracker.onMachineError();
             throw e;

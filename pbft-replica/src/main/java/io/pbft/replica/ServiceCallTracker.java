@@ -1,8 +1,12 @@
 package io.pbft.replica;
 
 import io.pbft.crypto.Bytes;
+import io.pbft.protocol.Outcome;
+import io.pbft.protocol.service.Bundle;
 import io.pbft.protocol.service.Service;
+import java.util.List;
 import java.util.concurrent.atomic.AtomicReference;
+import java.util.function.BiConsumer;
 import java.util.function.Consumer;
 import java.util.function.Supplier;
 import org.jetbrains.annotations.ApiStatus;
@@ -19,6 +23,7 @@ public final class ServiceCallTracker {
 
     private final AtomicReference<@Nullable Call> current = new AtomicReference<>();
     private Consumer<Call> batchCallListener = call -> {};
+    private BiConsumer<Call, Boolean> resultListener = (call, succeeded) -> {};
     private long callCount;
     private @Nullable Call exhausted;
 
@@ -53,6 +58,35 @@ public final class ServiceCallTracker {
     public static String serviceOf(Bytes prefixed) {
         int end = prefixed.size() - Service.withoutPrefix(prefixed).size();
         return end == 0 ? "" : prefixed.view(2, end).toUtf8();
+    }
+
+    /** Returns the named services that an operation calls, with one element for each part of a bundle. */
+    public static List<String> servicesOf(Bytes operation) {
+        if (operation.isEmpty() || (operation.get(0) != Service.NAMED && !Bundle.is(operation))) {
+            return List.of();
+        }
+        try {
+            List<Bytes> parts = Bundle.is(operation) ? Bundle.operations(operation) : List.of(operation);
+            return parts.stream()
+                    .map(ServiceCallTracker::serviceOf)
+                    .filter(name -> !name.isEmpty())
+                    .toList();
+        } catch (IllegalArgumentException malformed) {
+            return List.of();
+        }
+    }
+
+    /** Sets the listener that receives each finished operation, query and timer, and whether it has succeeded. */
+    public void setResultListener(BiConsumer<Call, Boolean> listener) {
+        resultListener = listener;
+    }
+
+    /** Reports the result of the running call, if there is one. */
+    public void onResult(Outcome outcome) {
+        Call call = current.getPlain();
+        if (call != null) {
+            resultListener.accept(call, outcome == Outcome.EXECUTED);
+        }
     }
 
     /** Sets the listener that receives each call of a batch before the call starts or continues. */

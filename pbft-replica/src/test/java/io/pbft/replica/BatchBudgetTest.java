@@ -141,6 +141,19 @@ class BatchBudgetTest {
     }
 
     @Test
+    void timersLeaveHalfOfTheOutcomeBudgetToClients() {
+        activateJarAt(5);
+        execute(List.of(call(0, "arm")));
+        List<Effect.OperationCall> writes = Collections.nCopies(5, call(1, "write"));
+        Input.Executed shared = runWithin(500_000, writes).executed();
+        assertThat(shared.timers()).hasSize(3);
+        assertThat(shared.results()).hasSize(3);
+        Input.Executed oversized = runWithin(50_000, writes).executed();
+        assertThat(oversized.timers()).hasSize(1);
+        assertThat(oversized.results()).hasSize(1);
+    }
+
+    @Test
     void keyValueScansAreDeferredButPutsAreNot() {
         raiseLevel(5);
         List<Effect.OperationCall> puts = IntStream.range(0, 4_096)

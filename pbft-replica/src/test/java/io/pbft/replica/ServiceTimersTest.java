@@ -25,6 +25,7 @@ import io.pbft.protocol.membership.JarChange;
 import io.pbft.protocol.membership.QuotaChange;
 import io.pbft.protocol.membership.RecoveryAgentIds;
 import io.pbft.protocol.membership.ServiceChange;
+import io.pbft.protocol.membership.ServiceCondition;
 import io.pbft.protocol.membership.TimerCancellation;
 import io.pbft.protocol.membership.TimerInfo;
 import io.pbft.protocol.service.Bundle;
@@ -36,6 +37,8 @@ import io.pbft.replica.core.Input;
 import io.pbft.replica.core.NewViewPlan;
 import io.pbft.replica.core.ResultBudget;
 import io.pbft.replica.kv.KvStateMachine;
+import io.pbft.replica.server.config.JarServices;
+import io.pbft.replica.server.status.ServiceReporter;
 import io.pbft.replica.service.Bundles;
 import io.pbft.replica.service.Guard;
 import io.pbft.replica.service.JarStore;
@@ -44,6 +47,7 @@ import io.pbft.replica.service.PinnedJar;
 import io.pbft.replica.service.ServiceProvider;
 import io.pbft.replica.service.Services;
 import io.pbft.replica.service.Timers;
+import io.pbft.replica.timer.FailedTimers;
 import io.pbft.replica.timer.StateWithTimers;
 import io.pbft.replica.timer.TimerSchedule;
 import java.lang.reflect.Proxy;
@@ -74,6 +78,8 @@ class ServiceTimersTest {
     private Set<Integer> revoked = Set.of();
     private long seq;
     private int scans;
+    private int writes;
+    private boolean isBroken;
 
     /** Interprets words. A timer's payload is the rest of the operation that sets it. */
     private final class Escrow implements ServiceProvider, StateMachine {
@@ -92,6 +98,9 @@ class ServiceTimersTest {
             calls.add(operation);
             running.add(ServiceCallTracker.ofThisThread().current());
             String[] words = operation.payload().toUtf8().split(" ", 4);
+            if (isBroken && operation.isTimer()) {
+                throw new IllegalStateException("broken");
+            }
             switch (words[0]) {
                 case "set" -> state.timers().set(words[1], Long.parseLong(words[2]), Bytes.utf8(words[3]));
                 case "raw" -> state.timers().set("raw", 0, Bundle.of(List.of(ESCROW.concat(Bytes.utf8("expire")))));
@@ -137,7 +146,11 @@ class ServiceTimersTest {
     }
 
     private static Effect.OperationCall raiseLevel() {
-        ServiceChange change = new ServiceChange(FeatureLevel.SERVICE, 3, 4, 0);
+        return activate(FeatureLevel.SERVICE, 3, 4);
+    }
+
+    private static Effect.OperationCall activate(String service, int from, int to) {
+        ServiceChange change = new ServiceChange(service, from, to, 0);
         return admin(new AdminOperation.ActivateService(new ServiceChange.Approved(change, List.of())));
     }
 
@@ -157,6 +170,12 @@ class ServiceTimersTest {
             public List<Entry> scan(Bytes prefix, Bytes from, int limit) {
                 scans++;
                 return super.scan(prefix, from, limit);
+            }
+
+            @Override
+            public void put(Bytes key, Bytes value) {
+                writes++;
+                super.put(key, value);
             }
         };
         return (StateStore) Proxy.newProxyInstance(
@@ -243,6 +262,119 @@ class ServiceTimersTest {
         assertThat(list(300))
                 .extracting(TimerInfo::client, TimerInfo::name, TimerInfo::failed)
                 .containsExactly(tuple(2, "c", true), tuple(TimerInfo.SERVICE_CLIENT, "a", true));
+    }
+
+    private void failTimers(int level, int count) {
+        settings = new ActiveSettings(store, Digest.ZERO, List.of(first.version()), level);
+        QuotaChange quota = new QuotaChange(0, 1, 1_000_000, 0);
+        run(1, admin(new AdminOperation.ChangeQuota(new QuotaChange.Approved(quota, List.of()))));
+        IntStream.range(0, count).forEach(i -> run(1, call("set t" + i + " " + (1_000 - i) + " payload" + i)));
+        isBroken = true;
+        assertThat(run(1_000).timers()).hasSize(count);
+    }
+
+    private Input.Executed activateSecond() {
+        return run(1_000, changeJar(second.version(), settings.jars().get(0).digest()));
+    }
+
+    @Test
+    void failedTimersFireInTheNextVersionUnlessReplacedOrCancelled() {
+        failTimers(5, 4);
+        assertThat(result(1_000, call("ask t0"))).contains("FAILED", "broken");
+        run(1_000, call("cancel t1"), call("set t2 2000 new"));
+        assertThat(FailedTimers.all(store.state()))
+                .extracting(FailedTimers::service, FailedTimers::count)
+                .containsExactly(tuple("escrow", 2L));
+        Input.Executed refused = run(1_000, changeJar(second.version(), Digest.ZERO));
+        assertThat(refused.nextTimerMillis()).isEqualTo(2_000);
+        isBroken = false;
+
+        assertThat(activateSecond().nextTimerMillis()).isEqualTo(997);
+        store.takeCheckpoint(seq, settings.addToSystemChanges(Map.of()), root -> {});
+        settings = new ActiveSettings(store, Digest.ZERO);
+        calls.clear();
+        run(2_000);
+
+        assertThat(calls).extracting(call -> call.payload().toUtf8()).containsExactly("payload3", "payload0", "new");
+        assertThat(store.state().scan(TimerSchedule.KEY_PREFIX, Bytes.EMPTY, 1)).isEmpty();
+        assertThat(settings.quotas().get(1).usedBytes()).isZero();
+    }
+
+    @Test
+    void activationRetriesEachFailedTimerOnceAtAFixedCost() {
+        failTimers(5, 300);
+        run(1_000, new Effect.OperationCall(1, Bytes.utf8("set foreign 0 x")));
+        JarVersion retired = JarVersion.retired("escrow", 1);
+        assertThat(run(1_000, changeJar(retired, first.version().digest())).nextTimerMillis())
+                .isEqualTo(NONE);
+        scans = 0;
+        writes = 0;
+
+        activateSecond();
+
+        assertThat(scans + writes).isLessThan(30);
+        Input.Executed retried = run(1_000);
+        assertThat(names(retried)).hasSize(300).doesNotHaveDuplicates();
+        assertThat(retried.nextTimerMillis()).isEqualTo(NONE);
+    }
+
+    @Test
+    void timerThatFailsBelowLevelFiveKeepsOnlyItsError() {
+        failTimers(4, 1);
+        assertThat(store.state().scan(TimerSchedule.KEY_PREFIX, Bytes.EMPTY, 9))
+                .singleElement()
+                .satisfies(entry -> assertThat(entry.value().toUtf8()).endsWith("broken"));
+        run(1_000, activate(FeatureLevel.SERVICE, 4, 5));
+        assertThat(activateSecond().nextTimerMillis()).isEqualTo(NONE);
+        run(1_000, call("cancel t0"));
+        assertThat(store.state().scan(TimerSchedule.KEY_PREFIX, Bytes.EMPTY, 1)).isEmpty();
+    }
+
+    @Test
+    void nextReleaseRetriesFailedTimersButAVersionQueryDoesNot() {
+        settings = new ActiveSettings(store, Digest.ZERO, List.of(), 5);
+        machine = Releases.of("shop", 1, new Escrow()).with(2, new Escrow(), state -> {});
+        run(1, new Effect.OperationCall(1, Bytes.utf8("set a 100 fail")));
+        assertThat(run(100, activate("shop", 1, 0)).nextTimerMillis()).isEqualTo(NONE);
+        run(100, activate("shop", 1, 2));
+        Input.Executed retried = run(100);
+        assertThat(names(retried)).containsExactly("a");
+        assertThat(retried.nextTimerMillis()).isEqualTo(NONE);
+    }
+
+    @Test
+    void suspensionHasACodeFromLevelFiveUntilTheNextActivation() {
+        ActiveSettings earlier = new ActiveSettings(store, Digest.ZERO, List.of(first.version()), 4);
+        earlier.suspend("escrow");
+        earlier.requireEnabled(ESCROW);
+        // This jar has no rules, which precede the suspensions in the encoding.
+        settings = new ActiveSettings(store, Digest.ZERO, List.of(first.version()), 3);
+        run(1, activate(FeatureLevel.SERVICE, 3, 5));
+        settings.suspend("escrow");
+        settings.suspend("");
+        store.takeCheckpoint(seq, settings.addToSystemChanges(Map.of()), root -> {});
+        settings = new ActiveSettings(store, Digest.ZERO);
+
+        Bytes bundle = Bundle.of(List.of(call("read").operation()));
+        assertThat(List.of(result(1, call("read")), result(1, new Effect.OperationCall(1, bundle))))
+                .allMatch(text -> text.startsWith("[SUSPENDED_BY_REPAIR] the service escrow"));
+        assertThat(conditions()).containsExactly(new ServiceCondition("escrow", ServiceCondition.SUSPENDED, "", 0));
+
+        activateSecond();
+        assertThat(result(1_000, call("set a 0 fail"))).isEqualTo("open");
+        run(1_000);
+        assertThat(conditions()).containsExactly(new ServiceCondition("escrow", ServiceCondition.FAILED_TIMERS, "", 1));
+
+        run(1_000, changeJar(JarVersion.retired("escrow", 2), second.version().digest()));
+        settings.suspend("escrow");
+        assertThat(result(1_000, call("read"))).startsWith("the service escrow was retired");
+        assertThat(conditions()).isEmpty();
+    }
+
+    private List<ServiceCondition> conditions() {
+        ServiceReporter reporter = new ServiceReporter(JarServices.of(machine));
+        reporter.readConditions(store, settings.jars());
+        return reporter.report(settings.jars(), Set.of(), 5).conditions();
     }
 
     @Test

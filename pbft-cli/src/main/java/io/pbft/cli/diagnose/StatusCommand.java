@@ -13,6 +13,7 @@ import io.pbft.cli.support.Failures;
 import io.pbft.cli.support.Json;
 import io.pbft.protocol.ClusterConfig;
 import io.pbft.protocol.Quorum;
+import io.pbft.protocol.membership.ServiceCondition;
 import io.pbft.protocol.membership.ServiceReport;
 import io.pbft.replica.LedgerStatus;
 import io.pbft.replica.PlainText;
@@ -95,6 +96,8 @@ public final class StatusCommand implements Callable<Integer> {
             servicesWithoutLimits(quorum, rows)
                     .forEach(name -> out.println("service " + name
                             + " has no work limits until you activate its next version at feature level 4"));
+            ServiceCondition.confirmed(reports(rows), quorum.weak())
+                    .forEach(each -> out.println("service " + each.displayName() + " " + each.describe()));
             if (preferred != null) {
                 out.println("preferred primary: replica " + preferred
                         + (cluster.replica(preferred).isEmpty() ? ", which is not a member" : ""));
@@ -109,19 +112,19 @@ public final class StatusCommand implements Callable<Integer> {
     }
 
     private static List<ServiceReport.Entry> services(Quorum quorum, List<StatusResult> rows) {
-        return ServiceListing.of(
-                rows.stream()
-                        .filter(row -> row.status() != null)
-                        .map(row -> row.requireStatus().services())
-                        .toList(),
-                quorum);
+        return ServiceListing.of(reports(rows), quorum);
+    }
+
+    private static List<ServiceReport> reports(List<StatusResult> rows) {
+        return rows.stream()
+                .filter(row -> row.status() != null)
+                .map(row -> row.requireStatus().services())
+                .toList();
     }
 
     private static List<String> servicesWithoutLimits(Quorum quorum, List<StatusResult> rows) {
-        List<String> reported = rows.stream()
-                .filter(row -> row.status() != null)
-                .flatMap(row ->
-                        row.requireStatus().services().withoutLimits().stream().distinct())
+        List<String> reported = reports(rows).stream()
+                .flatMap(report -> report.withoutLimits().stream().distinct())
                 .toList();
         return services(quorum, rows).stream()
                 .map(ServiceReport.Entry::name)
@@ -138,6 +141,7 @@ public final class StatusCommand implements Callable<Integer> {
         long furthest = highestExecuted(rows);
         ServiceListing.addTo(document.putArray("services"), services(quorum, rows));
         servicesWithoutLimits(quorum, rows).forEach(document.putArray("servicesWithoutLimits")::add);
+        document.putPOJO("serviceConditions", ServiceCondition.confirmed(reports(rows), quorum.weak()));
         ArrayNode replicas = document.putArray("replicas");
         for (StatusResult row : rows) {
             ObjectNode node = replicas.addObject();

@@ -12,6 +12,7 @@ import io.pbft.client.RejectedException;
 import io.pbft.client.Reply;
 import io.pbft.crypto.Bytes;
 import io.pbft.protocol.Outcome;
+import io.pbft.protocol.membership.ServiceCondition;
 import io.pbft.protocol.service.Rejection;
 import io.pbft.protocol.service.TypedOperations;
 import java.util.Optional;
@@ -90,7 +91,11 @@ record Answer(Kind kind, String error, Optional<Reply> reply) {
     static Answer of(Throwable failure) {
         String message = String.valueOf(failure.getMessage());
         if (failure instanceof OperationFailedException failed) {
-            return failed.receipt().map(Answer::of).orElseGet(() -> new Answer(Kind.FAILED, message));
+            Answer answer = failed.receipt().map(Answer::of).orElseGet(() -> new Answer(Kind.FAILED, message));
+            // A suspended service has not seen the operation, so the caller may repeat it with the same key.
+            return failed.code().equals(Optional.of(ServiceCondition.SUSPENDED_CODE))
+                    ? new Answer(Kind.REJECTED, answer.error, answer.reply)
+                    : answer;
         }
         if (failure instanceof RejectedException rejected
                 && rejected.reason() != RejectedException.Reason.RESULTS_FULL) {
@@ -100,7 +105,7 @@ record Answer(Kind kind, String error, Optional<Reply> reply) {
     }
 
     Optional<String> code() {
-        return kind == Kind.FAILED ? Rejection.codeOf(error) : Optional.empty();
+        return kind == Kind.FAILED || kind == Kind.REJECTED ? Rejection.codeOf(error) : Optional.empty();
     }
 
     Optional<Receipt> receipt() {

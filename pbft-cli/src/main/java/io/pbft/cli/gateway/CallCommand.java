@@ -111,7 +111,11 @@ public final class CallCommand implements Callable<Integer> {
             case FAILED ->
                 Optional.of("the service rejected the operation: " + TerminalText.escapeLine(answer.error())
                         + (service.isEmpty() ? ". To call a named service, add --service NAME" : ""));
-            case REJECTED -> Optional.of(answer.error() + ". It is safe to retry." + options.connectionAdvice());
+            case REJECTED ->
+                Optional.of(
+                        answer.code().isPresent()
+                                ? TerminalText.escapeLine(answer.error())
+                                : answer.error() + ". It is safe to retry." + options.connectionAdvice());
             case TIMED_OUT, LOST -> Optional.of(answer.error() + "." + options.connectionAdvice());
         };
     }

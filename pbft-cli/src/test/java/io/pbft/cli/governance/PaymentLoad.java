@@ -35,7 +35,7 @@ import java.util.function.BooleanSupplier;
  * for its whole life, and none of them retries anything itself.
  */
 final class PaymentLoad implements AutoCloseable {
-    static final String SUSPENDED = "the service payments was retired";
+    static final String SUSPENDED = "a repair has suspended it";
 
     private static final Bytes COUNTER = Bytes.utf8("counter");
 

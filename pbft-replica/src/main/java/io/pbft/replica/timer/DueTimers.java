@@ -7,7 +7,9 @@ import io.pbft.protocol.Limits;
 import io.pbft.protocol.Outcome;
 import io.pbft.protocol.ledger.FiredTimer;
 import io.pbft.replica.Operation;
+import io.pbft.replica.ServiceCallTracker;
 import io.pbft.replica.core.Input;
+import io.pbft.replica.limits.CallWork;
 import io.pbft.replica.limits.LimitExceededException;
 import io.pbft.replica.limits.WorkBudget;
 import java.util.ArrayList;
@@ -48,6 +50,17 @@ public final class DueTimers {
             Supplier<Optional<ScheduledTimer>> earliest,
             BiFunction<Operation, State, Bytes> machine,
             Transactions transactions) {
+        return fire(context, budget, true, earliest, machine, transactions);
+    }
+
+    /** @param keepsPayloads whether a failed timer can fire again, which needs feature level 5 */
+    public static List<Input.TimerResult> fire(
+            Operation context,
+            @Nullable WorkBudget budget,
+            boolean keepsPayloads,
+            Supplier<Optional<ScheduledTimer>> earliest,
+            BiFunction<Operation, State, Bytes> machine,
+            Transactions transactions) {
         List<Input.TimerResult> fired = new ArrayList<>();
         long emittedBytes = 0;
         while (fired.size() < ServiceTimers.FIRED_PER_BATCH_MAX && emittedBytes < EMITTED_BYTES_MAX) {
@@ -58,6 +71,7 @@ public final class DueTimers {
             if (budget != null && !budget.tryBegin(FiredTimer.CLIENT)) {
                 break;
             }
+            CallWork.ofThisThread().reset();
             int index = fired.size();
             Operation call = context.withClient(FiredTimer.CLIENT).nested(-1 - index);
             Function<Bytes, Input.Result> deliver = payload -> transactions.run(index, timer, state -> {
@@ -70,8 +84,12 @@ public final class DueTimers {
                                 machine.apply(call.withPayload(timer.route().concat(payload)), own));
             });
             Input.Result result = deliver.apply(timer.content());
+            ServiceCallTracker.ofThisThread().onResult(result.outcome());
             if (result.outcome() != Outcome.EXECUTED && !isFailureRecordedByLayer(timer, result, deliver)) {
-                transactions.run(index, timer, state -> recordFailure(timer, result.content(), state));
+                transactions.run(index, timer, state -> {
+                    new TimerSchedule(state).recordFailure(timer, result.content(), keepsPayloads);
+                    return Bytes.EMPTY;
+                });
             }
             if (budget != null) {
                 budget.end(0);
@@ -98,12 +116,5 @@ public final class DueTimers {
                 && deliver.apply(TimerTable.ALARM_FAILED.concat(failure.content()))
                                 .outcome()
                         == Outcome.EXECUTED;
-    }
-
-    private static Bytes recordFailure(ScheduledTimer timer, Bytes text, State state) {
-        TimerSchedule schedule = new TimerSchedule(state);
-        schedule.remove(timer);
-        schedule.put(new ScheduledTimer(timer.route(), timer.name(), timer.timeMillis(), timer.payer(), true, text));
-        return Bytes.EMPTY;
     }
 }

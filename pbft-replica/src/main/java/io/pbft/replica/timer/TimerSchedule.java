@@ -9,6 +9,8 @@ import io.pbft.protocol.service.BoundedEncoding;
 import io.pbft.protocol.service.Service;
 import io.pbft.protocol.service.Timer;
 import io.pbft.protocol.wire.WireWriter;
+import io.pbft.replica.timer.ScheduledTimer.Failure;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 import java.util.function.Predicate;
@@ -18,8 +20,10 @@ import java.util.function.Predicate;
  * are skipped in one step. The error messages become replicated results, so they must not change.
  *
  * <pre>
- * KEY_PREFIX 'n' route name        -> a {@link ScheduledTimer}
- * KEY_PREFIX 'd' route time name   -> the key of that entry, while the timer is waiting
+ * KEY_PREFIX 'n' route name              -> a {@link ScheduledTimer}
+ * KEY_PREFIX 'd' route time name         -> the key of that entry, while the timer is waiting
+ * KEY_PREFIX 'f' route round time name   -> the key of that entry, if the timer has failed and kept its payload
+ * KEY_PREFIX 'c' route                   -> {@link FailedTimers}
  * </pre>
  *
  * @param state the whole state, including these keys
@@ -42,6 +46,7 @@ public record TimerSchedule(
 
     static final Bytes BY_NAME_PREFIX = KEY_PREFIX.concat(Bytes.utf8("n"));
     private static final Bytes BY_TIME_PREFIX = KEY_PREFIX.concat(Bytes.utf8("d"));
+    private static final Bytes FAILED_PREFIX = KEY_PREFIX.concat(Bytes.utf8("f"));
 
     /** Creates a schedule for work that belongs to no client. */
     public TimerSchedule(State state) {
@@ -64,14 +69,25 @@ public record TimerSchedule(
                     + BoundedEncoding.sizeOf(payload));
         }
         cancel(name);
-        put(new ScheduledTimer(route, name, Math.max(timeMillis, earliestMillis), payer, false, payload));
+        long dueMillis = Math.max(timeMillis, earliestMillis);
+        put(new ScheduledTimer(route, name, dueMillis, payer, false, payload, Optional.empty()));
     }
 
-    void put(ScheduledTimer timer) {
+    void recordFailure(ScheduledTimer timer, Bytes text, boolean keepsPayload) {
+        remove(timer);
+        if (keepsPayload) {
+            long round = FailedTimers.add(state, timer.route(), 1);
+            put(timer.asFailed(timer.content(), Optional.of(new Failure(round, text))));
+        } else {
+            put(timer.asFailed(text, Optional.empty()));
+        }
+    }
+
+    private void put(ScheduledTimer timer) {
         onChange.run();
         Bytes key = nameKey(timer.route(), timer.name());
         state.put(key, timer.encode());
-        if (!timer.failed()) {
+        if (timer.payload().isPresent()) {
             state.put(timeKey(timer), key);
         }
     }
@@ -87,13 +103,19 @@ public record TimerSchedule(
         onChange.run();
         state.delete(nameKey(timer.route(), timer.name()));
         state.delete(timeKey(timer));
+        if (timer.failure().isPresent()) {
+            FailedTimers.add(state, timer.route(), -1);
+        }
     }
 
     @Override
     public Timer.Standing status(String name) {
         return find(name)
                 .filter(timer -> hasAlarms || !TimerTable.isAlarm(timer))
-                .map(timer -> TimerTable.status(timer.failed(), timer.timeMillis(), timer.content()))
+                .map(timer -> TimerTable.status(
+                        timer.failed(),
+                        timer.timeMillis(),
+                        timer.failure().map(Failure::text).orElse(timer.content())))
                 .orElse(Timer.Standing.NONE);
     }
 
@@ -108,23 +130,38 @@ public record TimerSchedule(
         return state.get(nameKey(route, name)).map(ScheduledTimer::decode);
     }
 
-    /** Returns the waiting timer with the earliest deadline, among the services that are not paused. */
+    /** Returns the waiting or retried timer with the earliest deadline, among the services that are not paused. */
     public Optional<ScheduledTimer> earliest(Predicate<String> isPaused) {
-        ScheduledTimer earliest = null;
+        List<ScheduledTimer> candidates = new ArrayList<>();
+        for (FailedTimers failed : FailedTimers.all(state)) {
+            ScheduledTimer oldest =
+                    resolve(state.scan(keyOf(FAILED_PREFIX, failed.route()).toBytes(), Bytes.EMPTY, 1));
+            if (oldest.failure().orElseThrow().round() < failed.round()) {
+                candidates.add(oldest);
+            }
+        }
         List<StateView.Entry> first = state.scan(BY_TIME_PREFIX, Bytes.EMPTY, 1);
         while (!first.isEmpty()) {
-            ScheduledTimer timer =
-                    ScheduledTimer.decode(state.get(first.get(0).value()).orElseThrow());
-            if (!isPaused.test(timer.service()) && (earliest == null || timer.timeMillis() < earliest.timeMillis())) {
-                earliest = timer;
-            }
+            ScheduledTimer timer = resolve(first);
+            candidates.add(timer);
             // No deadline is negative, so this key follows all timers of the route.
             first = state.scan(
                     BY_TIME_PREFIX,
                     keyOf(BY_TIME_PREFIX, timer.route()).toBytes().concat(FF),
                     1);
         }
-        return Optional.ofNullable(earliest);
+        return candidates.stream()
+                .filter(timer -> !isPaused.test(timer.service()))
+                .reduce((earliest, timer) -> timer.timeMillis() < earliest.timeMillis() ? timer : earliest);
+    }
+
+    private ScheduledTimer resolve(List<StateView.Entry> index) {
+        return ScheduledTimer.decode(state.get(index.get(0).value()).orElseThrow());
+    }
+
+    /** Returns the prefix of the entries of this route's waiting and failed timers. */
+    public Bytes keyPrefix() {
+        return keyOf(BY_NAME_PREFIX, route).toBytes();
     }
 
     private static Bytes nameKey(Bytes route, String name) {
@@ -132,14 +169,15 @@ public record TimerSchedule(
     }
 
     private static Bytes timeKey(ScheduledTimer timer) {
-        WireWriter out = keyOf(BY_TIME_PREFIX, timer.route());
+        WireWriter out = keyOf(timer.failure().isPresent() ? FAILED_PREFIX : BY_TIME_PREFIX, timer.route());
+        timer.failure().ifPresent(failure -> out.i64(failure.round()));
         out.i64(timer.timeMillis());
         out.raw(Bytes.utf8(timer.name()));
         return out.toBytes();
     }
 
     /** Omits {@link #UNNAMED}, so that a service keeps its timers if it later shares the cluster with named services. */
-    private static WireWriter keyOf(Bytes prefix, Bytes route) {
+    static WireWriter keyOf(Bytes prefix, Bytes route) {
         WireWriter out = new WireWriter();
         out.raw(prefix);
         out.bytes(route.startsWith(UNNAMED) ? route.slice(UNNAMED.size(), route.size()) : route);

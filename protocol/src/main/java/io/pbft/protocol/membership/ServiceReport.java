@@ -20,9 +20,15 @@ import java.util.function.BinaryOperator;
  * @param jars the pinned jars that the replica holds, except those of past versions
  * @param hostsJars whether the replica's state machine can run pinned jars
  * @param withoutLimits the services whose active pinned jar has no work limits. Releases before 0.6.0 report none
+ * @param conditions the suspensions, failed timers and table changes, from feature level 5 on
  */
 @JsonIgnoreProperties(ignoreUnknown = true)
-public record ServiceReport(List<Entry> active, List<Entry> jars, boolean hostsJars, List<String> withoutLimits) {
+public record ServiceReport(
+        List<Entry> active,
+        List<Entry> jars,
+        boolean hostsJars,
+        List<String> withoutLimits,
+        List<ServiceCondition> conditions) {
     /** The report of a release before 0.5.0. */
     public static final ServiceReport NONE = new ServiceReport(List.of(), List.of(), false);
 
@@ -73,6 +79,12 @@ public record ServiceReport(List<Entry> active, List<Entry> jars, boolean hostsJ
         active = List.copyOf(active);
         jars = List.copyOf(jars);
         withoutLimits = List.copyOf(Objects.requireNonNullElse(withoutLimits, List.of()));
+        conditions = List.copyOf(Objects.requireNonNullElse(conditions, List.of()));
+    }
+
+    /** Creates a report without conditions. */
+    public ServiceReport(List<Entry> active, List<Entry> jars, boolean hostsJars, List<String> withoutLimits) {
+        this(active, jars, hostsJars, withoutLimits, List.of());
     }
 
     /** Creates a report that names no jar without work limits. */

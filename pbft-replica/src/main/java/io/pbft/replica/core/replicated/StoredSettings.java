@@ -31,6 +31,7 @@ import java.util.TreeMap;
  * @param featureLevel the cluster's {@link FeatureLevel}, which is encoded only above the base level. Release 0.5.0 skips
  *     unknown entries, but it rejects additional bytes in this entry, so it cannot run or restore such a state
  * @param rules the rules of each service whose jar was activated with {@link Feature#WORK_LIMITS}
+ * @param suspended the retired elements of {@code jars} that a repair has suspended at feature level 5 or later
  */
 public record StoredSettings(
         ClusterSettings settings,
@@ -38,11 +39,13 @@ public record StoredSettings(
         boolean layerChecksActivated,
         List<JarVersion> jars,
         int featureLevel,
-        Map<String, JarRules> rules) {
+        Map<String, JarRules> rules,
+        List<JarVersion> suspended) {
     public static final Bytes KEY = SystemEntry.SETTINGS.key();
 
     public StoredSettings {
         jars = List.copyOf(jars);
+        suspended = suspended.stream().filter(jars::contains).toList();
         rules = Collections.unmodifiableMap(new TreeMap<>(rules));
     }
 
@@ -54,7 +57,8 @@ public record StoredSettings(
                 false,
                 jars,
                 FeatureLevel.BASE,
-                Collections.emptyMap());
+                Collections.emptyMap(),
+                List.of());
     }
 
     /** Returns the pinned jars in a checkpoint's entry for {@link #KEY}. */
@@ -81,12 +85,14 @@ public record StoredSettings(
                     in.remaining() > 0 && in.bool("layerChecks"),
                     in.remaining() > 0 ? JarVersion.readAll(in) : List.of(),
                     in.remaining() > 0 ? in.u32("featureLevel", Integer.MAX_VALUE) : FeatureLevel.BASE,
-                    Collections.emptyMap());
+                    Collections.emptyMap(),
+                    List.of());
             FeatureLevel.requireSupported(stored.featureLevel);
             for (JarVersion jar : in.remaining() > 0 ? stored.jars : List.<JarVersion>of()) {
                 Optional<JarRules> own = JarRules.read(in);
                 stored = own.isPresent() ? stored.withRules(jar.service(), own.get()) : stored;
             }
+            stored = stored.withSuspended(in.remaining() > 0 ? JarVersion.readAll(in) : List.of());
             in.requireEnd();
             return stored;
         } catch (MalformedMessage | IllegalArgumentException e) {
@@ -95,17 +101,24 @@ public record StoredSettings(
     }
 
     public StoredSettings withSettings(ClusterSettings next) {
-        return new StoredSettings(next, nextUnmeasuredKey, layerChecksActivated, jars, featureLevel, rules);
+        return new StoredSettings(
+                next, nextUnmeasuredKey, layerChecksActivated, jars, featureLevel, rules, suspended);
     }
 
     public StoredSettings withJars(List<JarVersion> next) {
-        return new StoredSettings(settings, nextUnmeasuredKey, layerChecksActivated, next, featureLevel, rules);
+        return new StoredSettings(
+                settings, nextUnmeasuredKey, layerChecksActivated, next, featureLevel, rules, suspended);
+    }
+
+    public StoredSettings withSuspended(List<JarVersion> next) {
+        return new StoredSettings(settings, nextUnmeasuredKey, layerChecksActivated, jars, featureLevel, rules, next);
     }
 
     public StoredSettings withRules(String service, JarRules chosen) {
         Map<String, JarRules> next = new TreeMap<>(rules);
         next.put(service, chosen);
-        return new StoredSettings(settings, nextUnmeasuredKey, layerChecksActivated, jars, featureLevel, next);
+        return new StoredSettings(
+                settings, nextUnmeasuredKey, layerChecksActivated, jars, featureLevel, next, suspended);
     }
 
     /** Returns whether a quorum confirms the outcomes of a service. A retirement or suspension does not change that. */
@@ -115,12 +128,18 @@ public record StoredSettings(
     }
 
     public StoredSettings withLayerChecks() {
-        return new StoredSettings(settings, nextUnmeasuredKey, true, jars, featureLevel, rules);
+        return new StoredSettings(settings, nextUnmeasuredKey, true, jars, featureLevel, rules, suspended);
     }
 
     public StoredSettings withLevelAtLeast(int level) {
         return new StoredSettings(
-                settings, nextUnmeasuredKey, layerChecksActivated, jars, Math.max(featureLevel, level), rules);
+                settings,
+                nextUnmeasuredKey,
+                layerChecksActivated,
+                jars,
+                Math.max(featureLevel, level),
+                rules,
+                suspended);
     }
 
     /** Returns whether the level differs from that of a state without one. */
@@ -141,7 +160,8 @@ public record StoredSettings(
                 layerChecksActivated,
                 jars,
                 featureLevel,
-                rules);
+                rules,
+                suspended);
     }
 
     /** Returns whether the size includes this key. */
@@ -162,8 +182,11 @@ public record StoredSettings(
         if (hasFeatureLevel()) {
             out.u32(featureLevel);
         }
-        for (JarVersion jar : rules.isEmpty() ? List.<JarVersion>of() : jars) {
+        for (JarVersion jar : rules.isEmpty() && suspended.isEmpty() ? List.<JarVersion>of() : jars) {
             Optional.ofNullable(rules.get(jar.service())).ifPresentOrElse(own -> own.put(out), () -> out.u8(0));
+        }
+        if (!suspended.isEmpty()) {
+            JarVersion.putAll(out, suspended);
         }
         return out.toBytes();
     }

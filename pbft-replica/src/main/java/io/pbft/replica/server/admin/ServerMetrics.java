@@ -50,6 +50,7 @@ public final class ServerMetrics implements AutoCloseable {
     private final Journal journal;
     private final Supplier<DiskStatus> diskStatus;
     private final AgreementTimer agreementTimer = new AgreementTimer(registry);
+    private final ServiceMetrics services = new ServiceMetrics(registry);
     private final StageTimer stageTimer = new StageTimer(System::nanoTime);
     private final List<Runnable> beforeScrape = new CopyOnWriteArrayList<>();
 
@@ -107,7 +108,7 @@ public final class ServerMetrics implements AutoCloseable {
                 .description("Votes discarded without verification because their quorum was already complete")
                 .register(registry);
         FunctionCounter.builder("pbft.timers.failed", counters, MessageCounters::failedTimerCount)
-                .description("Timers that failed when they fired. They are not retried")
+                .description("Timers that failed when they fired")
                 .register(registry);
         for (Rejection reason : Rejection.values()) {
             registerRejectionCounter(reason.name());
@@ -216,6 +217,10 @@ public final class ServerMetrics implements AutoCloseable {
     /** Returns the cumulative agreement latency as JSON, for the status page. */
     public ObjectNode latencyTotals() {
         return agreementTimer.totals();
+    }
+
+    public ServiceMetrics services() {
+        return services;
     }
 
     /** Returns the timer for per-stage latency. */

@@ -88,6 +88,7 @@ public final class Diagnosis {
         diagnosis.checkRenewals(cluster.era());
         diagnosis.runningReplicas.forEach(seen -> diagnosis.findings.addAll(LedgerChecks.of(seen)));
         diagnosis.findings.addAll(PeerReportChecks.of(cluster, diagnosis.runningReplicas));
+        diagnosis.findings.addAll(ServiceChecks.of(cluster.quorum(), diagnosis.runningReplicas));
         diagnosis.findings.addAll(CharterChecks.of(cluster.charter(), cluster.quorum()));
         diagnosis.findings.sort((a, b) -> Boolean.compare(b.blocks(), a.blocks()));
         return List.copyOf(diagnosis.findings);

@@ -37,6 +37,9 @@ public record Finding(String code, boolean blocks, String what, String how, Stri
         STATUS_UNAVAILABLE("Replica I does not report its status."),
         REPLICA_HALTED("Replica I has halted."),
         SERVICE_STUCK("Replica I is stuck in a service."),
+        SERVICE_SUSPENDED("The service I is suspended."),
+        TIMERS_FAILED("Timers of the service I have failed."),
+        ROWS_FAILED("A table change of the service I has failed for some rows."),
         REPLICA_REMOVED("Replica I was removed from the cluster."),
         PEERS_UNREACHABLE("Replica I is not connected to replicas J."),
         REPLICA_LAGGING("Replica I is far behind."),
@@ -86,7 +89,7 @@ public record Finding(String code, boolean blocks, String what, String how, Stri
             this.summaryTemplate = summaryTemplate;
         }
 
-        /** Returns the sentence with the placeholders I (a node or organization), J (several replicas) and V (a view). */
+        /** Returns the sentence with the placeholders I (a node, service or organization), J (several replicas) and V (a view). */
         String summaryTemplate() {
             return summaryTemplate;
         }

@@ -1,11 +1,14 @@
 package io.pbft.replica.server.runtime;
 
+import io.pbft.checkpoint.store.StateStore;
 import io.pbft.protocol.Sealer;
+import io.pbft.protocol.membership.Feature;
 import io.pbft.protocol.message.Message;
 import io.pbft.replica.DriverListener;
 import io.pbft.replica.LedgerSink;
 import io.pbft.replica.Outbox;
 import io.pbft.replica.ReplicaDriver;
+import io.pbft.replica.ServiceCallTracker;
 import io.pbft.replica.StateMachine;
 import io.pbft.replica.core.Config;
 import io.pbft.replica.core.Input;
@@ -14,6 +17,7 @@ import io.pbft.replica.core.engine.Learner;
 import io.pbft.replica.core.engine.Replica;
 import io.pbft.replica.server.Corruption;
 import io.pbft.replica.server.ReplicaServer;
+import io.pbft.replica.server.admin.ServiceMetrics;
 import io.pbft.replica.server.disk.LostVoteDetector;
 import io.pbft.replica.server.disk.Storage;
 import io.pbft.replica.server.net.Admission;
@@ -31,6 +35,7 @@ final class EraCore {
     private static final Logger LOG = LoggerFactory.getLogger(ReplicaServer.class);
     private static final long CLOSE_MILLIS_MAX = 10_000;
     private static final long CLOSE_POLL_MILLIS = 250;
+    private static final long CONDITIONS_INTERVAL_NANOS = 250_000_000;
 
     private final EraContext context;
     private final TransportOutbox outbox;
@@ -63,7 +68,7 @@ final class EraCore {
         this.driver = createDriver(
                 start, createCoreAndOutbox(start.config(), start.sealer(), start.recovered(), ownVotes), listener);
         this.loop = createCoreLoop(ownVotes, network.admission());
-        this.thread = createCoreThread(network.transport());
+        this.thread = createCoreThread(network.transport(), start.stores().store());
     }
 
     private Corruption.Parts createCoreAndOutbox(
@@ -123,20 +128,29 @@ final class EraCore {
         };
     }
 
-    private CoreThread createCoreThread(Transport transport) {
+    private CoreThread createCoreThread(Transport transport, StateStore store) {
         TransferLog transfers = new TransferLog(context.id);
         CoreThread.Work work = new CoreThread.Work() {
             private boolean begun;
+            private long conditionsDueNanos = System.nanoTime();
 
             @Override
             public boolean runPass(boolean mayWait) {
                 if (!begun) {
                     begun = true;
                     runOrHalt(context::watchThisThread);
+                    ServiceMetrics metrics = monitoring.get().metrics().services();
+                    ServiceCallTracker.ofThisThread()
+                            .setResultListener((call, succeeded) -> metrics.count(call, succeeded, driver.jars()));
                     runOrHalt(EraCore.this::sendInitialInputs);
                 }
                 runOrHalt(mayWait ? loop::waitAndRunPass : loop::runPass);
-                runOrHalt(() -> transfers.log(loop.transferReport(), System.nanoTime()));
+                long now = System.nanoTime();
+                runOrHalt(() -> transfers.log(loop.transferReport(), now));
+                if (now - conditionsDueNanos >= 0 && !driver.isHalted()) {
+                    conditionsDueNanos = now + CONDITIONS_INTERVAL_NANOS;
+                    runOrHalt(() -> readConditions(store));
+                }
                 return !closing.get() && !driver.isHalted();
             }
 
@@ -148,6 +162,13 @@ final class EraCore {
         return context.options.verifierThreads() == 0
                 ? CoreThread.onEventLoop(transport.executor(), context.inbox, work)
                 : CoreThread.dedicated(context.threadNamePrefix() + "-core", work);
+    }
+
+    private void readConditions(StateStore store) {
+        if (driver.featureLevel() >= Feature.JAR_LEVELS.release().generation()
+                && driver.transferReport().isEmpty()) {
+            context.services.readConditions(store, driver.jars());
+        }
     }
 
     private void sendInitialInputs() {

@@ -1,15 +1,19 @@
 package io.pbft.replica.server.status;
 
 import io.pbft.checkpoint.State;
+import io.pbft.checkpoint.store.StateStore;
 import io.pbft.protocol.BuiltInService;
 import io.pbft.protocol.membership.FeatureLevel;
+import io.pbft.protocol.membership.ServiceCondition;
 import io.pbft.protocol.membership.ServiceReport;
 import io.pbft.protocol.membership.ServiceReport.Entry;
 import io.pbft.protocol.service.JarVersion;
 import io.pbft.replica.VersionedService;
+import io.pbft.replica.core.replicated.StoredSettings;
 import io.pbft.replica.server.config.JarServices;
 import io.pbft.replica.server.config.ServiceBuild;
 import io.pbft.replica.service.PinnedServices;
+import io.pbft.replica.timer.FailedTimers;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
@@ -27,8 +31,11 @@ public final class ServiceReporter {
     /** Bounds the size of the status, which peers poll. */
     private static final int JARS_MAX = 256;
 
+    private static final int CONDITIONS_MAX = 256;
+
     private final JarServices machine;
     private volatile List<Entry> releases = List.of();
+    private volatile List<ServiceCondition> conditions = List.of();
 
     public ServiceReporter(JarServices machine) {
         this.machine = machine;
@@ -47,6 +54,27 @@ public final class ServiceReporter {
             }
         }
         releases = List.copyOf(found);
+    }
+
+    /** Reads the conditions from a state at feature level 5 or later. It runs on the core's thread. */
+    public void readConditions(StateStore store, List<JarVersion> pinned) {
+        try {
+            List<ServiceCondition> found = new ArrayList<>();
+            // A repair ends with a checkpoint, but the activation that ends the suspension may be more recent.
+            store.systemEntry(StoredSettings.KEY).stream()
+                    .flatMap(entry -> StoredSettings.decode(entry).suspended().stream())
+                    .filter(pinned::contains)
+                    .forEach(jar -> found.add(new ServiceCondition(jar.service(), ServiceCondition.SUSPENDED, "", 0)));
+            Map<String, Long> timers = new TreeMap<>();
+            FailedTimers.all(store.state()).forEach(each -> timers.merge(each.service(), each.count(), Long::sum));
+            pinned.stream().filter(JarVersion::isRetired).forEach(jar -> timers.remove(jar.service()));
+            timers.forEach(
+                    (name, count) -> found.add(new ServiceCondition(name, ServiceCondition.FAILED_TIMERS, "", count)));
+            conditions = found.stream().limit(CONDITIONS_MAX).toList();
+        } catch (RuntimeException e) {
+            // The status must not halt the replica, because a corrupt record may be repairable.
+            LOG.debug("Cannot read the conditions of the services", e);
+        }
     }
 
     private Entry describe(VersionedService service, State state) {
@@ -84,6 +112,6 @@ public final class ServiceReporter {
                 .map(JarVersion::service)
                 .toList();
         return new ServiceReport(
-                List.copyOf(active.values()), jars, machine.pinnedServices().isPresent(), withoutLimits);
+                List.copyOf(active.values()), jars, machine.pinnedServices().isPresent(), withoutLimits, conditions);
     }
 }

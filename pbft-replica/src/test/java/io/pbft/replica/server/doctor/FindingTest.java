@@ -86,6 +86,18 @@ class FindingTest {
         return kind == Kind.SINGLE_APPROVER ? new Object[0] : new Object[] {"acme"};
     }
 
+    /** Replica 3 repeats and exaggerates the condition, which counts only once replica 2 reports it too. */
+    private Object[] serviceScene(Kind kind) {
+        Map<Kind, String> names = Map.of(Kind.SERVICE_SUSPENDED, "suspended", Kind.TIMERS_FAILED, "failed-timers");
+        String status = "'state':'NORMAL','services':{'active':[],'jars':[],'conditions':[";
+        String condition = "{'service':'bank','table':'','kind':'" + names.getOrDefault(kind, "failed-rows");
+        says(3, status + condition + "','count':99}," + condition + "','count':99}]}");
+        assertThat(Diagnosis.of(cluster, seen)).isEmpty();
+        says(2, status + condition + "','count':1}]}");
+        assertThat(Diagnosis.of(cluster, seen)).noneMatch(finding -> finding.how().contains("99"));
+        return new Object[] {"bank"};
+    }
+
     private static PublicKey newKey() {
         return new Ed25519().signer(Ed25519.newPrivateKey(new SecureRandom())).publicKey();
     }
@@ -311,6 +323,7 @@ class FindingTest {
                                         2,
                                         id -> says(id, "'state':'NORMAL','refused':{'replica-3':{'BAD_SIGNATURE':7}}")),
                                 3);
+                    case SERVICE_SUSPENDED, TIMERS_FAILED, ROWS_FAILED -> serviceScene(kind);
                     case CLIENT_BAD_SIGNATURES -> refused("BAD_SIGNATURE");
                     case CLIENT_EQUIVOCATION -> refused("CONTRADICTION");
                     case CLIENT_THROTTLED, CLIENT_NOT_READING -> burdened(kind);

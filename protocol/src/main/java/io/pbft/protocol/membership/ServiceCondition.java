@@ -1,0 +1,68 @@
+package io.pbft.protocol.membership;
+
+import com.fasterxml.jackson.annotation.JsonIgnoreProperties;
+import java.util.ArrayList;
+import java.util.Collection;
+import java.util.Comparator;
+import java.util.List;
+import java.util.Map;
+import java.util.TreeMap;
+
+/**
+ * A fact about a service that operators should know. It contains no names of timers or keys of rows, because every client
+ * can read a replica's status. The constructor restricts the text, because it reaches terminals.
+ *
+ * @param service the name of the service, which is empty for the unnamed service
+ * @param kind one of the constants, or a kind of a later release
+ * @param table the affected table, or an empty string
+ * @param count the number of timers or rows
+ */
+@JsonIgnoreProperties(ignoreUnknown = true)
+public record ServiceCondition(String service, String kind, String table, long count) {
+    public static final String SUSPENDED = "suspended";
+    public static final String FAILED_TIMERS = "failed-timers";
+    public static final String CHANGING_TABLE = "changing-table";
+    public static final String FAILED_ROWS = "failed-rows";
+
+    /** The code with which replicas reject a call to a suspended service. */
+    public static final String SUSPENDED_CODE = "SUSPENDED_BY_REPAIR";
+
+    public ServiceCondition {
+        if (!(service + kind + table).matches("[!-~]{1,256}")) {
+            throw new IllegalArgumentException("the condition of a service is malformed");
+        }
+    }
+
+    /** Returns the conditions that {@code needed} replicas report, each with the highest count that this many reach. */
+    public static List<ServiceCondition> confirmed(Collection<ServiceReport> reports, int needed) {
+        Map<String, List<ServiceCondition>> all = new TreeMap<>();
+        for (ServiceReport report : reports) {
+            Map<String, ServiceCondition> own = new TreeMap<>();
+            report.conditions().forEach(each -> own.put(each.service + " " + each.table + " " + each.kind, each));
+            own.forEach((key, each) ->
+                    all.computeIfAbsent(key, unused -> new ArrayList<>()).add(each));
+        }
+        all.values().forEach(same -> same.sort(Comparator.comparingLong(ServiceCondition::count)));
+        return all.values().stream()
+                .filter(same -> same.size() >= needed)
+                .map(same -> same.get(same.size() - needed))
+                .toList();
+    }
+
+    /** Returns the name of the service for a message. */
+    public String displayName() {
+        return service.isEmpty() ? "(unnamed)" : service;
+    }
+
+    /** Returns a phrase that follows the name of the service. */
+    public String describe() {
+        String plural = count == 1 ? "" : "s";
+        return switch (kind) {
+            case SUSPENDED -> "was suspended by a repair, and rejects all calls";
+            case FAILED_TIMERS -> "has " + count + " failed timer" + plural;
+            case CHANGING_TABLE -> "is changing the table " + table + ", and has processed " + count + " row" + plural;
+            case FAILED_ROWS -> "could not convert or index " + count + " row" + plural + " of the table " + table;
+            default -> "reports " + kind;
+        };
+    }
+}
