@@ -108,7 +108,7 @@ groups:
         expr: max without (alertname, severity) (increase(pbft_timers_failed_total[1h]) > 0)
         labels: {severity: ticket}
         annotations:
-          summary: "{{ $labels.instance }} reports a timer that failed and will not be retried."
+          summary: "{{ $labels.instance }} reports a failed timer."
           todo: "Find the timer with pbft timer list --dir D, and its error in the replica's log."
       - alert: PbftDiskFull
         expr: max without (alertname, severity) (pbft_disk_free_bytes >= 0 < 1e9)

@@ -243,7 +243,7 @@ final class OperationRunner {
             tracker.begin(ServiceCallTracker.Kind.OPERATION, call.client(), seq, call.operation());
             position = results.size();
             if (call.client() >= Administrators.FIRST_ID) {
-                results.add(runAdminOperation(call, batch.budget(), budgetMeter, events));
+                results.add(runAdminOperation(call, batch, budgetMeter, events));
                 // The operation may have raised the feature level, or have retired or revived a service.
                 activateTimers();
                 timersChanged = true;
@@ -364,7 +364,7 @@ final class OperationRunner {
 
     private Input.Result runAdminOperation(
             Effect.OperationCall call,
-            ResultBudget limits,
+            Effect.Execute batch,
             ResultBudget.Meter budgetMeter,
             OperationView.EventBudget events) {
         AdminOperation adminOperation = AdminOperation.decode(call.operation());
@@ -372,7 +372,10 @@ final class OperationRunner {
             return activateServiceVersion(call, budgetMeter, events);
         }
         if (adminOperation instanceof AdminOperation.ChangeJar jar) {
-            return changeJar(call.client(), jar.change().change().action(), budgetMeter, events);
+            Operation context = newOperation(batch, call, Limits.RESULT_BYTES_MAX)
+                    .withPayload(Bytes.EMPTY)
+                    .nested(position);
+            return changeJar(context, jar.change().change().action(), budgetMeter, events);
         }
         // The results of these three operations are too short to count against the result budget.
         if (adminOperation instanceof AdminOperation.ReadSettings) {
@@ -398,7 +401,8 @@ final class OperationRunner {
                 int cancelled = view.sizeLimit().chargeTo(order.client(), () -> timers.cancel(order));
                 return new AdminResult.ChangeResult(AdminResult.Verdict.DONE, cancelled).encode();
             }
-            long pageBytes = Math.min(AdminResult.RegistrationPage.BYTES_MAX, limits.shareBytes() / 2);
+            long pageBytes = Math.min(
+                    AdminResult.RegistrationPage.BYTES_MAX, batch.budget().shareBytes() / 2);
             if (adminOperation instanceof AdminOperation.ListQuotas list) {
                 return settings.quotas().page(list.fromId(), pageBytes).encode();
             }
@@ -410,13 +414,16 @@ final class OperationRunner {
     }
 
     private Input.Result changeJar(
-            int client, Action.ChangeJar change, ResultBudget.Meter budgetMeter, OperationView.EventBudget events) {
+            Operation context,
+            Action.ChangeJar change,
+            ResultBudget.Meter budgetMeter,
+            OperationView.EventBudget events) {
         PinnedServices services = requirePinnedServices();
         ServiceCallTracker.ofThisThread().beginMigration(change.next().service());
-        return runActivation(client, budgetMeter, events, view -> {
+        return runActivation(context.client(), budgetMeter, events, view -> {
             Optional<JarRules> rules = settings.rulesFor(change);
             retryFailedTimers(view, change.next().service()::equals);
-            settings.setJars(retryWithJar(() -> services.change(settings.jars(), change, rules, view)));
+            settings.setJars(retryWithJar(() -> services.change(settings.jars(), change, rules, context, view)));
             rules.ifPresent(recorded -> settings.setRules(change.next().service(), recorded));
             return change.next().version();
         });

@@ -143,7 +143,7 @@ class BatchBudgetTest {
     @Test
     void timersLeaveHalfOfTheOutcomeBudgetToClients() {
         activateJarAt(5);
-        execute(List.of(call(0, "arm")));
+        execute(List.of(call(0, "arm writes")));
         List<Effect.OperationCall> writes = Collections.nCopies(5, call(1, "write"));
         Input.Executed shared = runWithin(500_000, writes).executed();
         assertThat(shared.timers()).hasSize(3);

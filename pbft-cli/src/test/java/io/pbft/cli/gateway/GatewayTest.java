@@ -453,6 +453,18 @@ class GatewayTest {
     }
 
     @Test
+    void callToASuspendedServiceReleasesItsKey() {
+        String name = "\"suspended\"";
+        try (KeyedOperations keys = new KeyedOperations(cluster.client(), FIRST_CLUSTER, data, PATIENT, 10, () -> 0)) {
+            Answer answer = keys.submit(List.of(name), counted(name)).join();
+            assertThat(answer.kind().status).isEqualTo(503);
+            assertThat(answer.code()).contains("SUSPENDED_BY_REPAIR");
+            keys.client().call(counted("\"resumed\""));
+        }
+        assertRetriesExecuteOnce(data, List.of(name));
+    }
+
+    @Test
     void operationThatWasNeverSentIsRejectedAndReleasesItsKey(@TempDir Path stopped) throws IOException {
         ClusterFixture.create(stopped, 1);
         ClientConfig config = ClientConfig.fromDirectory(stopped, 0).withDeadline(Duration.ofMillis(20));

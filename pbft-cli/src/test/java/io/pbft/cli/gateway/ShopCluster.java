@@ -11,6 +11,7 @@ import io.pbft.client.ClientConfig;
 import io.pbft.client.PbftClient;
 import io.pbft.crypto.Bytes;
 import io.pbft.protocol.ClusterConfig;
+import io.pbft.protocol.service.Rejection;
 import io.pbft.replica.Operation;
 import io.pbft.replica.StateMachine;
 import io.pbft.replica.kv.KvStateMachine;
@@ -57,6 +58,10 @@ final class ShopCluster implements AutoCloseable {
                 return query(operation, state);
             }
             gate.join();
+            if (operation.payload().equals(Bytes.utf8("\"suspended\""))
+                    && state.get(Bytes.utf8("\"resumed\"")).isEmpty()) {
+                throw new Rejection("SUSPENDED_BY_REPAIR", "a repair has suspended it");
+            }
             Bytes count = Bytes.utf8(Integer.toString(
                     Integer.parseInt(countOf(operation.payload(), state).toUtf8()) + 1));
             state.put(operation.payload(), count);

@@ -34,6 +34,10 @@ import io.pbft.replica.server.ReplicaServer;
 import io.pbft.replica.server.ServerOptions;
 import io.pbft.replica.server.net.FreePorts;
 import java.io.IOException;
+import java.io.InputStream;
+import java.net.Proxy;
+import java.net.URI;
+import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -42,6 +46,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
 import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Tag;
@@ -183,6 +188,51 @@ class JarLifecycleTest {
             assertThat(incomplete.exit()).isNotZero();
             assertThat(incomplete.err()).contains("cannot check", "echo").doesNotContain("wrong");
         }
+    }
+
+    @Test
+    void failedTimerIsReportedAfterARestartAndFiresInTheNextVersion() throws IOException {
+        Path dir = createCluster();
+        Path jars = Files.createDirectories(jars(0));
+        Path first = TestJars.write(jars.resolve("1.jar"), TestJars.pinnedEntries(TimedEcho.class, 1, ""));
+        Path second = TestJars.write(jars.resolve("2.jar"), TestJars.pinnedEntries(TimedEcho.class, 2, ""));
+        IntStream.range(0, 4).forEach(id -> start(dir, id, jars));
+        run("service", "activate", "--dir", dir, first);
+        assertThat(List.of(call(), call())).containsOnly("open");
+        certify(dir);
+        URI metrics = URI.create("http://127.0.0.1:" + running.get(0).adminPort() + "/metrics");
+        try (InputStream body = metrics.toURL().openConnection(Proxy.NO_PROXY).getInputStream()) {
+            assertThat(new String(body.readAllBytes(), StandardCharsets.UTF_8))
+                    .contains("pbft_service_operations_total{kind=\"operation\",service=\"echo\"} 2.0")
+                    .contains("pbft_service_operations_total{kind=\"timer\",service=\"echo\"} 1.0")
+                    .contains("pbft_service_rejections_total{kind=\"timer\",service=\"echo\"} 1.0")
+                    .containsPattern("pbft_service_steps_total.* [1-9]");
+        }
+
+        for (int id = 3; id >= 0; id--) {
+            start(dir, id, jars);
+            awaitCaughtUp(id);
+        }
+        awaitConditions(1);
+        assertThat(CommandRun.of("doctor", "--dir", dir).out()).contains("TIMERS_FAILED");
+        assertThat(run("status", "--dir", dir)).contains("service echo has 1 failed timer");
+        assertThat(Json.parse(run("status", "--dir", dir, "--json")).at("/serviceConditions/0/count"))
+                .hasToString("1");
+
+        run("service", "activate", "--dir", dir, second);
+        awaitConditions(0);
+        assertThat(call()).isEqualTo("paid");
+        certify(dir);
+        assertReplays(dir, jars);
+    }
+
+    private void awaitConditions(int count) {
+        Eventually.holds(
+                "all replicas report " + count + " conditions",
+                () -> running.values().stream()
+                        .map(ReplicaServer::status)
+                        .allMatch(status -> status.state().equals("NORMAL")
+                                && status.services().conditions().size() == count));
     }
 
     @Test

@@ -75,7 +75,7 @@ public final class TestJars {
         return pinnedEntries(PinnedEcho.class, version, answer);
     }
 
-    private static Map<String, String> pinnedEntries(Class<?> provider, int version, String answer) throws IOException {
+    static Map<String, String> pinnedEntries(Class<?> provider, int version, String answer) throws IOException {
         try (InputStream code = TestJars.class.getResourceAsStream(provider.getSimpleName() + ".class")) {
             return new TreeMap<>(Map.of(
                     JarFile.MANIFEST_NAME,

@@ -28,6 +28,8 @@ public final class Worker implements ServiceProvider, StateMachine {
             case "callback" -> readInCallback(state);
             case "compute" -> MeteredFrame.exit(MeteredFrame.enter(50_000, 1, MeteredFrame.HANDLER));
             case "write" -> state.put(Bytes.utf8("large"), Bytes.wrap(new byte[100_000]));
+            case "arm writes" ->
+                IntStream.range(0, 100).forEach(i -> state.timers().set("t" + i, 0, Bytes.utf8("write")));
             default -> IntStream.range(0, 100).forEach(i -> state.timers().set("t" + i, 0, Bytes.utf8("read")));
         }
         return Bytes.EMPTY;
