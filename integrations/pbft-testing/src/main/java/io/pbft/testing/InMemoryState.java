@@ -29,6 +29,7 @@ import io.pbft.replica.schema.ServiceSchema;
 import io.pbft.replica.service.Activation;
 import io.pbft.replica.service.TypedService;
 import io.pbft.replica.timer.DueTimers;
+import io.pbft.replica.timer.FailedTimers;
 import io.pbft.replica.timer.ScheduledTimer;
 import io.pbft.replica.timer.StateWithTimers;
 import io.pbft.replica.timer.TimerSchedule;
@@ -256,9 +257,12 @@ public final class InMemoryState implements State {
                 .nested(appliedCount++);
         Optional<ServiceSchema> before = Optional.of(Activation.schemaOf(active));
         JarRules rules = JarRules.newest(limits.orElse(WorkLimits.DEFAULT));
-        runAtomically(
-                true,
-                state -> WorkMeter.runMigration(rules, () -> Activation.run(next, version, before, context, state)));
+        runOnWholeState(true, state -> {
+            State own = new StateWithTimers(state, clockMillis, SizeLimit.NO_CLIENT, () -> {});
+            WorkMeter.runMigration(rules, () -> Activation.run(next, version, before, context, own));
+            FailedTimers.retry(state, service -> true);
+            return true;
+        });
     }
 
     /** Returns all events so far, oldest first. */

@@ -19,12 +19,17 @@ import io.pbft.protocol.service.TypedOperation;
 import io.pbft.protocol.service.WorkLimits;
 import io.pbft.replica.Operation;
 import io.pbft.replica.service.PinnedJar;
+import io.pbft.replica.service.Transaction;
 import io.pbft.replica.service.TypedService;
+import io.pbft.replica.table.Index;
+import io.pbft.replica.table.Table;
 import java.net.URI;
+import java.time.Instant;
 import java.util.List;
 import java.util.Optional;
 import java.util.Random;
 import java.util.concurrent.CompletableFuture;
+import java.util.function.Consumer;
 import java.util.function.Supplier;
 import java.util.random.RandomGenerator;
 import java.util.stream.IntStream;
@@ -102,6 +107,41 @@ class TypedServiceTest {
                         .decode(state.events().get(1).body()))
                 .isEqualTo(note);
         assertThat(state.call(notes, new Notes.Fail(-1))).isNull();
+    }
+
+    private record Price(int id, long amount) {}
+
+    private record Tagged(int id, long amount, String tag) {}
+
+    private static final class Prices extends TypedService {
+        Prices(Table<?, ?> table) {
+            super("prices", table);
+        }
+
+        Prices(Table<?, ?> table, Consumer<Transaction> migration) {
+            this(table);
+            onMigration(2, migration);
+        }
+    }
+
+    @Test
+    void upgradeMigratesOnceComparesTypesAndBuildsIndexes() {
+        Table<Integer, Price> prices = Table.of("prices", Price.class, Integer.class, Price::id);
+        IntStream.range(0, 3_000).forEach(id -> prices.put(state, new Price(id, 5)));
+        Prices cents = new Prices(prices, tx -> prices.update(tx, 1, old -> new Price(1, old.amount() * 100)));
+        state.upgrade(new Prices(prices), cents, 2);
+        state.upgrade(cents, cents, 3);
+
+        Index<Tagged> byAmount = Index.of("amount", Long.class, Tagged::amount);
+        Table<Integer, Tagged> tagged = Table.of("prices", Tagged.class, Integer.class, Tagged::id, byAmount);
+        assertThatThrownBy(() -> state.upgrade(cents, new Prices(tagged, tx -> {}), 4))
+                .hasMessageContaining("Tagged.tag is new");
+        Table<Integer, Tagged> converted =
+                tagged.withRowVersion(2).withConversion(1, Price.class, old -> new Tagged(old.id(), old.amount(), ""));
+        Prices last = new Prices(converted, tx -> {});
+        state.upgrade(cents, last, 4);
+        state.advanceTo(last, Instant.EPOCH.plusSeconds(3_600));
+        assertThat(converted.rowsBy(byAmount, 500L).list(state)).containsExactly(new Tagged(1, 500, ""));
     }
 
     @Test

@@ -2,15 +2,18 @@ package io.pbft.cli.service;
 
 import static io.pbft.cli.ClusterFixture.run;
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.pbft.cli.ClusterFixture;
 import io.pbft.cli.CommandRun;
 import io.pbft.client.ClientConfig;
 import io.pbft.client.PbftClient;
+import io.pbft.client.admin.AdminClient;
 import io.pbft.client.service.TypedClient;
 import io.pbft.crypto.Ed25519;
 import io.pbft.protocol.ClusterConfig;
 import io.pbft.protocol.service.Command;
+import io.pbft.protocol.service.JarVersion;
 import io.pbft.protocol.service.Query;
 import io.pbft.replica.kv.KvStateMachine;
 import io.pbft.replica.limits.NewApi;

@@ -185,13 +185,6 @@ public final class PinnedServices {
     @ApiStatus.Internal
     @SuppressWarnings("exports")
     public List<JarVersion> change(
-            List<JarVersion> active, Action.ChangeJar change, Optional<JarRules> rules, State state) {
-        return change(active, change, rules, Operation.of(Bytes.EMPTY), state);
-    }
-
-    @ApiStatus.Internal
-    @SuppressWarnings("exports")
-    public List<JarVersion> change(
             List<JarVersion> active,
             Action.ChangeJar change,
             Optional<JarRules> rules,
