@@ -8,13 +8,14 @@ import org.objectweb.asm.Opcodes;
 import org.objectweb.asm.tree.ClassNode;
 
 /** Reads and writes class files of any version, without loading a class. */
-final class ClassRewriter {
+public final class ClassRewriter {
     private static final int MAJOR_VERSION_OFFSET = 6;
 
     private ClassRewriter() {}
 
     /** ASM rejects versions that it does not know, although they rarely change the format. */
-    static ClassReader reader(byte[] classFile) {
+    @SuppressWarnings("exports")
+    public static ClassReader reader(byte[] classFile) {
         ByteBuffer copy = ByteBuffer.wrap(classFile.clone());
         copy.putChar(MAJOR_VERSION_OFFSET, (char) Math.min(Opcodes.V17, copy.getChar(MAJOR_VERSION_OFFSET)));
         return new ClassReader(copy.array());

@@ -136,6 +136,55 @@ public final class WorkMeter {
         return new WorkMeter(current().stepsMax, current().depthMax, current().isRevised).runAlone(code);
     }
 
+    /** Returns whether the current call belongs to a jar with {@link Feature#JAR_LEVELS}. */
+    public static boolean hasJarLevels() {
+        return current().isRevised;
+    }
+
+    /** Returns whether the current call is a migration of a jar with {@link Feature#JAR_LEVELS}. */
+    public static boolean isRevisedMigration() {
+        return current().isRevised && current().isMigration;
+    }
+
+    public static long operationStepsMax() {
+        return current().stepsMax / (current().isMigration ? MIGRATION_FACTOR : 1);
+    }
+
+    /**
+     * Runs a part of the current call within the limit of one operation, and adds its steps to the call. A part that
+     * exceeds the limit may stop at different points, so it costs a fixed quarter of it, and the call can continue.
+     */
+    public static <T> T runPart(Supplier<T> code) {
+        current().requireWithinLimits();
+        WorkMeter part = new WorkMeter(operationStepsMax(), current().depthMax, current().isRevised);
+        WorkMeter call = part.open();
+        part.depth = call.depth;
+        part.isVariable = call.isVariable;
+        part.callee = MeteredFrame.LIBRARY;
+        try {
+            T result = code.get();
+            part.requireWithinLimits();
+            return result;
+        } catch (Throwable e) {
+            MachineErrors.rethrow(e);
+            Error cause = part.findExcess();
+            if (cause == null) {
+                throw e;
+            }
+            throw new LimitExceededException(cause);
+        } finally {
+            call.makeCurrent();
+            if (part.exceeded == null) {
+                call.exactSteps += part.exactSteps;
+                call.variableSteps += part.variableSteps;
+                call.exactDataSteps += part.exactDataSteps;
+                call.variableDataSteps += part.variableDataSteps;
+                call.reach(part.deepest);
+            }
+            call.chargeData(part.exceeded == null ? 0 : part.stepsMax / 4);
+        }
+    }
+
     /** Runs work of pbft that is no part of the current call. */
     public static void runUnlimited(Runnable code) {
         measure(code);
@@ -336,7 +385,7 @@ public final class WorkMeter {
         return isMigration
                 ? stepsMax + " steps, " + depthMax + " nested calls or " + migratedBytesMax()
                         + " written bytes in the migration. Look for an endless loop or recursion, raise --max-steps,"
-                        + " or declare large tables withDeferredIndexBuilds()"
+                        + " or declare large tables " + (isRevised ? "withConversion()" : "withDeferredIndexBuilds()")
                 : stepsMax + " steps or " + depthMax
                         + " nested calls. Look for an endless loop or recursion, or do less in one operation";
     }

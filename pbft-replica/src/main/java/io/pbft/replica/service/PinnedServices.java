@@ -6,6 +6,7 @@ import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Digest;
 import io.pbft.protocol.ConfigException;
 import io.pbft.protocol.governance.Action;
+import io.pbft.protocol.membership.Feature;
 import io.pbft.protocol.membership.JarRules;
 import io.pbft.protocol.service.JarVersion;
 import io.pbft.protocol.service.Service;
@@ -15,6 +16,7 @@ import io.pbft.replica.VersionedService;
 import io.pbft.replica.limits.LimitedMachine;
 import io.pbft.replica.limits.MeteredState;
 import io.pbft.replica.limits.WorkMeter;
+import io.pbft.replica.table.TableChanges;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Map;
@@ -131,6 +133,9 @@ public final class PinnedServices {
             ServiceProvider provider = newProvider(jar, rules);
             ClassLoader loader = provider.getClass().getClassLoader();
             StateMachine machine = new JarMachine(JarCode.run(loader, () -> create(version, jar, provider)), loader);
+            if (rules.isPresent() && rules.get().has(Feature.JAR_LEVELS)) {
+                return new BuildingMachine(new LimitedMachine(machine, rules.get()), provider, rules.get());
+            }
             return rules.isPresent() ? new LimitedMachine(machine, rules.get()) : machine;
         } catch (RuntimeException e) {
             // The jar has worked at its activation, so the cause may be local and must not become a result.
@@ -217,7 +222,9 @@ public final class PinnedServices {
                 provider.migrate(own);
             }
             // Only an activation that replicas of release 0.5.0 cannot execute has rules.
-            if (rules.isPresent()) {
+            if (rules.isPresent() && rules.get().has(Feature.JAR_LEVELS)) {
+                new TableChanges(provider.tables()).activate(own);
+            } else if (rules.isPresent()) {
                 provider.tables().migrate(own);
             }
             return machine;

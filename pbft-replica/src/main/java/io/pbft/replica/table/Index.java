@@ -23,8 +23,9 @@ public final class Index<V> {
     /**
      * Declares an index for {@link Table#of}, whose rules for names and keys apply.
      *
-     * @param name identifies the stored entries; see {@link Table#withDeferredIndexBuilds} before you change {@code keyOf}
-     * @param keyOf depends only on the row, and returns null to omit the row from the index
+     * @param name identifies the stored entries
+     * @param keyOf depends only on the row, and returns null to omit the row from the index. Write the name as a
+     *     literal and the function as a lambda or method reference in this call, or every activation rebuilds the index
      */
     public static <K, V> Index<V> of(String name, Class<K> keyType, Function<V, @Nullable K> keyOf) {
         return new Index<>(name, KeyType.of(keyType), keyOf);

@@ -11,10 +11,12 @@ import java.util.Optional;
  * Brings the stored indexes of a table in line with its declaration. A build first deletes the old entries of its index, and
  * then adds an entry for each row. It can pause at any key, because writes already maintain the declared indexes: every entry
  * that a write adds is correct, and the second phase restores any that the first has deleted.
+ *
+ * <p>It serves embedded services and jars below feature level 5. Later jars use {@link TableChanges}.
  */
 final class IndexBuilder<V> {
     /** The rows that an activation checks in a table that has no index or defers its builds. */
-    private static final int SAMPLE_ROWS = 256;
+    static final int SAMPLE_ROWS = 256;
 
     private final Table<?, V> table;
     private final Layout layout;

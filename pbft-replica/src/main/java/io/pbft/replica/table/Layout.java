@@ -3,6 +3,8 @@ package io.pbft.replica.table;
 import io.pbft.checkpoint.State;
 import io.pbft.checkpoint.StateView;
 import io.pbft.crypto.Bytes;
+import io.pbft.protocol.service.Rejection;
+import io.pbft.replica.limits.WorkMeter;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
@@ -14,6 +16,14 @@ import java.util.stream.Stream;
  */
 final class Layout {
     static final String LAYOUTS = "_table";
+    static final String BUILDS = "_build";
+    static final String PASSES = "_work";
+    static final String FAILURES = "_failed";
+    static final String WRITTEN = "_written";
+    static final String NAME = "[a-zA-Z][a-zA-Z0-9_-]{0,63}";
+
+    /** Replaces the layout of a table while its entries are being deleted. */
+    static final Bytes DROPPED = Bytes.utf8("dropped");
 
     final String table;
     private final Bytes key;
@@ -34,7 +44,7 @@ final class Layout {
     }
 
     static String requireName(String name) {
-        if (!name.matches("[a-zA-Z][a-zA-Z0-9_-]{0,63}")) {
+        if (!name.matches(NAME)) {
             throw new IllegalArgumentException("the name of a table or index starts with a letter and has up to 64"
                     + " letters, digits, hyphens and underscores, unlike \"" + name + "\"");
         }
@@ -64,16 +74,56 @@ final class Layout {
 
     /** Returns the prefix of the unfinished builds. The value of each is the key at which the build continues. */
     Bytes builds() {
-        return path("_build", table);
+        return path(BUILDS, table);
     }
 
     Bytes buildOf(String index) {
         return builds().concat(path(index));
     }
 
+    /** Returns the key of an index's digest, or of the stored row versions if the name is empty. */
+    Bytes codeOf(String index) {
+        return path("_code", table, index);
+    }
+
+    /** Returns the prefix of the failed rows that an index lacks, or of all failed rows if the name is empty. */
+    Bytes failuresOf(String index) {
+        return path(FAILURES, table, index);
+    }
+
+    Bytes failure(String index, Bytes row) {
+        return failuresOf(index).concat(row.view(rows.size(), row.size()));
+    }
+
+    /** Returns the prefixes of all entries of a table, in the order in which they are deleted. */
+    static List<Bytes> prefixes(String table) {
+        Stream<String> kinds = WorkMeter.hasJarLevels()
+                ? Stream.of("_index", FAILURES, BUILDS, "_code", WRITTEN, PASSES, LAYOUTS)
+                : Stream.of("_index", BUILDS, LAYOUTS);
+        return Stream.concat(Stream.of(path(table)), kinds.map(kind -> path(kind, table)))
+                .toList();
+    }
+
+    static boolean isDropped(Bytes layout) {
+        return layout.equals(DROPPED) && WorkMeter.hasJarLevels();
+    }
+
+    boolean isVerified(StateView view) {
+        return Pass.read(view, table).filter(Pass::isFinished).isPresent();
+    }
+
     /** Returns the stored layout, which is absent until the table is created, and fails if its key type differs. */
     Optional<List<String>> check(StateView view) {
-        Optional<List<String>> stored = view.get(key).map(value -> value.equals(encoded) ? declared : split(value));
+        Optional<Bytes> found = view.get(key);
+        if (found.isPresent() && isDropped(found.get())) {
+            if (WorkMeter.isRevisedMigration() && view instanceof State state) {
+                // The migration uses the name again, so it cannot wait for the timer.
+                drop(state);
+                return Optional.empty();
+            }
+            throw new Rejection("TABLE_DROPPED", "the table " + table + " was dropped. Use a table with a new name");
+        }
+        Optional<List<String>> stored = found.map(value -> value.equals(encoded) ? declared : split(value));
         if (stored.isPresent() && !stored.get().get(0).equals(declared.get(0))) {
             throw keyChanged();
         }
@@ -88,9 +138,25 @@ final class Layout {
     void requireBuilt(StateView view, Index<?> index) {
         if (!check(view).orElse(declared).contains(index.name + "=" + index.keyType)
                 || view.get(buildOf(index.name)).isPresent()) {
+            if (WorkMeter.hasJarLevels()) {
+                throw building(index);
+            }
             throw new IllegalStateException("the index " + index.name + " of the table " + table + " is not built yet."
                     + " List the table in the service's tables(), or call buildIndexes until it returns true");
         }
+        if (WorkMeter.hasJarLevels() && Scan.any(view, failuresOf(index.name))) {
+            throw new Rejection(
+                    "INDEX_INCOMPLETE",
+                    "the index " + index.name + " of the table " + table + " lacks a failed row, which pbft status"
+                            + " names. Replace or delete that row, or activate a corrected version");
+        }
+    }
+
+    Rejection building(Index<?> index) {
+        return new Rejection(
+                "INDEX_BUILDING",
+                "the index " + index.name + " of the table " + table + " is not built yet. Builds follow the migration"
+                        + " if the service lists the table, so retry when pbft status no longer shows it");
     }
 
     /** Replaces the result of {@link #check} with this layout, and starts a build for each index that differs. */
@@ -111,7 +177,7 @@ final class Layout {
 
     /** Deletes every entry of the table. */
     void drop(State state) {
-        for (Bytes prefix : List.of(rows(), path("_index", table), builds(), key)) {
+        for (Bytes prefix : prefixes(table)) {
             new Scan(state, prefix, prefix).forEachRemaining(entry -> state.delete(entry.key()));
         }
     }

@@ -106,7 +106,7 @@ public final class Range<V> {
         if (index == null) {
             table.layout.check(view);
         } else {
-            table.layout.requireBuilt(view, index);
+            table.requireBuilt(view, index);
         }
         List<V> rows = new ArrayList<>();
         long bytes = 0;
@@ -119,26 +119,37 @@ public final class Range<V> {
             if (suffix.compareTo(end) >= 0) {
                 break;
             }
-            Entry stored = rows.size() < limit && steps < stepsMax ? rowOf(view, entry) : null;
-            if (stored == null || (bytes + stored.value().size() > bytesMax && !rows.isEmpty())) {
-                String next = Base64.getUrlEncoder().withoutPadding().encodeToString(position.toByteArray());
-                return new Page<>(rows, Optional.of(next));
+            if (rows.size() >= limit || steps >= stepsMax) {
+                return pageUntil(position, rows);
+            }
+            Entry stored = rowOf(view, entry);
+            if (stored == null) {
+                continue;
             }
             long before = WorkMeter.dataSteps();
-            V row = table.decode(stored.key(), stored.value());
+            Bytes value = table.convert(stored.key(), stored.value());
+            if (bytes + value.size() > bytesMax && !rows.isEmpty()) {
+                return pageUntil(position, rows);
+            }
+            V row = table.decode(stored.key(), value);
             steps += WorkMeter.dataSteps() - before;
             if (index != null && !table.entry(index, stored.key(), row).equals(Optional.of(entry.key()))) {
-                throw outdated(index);
+                requireHarmless(view, index);
+                continue;
             }
             rows.add(row);
-            bytes += stored.value().size();
+            bytes += value.size();
             position = Scan.after(suffix);
         }
         return new Page<>(rows, Optional.empty());
     }
 
-    /** Returns the stored row that an entry of this range contains or refers to. */
-    private Entry rowOf(StateView view, Entry entry) {
+    private Page<V> pageUntil(Bytes position, List<V> rows) {
+        return new Page<>(rows, Optional.of(Base64.getUrlEncoder().withoutPadding().encodeToString(position.toByteArray())));
+    }
+
+    /** Returns the stored row that an entry of this range contains or refers to, or null if the entry is left over. */
+    private @Nullable Entry rowOf(StateView view, Entry entry) {
         Index<V> used = index;
         if (used == null) {
             return entry;
@@ -148,7 +159,23 @@ public final class Range<V> {
                 .toUtf8();
         String[] split = parts.split(PartType.END, used.keyType.parts().size() + 1);
         Bytes key = table.layout.rows().concat(Bytes.utf8(split[split.length - 1]));
-        return new Entry(key, view.get(key).orElseThrow(() -> outdated(used)));
+        Optional<Bytes> value = view.get(key);
+        if (value.isEmpty() && !WorkMeter.hasJarLevels()) {
+            throw outdated(used);
+        }
+        return value.map(found -> new Entry(key, found)).orElse(null);
+    }
+
+    /**
+     * A write cannot find the entries of an unreadable row, so it leaves them behind. Until a pass has verified the
+     * index, such an entry can also mean that the function has changed.
+     */
+    private void requireHarmless(StateView view, Index<V> used) {
+        if (!WorkMeter.hasJarLevels()) {
+            throw outdated(used);
+        } else if (WorkMeter.isRevisedMigration() || !table.layout.isVerified(view)) {
+            throw table.layout.building(used);
+        }
     }
 
     private IllegalStateException outdated(Index<V> used) {

@@ -96,7 +96,8 @@ public final class RowName {
      * @throws IllegalArgumentException if the table does not exist, or cannot have this key
      */
     public Bytes storedKey(Optional<Bytes> layout) {
-        KeyType type = layout.map(stored -> KeyType.parse(Layout.split(stored).get(0)))
+        KeyType type = layout.filter(stored -> !stored.equals(Layout.DROPPED))
+                .map(stored -> KeyType.parse(Layout.split(stored).get(0)))
                 .orElseThrow(() -> new IllegalArgumentException(
                         "the service has no table " + table + ". Check the names of the service and the table"));
         String mismatch = "the keys of the table " + table + " have the parts [" + type + "]. " + SYNTAX;

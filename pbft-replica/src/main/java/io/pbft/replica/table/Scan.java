@@ -23,6 +23,10 @@ final class Scan implements Iterator<Entry> {
         this.chunk = view.scan(prefix, from, requested);
     }
 
+    static boolean any(StateView view, Bytes prefix) {
+        return !view.scan(prefix, Bytes.EMPTY, 1).isEmpty();
+    }
+
     /** Returns the lowest key that is greater than the given one. */
     static Bytes after(Bytes key) {
         return key.concat(Bytes.wrap(new byte[1]));

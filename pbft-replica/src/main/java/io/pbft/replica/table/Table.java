@@ -1,16 +1,25 @@
 package io.pbft.replica.table;
 
+import io.pbft.checkpoint.ServiceTimers;
 import io.pbft.checkpoint.State;
 import io.pbft.checkpoint.StateView;
+import io.pbft.checkpoint.StateView.Entry;
 import io.pbft.crypto.Bytes;
 import io.pbft.protocol.service.BoundedEncoding;
 import io.pbft.protocol.service.Format;
 import io.pbft.protocol.service.Rejection;
+import io.pbft.replica.limits.WorkMeter;
 import java.util.ArrayList;
+import java.util.Collection;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
+import java.util.SortedMap;
+import java.util.TreeMap;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.Function;
 import java.util.function.UnaryOperator;
+import java.util.stream.Collectors;
 
 /**
  * Stores records in the state, sorted by a key that each record contains. A table is an immutable declaration, so keep it in a
@@ -39,12 +48,13 @@ public final class Table<K, V> {
     final Layout layout;
     final List<Index<V>> indexes;
     final boolean defersBuilds;
-    private final Format<V> format;
+    final RowFormat<V> format;
     private final KeyType keyType;
     private final Function<V, K> keyOf;
+    private final Map<String, Bytes> digests = new ConcurrentHashMap<>();
 
     private Table(String name, Class<V> rowType, Class<K> keyClass, Function<V, K> keyOf, List<Index<V>> indexes) {
-        this.format = Format.exactJson(rowType);
+        this.format = new RowFormat<>(rowType, Format.exactJson(rowType), 1, new TreeMap<>());
         this.keyType = KeyType.of(keyClass);
         this.keyOf = keyOf;
         this.indexes = indexes;
@@ -52,8 +62,8 @@ public final class Table<K, V> {
         this.defersBuilds = false;
     }
 
-    private Table(Table<K, V> table, boolean defersBuilds) {
-        this.format = table.format;
+    private Table(Table<K, V> table, RowFormat<V> format, boolean defersBuilds) {
+        this.format = format;
         this.keyType = table.keyType;
         this.keyOf = table.keyOf;
         this.indexes = table.indexes;
@@ -79,10 +89,32 @@ public final class Table<K, V> {
 
     /**
      * Returns a copy for a table that is too large to check or index in an activation. The service calls {@link #buildIndexes}.
-     * An activation then checks only the first rows, so rename an index whenever you change its function.
+     * An activation then checks only the first rows, so rename an index whenever you change its function. It has no
+     * effect in a jar that is activated at feature level 5, whose indexes pbft builds in the background.
      */
     public Table<K, V> withDeferredIndexBuilds() {
-        return new Table<>(this, true);
+        return new Table<>(this, format, true);
+    }
+
+    /**
+     * Returns a copy whose rows have this version, from 1 (the default) to 100. Raise it for a change that needs a {@linkplain
+     * #withConversion conversion}, and keep it in all later versions of the service. A jar needs feature level 5.
+     */
+    public Table<K, V> withRowVersion(int version) {
+        return new Table<>(
+                this, new RowFormat<>(format.type(), format.json(), version, format.conversions()), defersBuilds);
+    }
+
+    /**
+     * Returns a copy that converts the rows of an earlier {@linkplain #withRowVersion row version} when it reads them. For a
+     * pinned jar, pbft also rewrites these rows in the background, and rebuilds the indexes.
+     *
+     * @param conversion depends only on the old row, and keeps its key
+     */
+    public <O> Table<K, V> withConversion(int oldVersion, Class<O> oldType, Function<O, V> conversion) {
+        SortedMap<Integer, RowFormat.Conversion<?, V>> all = new TreeMap<>(format.conversions());
+        all.put(oldVersion, new RowFormat.Conversion<>(oldType, Format.exactJson(oldType), conversion));
+        return new Table<>(this, new RowFormat<>(format.type(), format.json(), format.version(), all), defersBuilds);
     }
 
     public Optional<V> get(StateView view, K key) {
@@ -98,7 +130,8 @@ public final class Table<K, V> {
     /** Adds and returns a row, or throws a {@link Rejection} with the code {@code ALREADY_EXISTS}. */
     public V insert(State state, V row) {
         K key = keyOf.apply(row);
-        if (state.get(storedKey(key)).isPresent()) {
+        // The rows of a dropped table do not count.
+        if (state.get(storedKey(key)).isPresent() && (!WorkMeter.hasJarLevels() || layout.check(state).isPresent())) {
             throw new Rejection("ALREADY_EXISTS", describe(key) + " already exists");
         }
         return put(state, row);
@@ -106,13 +139,13 @@ public final class Table<K, V> {
 
     /** Adds or replaces a row, and returns it. */
     public V put(State state, V row) {
-        Bytes value = BoundedEncoding.encode(format, row, ROW_BYTES_MAX);
+        Bytes value = format.encode(row);
         if (value.size() > ROW_BYTES_MAX) {
             throw new IllegalArgumentException("a row of the table " + layout.table + " has at most " + ROW_BYTES_MAX
                     + " bytes of JSON, not " + BoundedEncoding.sizeOf(value));
         }
         // Later writes find the index entries through the decoded row, which a constructor may have changed.
-        V decoded = format.decode(value);
+        V decoded = format.json().decode(value);
         write(state, storedKey(keyOf.apply(decoded)), Optional.of(decoded), value);
         return row;
     }
@@ -126,8 +159,11 @@ public final class Table<K, V> {
         return put(state, row);
     }
 
-    /** Deletes a row, and returns it if it existed. */
+    /** Deletes a row, and returns it if it existed. From feature level 5 on, it deletes an unreadable row and returns empty. */
     public Optional<V> delete(State state, K key) {
+        if (WorkMeter.hasJarLevels()) {
+            return replace(state, storedKey(key), Optional.empty(), Bytes.EMPTY);
+        }
         Optional<V> row = get(state, key);
         row.ifPresent(found -> write(state, storedKey(key), Optional.empty(), Bytes.EMPTY));
         return row;
@@ -149,33 +185,142 @@ public final class Table<K, V> {
 
     /**
      * Continues to build new indexes and to delete removed ones, and returns whether all are complete. Until then, the table
-     * works as usual, but reading an incomplete index fails.
+     * works as usual, but reading an incomplete index fails. A jar of feature level 5 need not call this method.
      *
      * @param entriesMax the maximum number of rows and index entries to process
      */
     public boolean buildIndexes(State state, int entriesMax) {
-        return new IndexBuilder<>(this, state).build(entriesMax);
+        Optional<Pass> running = WorkMeter.hasJarLevels() && !WorkMeter.isRevisedMigration() && entriesMax > 0
+                ? layout.check(state).flatMap(stored -> Pass.read(state, layout.table))
+                : Optional.empty();
+        if (running.isEmpty() || running.get().isFinished()) {
+            return new IndexBuilder<>(this, state).build(entriesMax);
+        }
+        new BuildStep<>(this, state).run(running.get(), entriesMax).store(state, layout.table);
+        return !Scan.any(state, layout.builds());
     }
 
-    /** Deletes all rows and indexes in a migration. It fails unless this declaration can read every row. */
+    /**
+     * Deletes all rows and indexes in a migration. It fails unless this declaration can read the rows. From feature level 5
+     * on, it reads only the first rows and continues in the background, unless the migration has put rows into the table.
+     */
     public void drop(State state) {
+        if (WorkMeter.isRevisedMigration()
+                && !state.timers().equals(ServiceTimers.UNAVAILABLE)
+                && state.get(Layout.path(Layout.WRITTEN, layout.table)).isEmpty()) {
+            checkFirstRows(state);
+            state.put(Layout.path(Layout.LAYOUTS, layout.table), Layout.DROPPED);
+            state.delete(Layout.path(Layout.PASSES, layout.table));
+            if (!BuildStep.drop(state, layout.table)) {
+                TableChanges.schedule(state, "");
+            }
+            return;
+        }
         // A migration that has copied the rows into a table with the same name would otherwise lose them.
         new Scan(state, layout.rows(), Bytes.EMPTY).forEachRemaining(stored -> decode(stored.key(), stored.value()));
         layout.drop(state);
     }
 
+    /** Fails if this declaration does not fit the stored rows. It skips the rows that have already failed. */
+    void checkFirstRows(StateView view) {
+        if (TableChanges.hasRows(view, layout.table)) {
+            for (Entry row : BuildStep.read(view, layout.rows(), Bytes.EMPTY, IndexBuilder.SAMPLE_ROWS)) {
+                if (view.get(layout.failure("", row.key())).isEmpty()) {
+                    decode(row.key(), row.value());
+                }
+            }
+        }
+    }
+
+    List<Bytes> check(Entry row) {
+        return entries(row.key(), Optional.of(decode(row.key(), row.value())));
+    }
+
+    Bytes digest(Index<?> index) {
+        return digests.computeIfAbsent(index.name, name -> IndexDigest.of(index, format.type(), format.version()));
+    }
+
+    /** Records the row versions and the index functions, which the next activation compares with its own. */
+    void storeCode(State state, Collection<Integer> versions) {
+        String text = versions.stream().map(String::valueOf).collect(Collectors.joining(","));
+        state.put(layout.codeOf(""), Bytes.utf8(text));
+        indexes.forEach(index -> state.put(layout.codeOf(index.name), digest(index)));
+    }
+
+    void requireBuilt(StateView view, Index<V> index) {
+        layout.requireBuilt(view, index);
+        // A migration runs before the activation starts the builds.
+        if (WorkMeter.isRevisedMigration()
+                && !view.get(layout.codeOf(index.name)).map(digest(index)::equals).orElse(true)) {
+            throw layout.building(index);
+        }
+    }
+
+    /** Writes for a jar of feature level 5, even if the service's code fails for the old row. Returns that row. */
+    private Optional<V> replace(State state, Bytes key, Optional<V> row, Bytes json) {
+        Optional<List<String>> stored = layout.check(state);
+        Optional<Bytes> value = state.get(key);
+        if (value.isEmpty() && row.isEmpty()) {
+            return Optional.empty();
+        }
+        Optional<V> old = value.filter(found -> row.isEmpty() || !indexes.isEmpty())
+                .flatMap(found -> Attempt.of(() -> Optional.of(decode(key, found))).value());
+        List<Bytes> removed = new ArrayList<>();
+        for (int i = 0; old.isPresent() && i < indexes.size(); i++) {
+            Index<V> index = indexes.get(i);
+            Attempt<Bytes> entry = Attempt.of(() -> entry(index, key, old.get()));
+            entry.value().ifPresent(removed::add);
+            if (entry.exceededLimit()) {
+                break;
+            }
+        }
+        List<Bytes> added = entries(key, row);
+        List<Bytes> kept = removed.stream().filter(added::contains).toList();
+        removed.removeAll(kept);
+        if (value.isPresent() && state.get(layout.failure("", key)).isPresent()) {
+            removed.add(layout.failure("", key));
+            indexes.forEach(index -> removed.add(layout.failure(index.name, key)));
+        } else {
+            added.removeAll(kept);
+        }
+        if (row.isPresent() && WorkMeter.isRevisedMigration()) {
+            Bytes written = Layout.path(Layout.WRITTEN, layout.table);
+            state.get(written).ifPresentOrElse(found -> {}, () -> added.add(written));
+        }
+        if (stored.isEmpty()) {
+            // The jar of a genesis has no activation.
+            storeCode(state, List.of(format.version()));
+        }
+        commit(state, stored, key, row.map(present -> json), removed, added);
+        return old;
+    }
+
     private void write(State state, Bytes key, Optional<V> row, Bytes json) {
+        if (WorkMeter.hasJarLevels()) {
+            replace(state, key, row, json);
+            return;
+        }
         Optional<List<String>> stored = layout.check(state);
         List<Bytes> before = indexes.isEmpty() ? List.of() : entries(key, read(state, key));
         List<Bytes> added = entries(key, row);
         List<Bytes> removed = new ArrayList<>(before);
         removed.removeAll(added);
         added.removeAll(before);
+        commit(state, stored, key, row.map(present -> json), removed, added);
+    }
+
+    private void commit(
+            State state,
+            Optional<List<String>> stored,
+            Bytes key,
+            Optional<Bytes> row,
+            List<Bytes> removed,
+            List<Bytes> added) {
         // Everything that can fail precedes the row's writes. Reading an entry makes Guard check the permission for it.
         removed.forEach(state::get);
         added.forEach(state::get);
         layout.store(state, stored);
-        row.ifPresentOrElse(present -> state.put(key, json), () -> state.delete(key));
+        row.ifPresentOrElse(json -> state.put(key, json), () -> state.delete(key));
         removed.forEach(state::delete);
         added.forEach(entry -> state.put(entry, Bytes.EMPTY));
     }
@@ -207,18 +352,39 @@ public final class Table<K, V> {
         return view.get(key).map(value -> decode(key, value));
     }
 
-    V decode(Bytes key, Bytes value) {
+    Bytes convert(Bytes key, Bytes value) {
+        try {
+            return format.convert(value);
+        } catch (RuntimeException e) {
+            throw unreadable(key, e);
+        }
+    }
+
+    private static Rejection unreadable(Bytes key, RuntimeException cause) {
+        Rejection rejection = new Rejection(
+                "ROW_UNREADABLE",
+                "cannot read the row " + key.toUtf8() + ". Replace or delete it, or correct its type or conversion. "
+                        + Attempt.describe(cause));
+        rejection.initCause(cause);
+        return rejection;
+    }
+
+    V decode(Bytes key, Bytes stored) {
+        Bytes value = convert(key, stored);
         V row;
         try {
-            row = format.decode(value);
+            row = format.json().decode(value);
         } catch (IllegalArgumentException e) {
+            if (WorkMeter.hasJarLevels()) {
+                throw unreadable(key, e);
+            }
             throw new IllegalStateException(
                     "cannot read the row " + key.toUtf8() + ". Add only optional components, or convert the rows in a"
                             + " migration. " + e.getMessage(),
                     e);
         }
         if (!storedKey(keyOf.apply(row)).equals(key)) {
-            throw layout.keyChanged();
+            throw WorkMeter.hasJarLevels() ? unreadable(key, layout.keyChanged()) : layout.keyChanged();
         }
         return row;
     }

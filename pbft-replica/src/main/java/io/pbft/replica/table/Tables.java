@@ -6,7 +6,7 @@ import java.util.List;
 
 /** All tables of one version of a service; see {@code ServiceProvider.tables}. Immutable. */
 public final class Tables {
-    private final List<Table<?, ?>> tables;
+    final List<Table<?, ?>> tables;
     private final List<String> names;
 
     private Tables(List<Table<?, ?>> tables) {
@@ -22,8 +22,8 @@ public final class Tables {
     }
 
     /**
-     * Checks the stored tables against this version, builds new and changed indexes, and deletes removed ones. The activation
-     * of a pinned jar calls this method after the provider's own migration. With {@code Releases}, call it in each migration.
+     * Checks the stored tables against this version, builds new and changed indexes, and deletes removed ones. With {@code
+     * Releases}, call it in each migration. A pinned jar need not call it, because its activation updates the tables.
      * It does nothing if there are no tables, because the clients of such a service may have chosen any keys.
      *
      * @throws IllegalStateException if this version has changed a key, cannot read the rows, or omits a table that has rows
@@ -32,14 +32,17 @@ public final class Tables {
         if (tables.isEmpty()) {
             return;
         }
+        requireAllListed(state);
+        tables.forEach(table -> new IndexBuilder<>(table, state).activate());
+    }
+
+    void requireAllListed(State state) {
         new Scan(state, Layout.path(Layout.LAYOUTS), Bytes.EMPTY).forEachRemaining(stored -> {
             String name = Layout.lastName(stored.key());
-            if (!names.contains(name)
-                    && !state.scan(Layout.path(name), Bytes.EMPTY, 1).isEmpty()) {
+            if (!names.contains(name) && !Layout.isDropped(stored.value()) && Scan.any(state, Layout.path(name))) {
                 throw new IllegalStateException("the table " + name + " has rows, but the new version omits it. List it"
                         + " in the service's tables(), or drop it in a migration");
             }
         });
-        tables.forEach(table -> new IndexBuilder<>(table, state).activate());
     }
 }

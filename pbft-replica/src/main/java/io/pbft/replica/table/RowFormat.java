@@ -1,0 +1,50 @@
+package io.pbft.replica.table;
+
+import io.pbft.crypto.Bytes;
+import io.pbft.protocol.service.BoundedEncoding;
+import io.pbft.protocol.service.Format;
+import io.pbft.replica.limits.WorkMeter;
+import java.util.SortedMap;
+import java.util.function.Function;
+
+/**
+ * Encodes rows, and converts those of earlier row versions. A row of version n starts with n - 1 spaces, so that it
+ * remains plain JSON for auditors and proofs.
+ */
+record RowFormat<V>(Class<V> type, Format<V> json, int version, SortedMap<Integer, Conversion<?, V>> conversions) {
+    private static final int VERSION_MAX = 100;
+
+    record Conversion<O, V>(Class<O> type, Format<O> json, Function<O, V> function) {
+        V apply(Bytes stored) {
+            return function.apply(json.decode(stored));
+        }
+    }
+
+    RowFormat {
+        if (version < 1 || version > VERSION_MAX || conversions.subMap(1, version).size() < conversions.size()) {
+            throw new IllegalArgumentException("a row version is 1 to " + VERSION_MAX + ", and each conversion starts"
+                    + " from a lower one. Call withRowVersion before withConversion");
+        }
+    }
+
+    Bytes encode(V row) {
+        Bytes text = BoundedEncoding.encode(json, row, Table.ROW_BYTES_MAX);
+        return version == 1 ? text : Bytes.utf8(" ".repeat(version - 1)).concat(text);
+    }
+
+    /** Returns a stored row in the current version. */
+    Bytes convert(Bytes stored) {
+        int found = 1;
+        while (found <= stored.size() && stored.get(found - 1) == ' ') {
+            found++;
+        }
+        if (found == version || (version == 1 && !WorkMeter.hasJarLevels())) {
+            return stored;
+        }
+        Conversion<?, V> conversion = conversions.get(found);
+        if (conversion == null) {
+            throw new IllegalArgumentException("The table has no conversion from row version " + found + ".");
+        }
+        return encode(conversion.apply(stored));
+    }
+}
