@@ -573,6 +573,7 @@ final class OperationRunner {
     }
 
     private Input.Result runCatching(OperationFailure.Kind kind, int client, Supplier<Bytes> application) {
+        CallWork.ofThisThread().setHasBudget(settings.isActive(Feature.BATCH_BUDGET));
         try {
             Bytes result = OperationView.requireResultWithinLimit(application.get());
             // Copy the result, because it is retained until the client acknowledges it and may outlive the batch.

@@ -1,5 +1,8 @@
 package io.pbft.replica;
 
+import io.pbft.protocol.service.TypedOperations;
+import io.pbft.protocol.service.Query;
+import io.pbft.replica.service.TypedService;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.pbft.checkpoint.store.MemoryStateStore;
@@ -36,9 +39,18 @@ class BatchBudgetTest {
     private final MemoryStateStore store = new MemoryStateStore(new MemoryStateStore.Disk());
     private final ActiveSettings settings = new ActiveSettings(store, Digest.ZERO);
     private final StateMachine machine =
-            Services.of(new KvStateMachine()).withJars(JarStore.of().add(jar));
+            Services.of(new KvStateMachine()).with("copies", new Copies().create()).withJars(JarStore.of().add(jar));
     private final OperationRunner runner = new OperationRunner(machine, store, settings, failure -> {});
     private long seq;
+
+    static final class Copies extends TypedService {
+        record Copy(int count) implements Query<List<String>> {}
+
+        Copies() {
+            super("copies");
+            onQuery(Copy.class, (copy, view) -> Collections.nCopies(copy.count(), "x".repeat(1 << 20)));
+        }
+    }
 
     private Input.Executed execute(List<Effect.OperationCall> calls) {
         seq++;
@@ -79,7 +91,7 @@ class BatchBudgetTest {
     }
 
     @Test
-    void codeAndCallbacksAreMeasuredButDeferNothing() {
+    void codeAndCallbacksThatMayVaryAreMeasuredButDeferNothing() {
         activateJarAt(5);
         assertThat(executedOf(150, call(0, "compute"))).isEqualTo(150);
         assertThat(runner.measuredWork()).isPresent();
@@ -150,6 +162,16 @@ class BatchBudgetTest {
         assertThat(execute(puts).deferredCalls()).isEmpty();
         Bytes scan = new KvOperation.Scan(Bytes.EMPTY, Optional.empty(), 1_000).encode();
         assertThat(executedOf(50, new Effect.OperationCall(0, scan))).isEqualTo(32);
+    }
+
+    @Test
+    void compiledInServiceStopsEncodingAnOversizedResultFromLevelFive() {
+        Bytes query = Service.prefix("copies").concat(TypedOperations.encode(new Copies.Copy(9)));
+        List<Effect.OperationCall> calls = List.of(new Effect.OperationCall(0, query));
+        raiseLevel(4);
+        assertThat(execute(calls).results().get(0).content().toUtf8()).contains("9437212");
+        raiseLevel(5);
+        assertThat(execute(calls).results().get(0).content().toUtf8()).contains("more than 8388608 bytes of JSON");
     }
 
     @Test

@@ -1,5 +1,8 @@
 package io.pbft.cli.determinism;
 
+import java.io.UncheckedIOException;
+import java.util.Optional;
+import io.pbft.replica.limits.AgreedCode;
 import io.pbft.cli.text.TerminalText;
 import io.pbft.replica.service.PinnedJar;
 import io.pbft.replica.service.ServiceProvider;
@@ -52,6 +55,9 @@ public final class JarScan {
                     .lines()
                     .forEach(line ->
                             pending.add(line.replaceAll("^\uFEFF|#.*", "").strip()));
+            if (pinned) {
+                byClass.put("~", pending.stream().flatMap(provider -> budgetWarning(jar, provider).stream()).toList());
+            }
             Set<String> seen = new HashSet<>();
             while (!pending.isEmpty()) {
                 String name = pending.remove().replace('.', '/');
@@ -78,6 +84,20 @@ public final class JarScan {
             shown.add("the scan has " + (all.size() - WARNINGS_MAX) + " more findings");
         }
         return shown;
+    }
+
+    private static Optional<String> budgetWarning(JarFile jar, String provider) {
+        AgreedCode code = new AgreedCode(provider, name -> {
+            try {
+                byte[] bytes = read(jar, name.replace('.', '/') + ".class");
+                return bytes.length == 0 || PinnedJar.isSupplied(name) ? null : bytes;
+            } catch (IOException e) {
+                throw new UncheckedIOException(e);
+            }
+        });
+        return code.obstacle().map(reason -> "the batch budget cannot count this jar's computation, because " + reason
+                + ". If a client can make it compute for long, that client can delay all others."
+                + " See docs/reference/batch-budget.md#counted-code");
     }
 
     /** Prints the warnings, for a command that makes a cluster run the jar. */

@@ -252,7 +252,8 @@ class JarLoadingTest {
                                 "META-INF/VENDOR.SF: replicas check the jar's digest",
                                 "app.Main: the class picocli.CommandLine is missing",
                                 "app.Main.hidden: ClassLoader.getSystemResource cannot find a pinned jar",
-                                "app.Main.observe: CodeSource.getLocation cannot find a pinned jar"),
+                                "app.Main.observe: CodeSource.getLocation cannot find a pinned jar",
+"the batch budget cannot count"),
                         (warning, start) -> assertThat(warning).startsWith(start));
     }
 }

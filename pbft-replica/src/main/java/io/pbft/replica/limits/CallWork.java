@@ -15,11 +15,21 @@ public final class CallWork {
     private long agreedSteps;
     private long meteredSteps;
     private long accessSteps;
+    private boolean hasBudget = true;
 
     private CallWork() {}
 
     public static CallWork ofThisThread() {
         return OF_THREAD.get();
+    }
+
+    /** Returns whether the cluster has the feature level of the budget. The test kits always do. */
+    public boolean hasBudget() {
+        return hasBudget;
+    }
+
+    public void setHasBudget(boolean isActive) {
+        hasBudget = isActive;
     }
 
     public void reset() {
@@ -45,13 +55,10 @@ public final class CallWork {
         agreedSteps += steps;
     }
 
-    /**
-     * Adds the counts of a {@link WorkMeter}. No count of code is agreed, because it varies with the collisions in
-     * a library's hash table. A call that exceeds a limit may stop at different points, so its charge is fixed.
-     */
-    void addMetered(long exactDataSteps, long otherSteps, boolean hasExceededLimit, boolean isDataAgreed) {
-        meteredSteps += exactDataSteps + otherSteps;
-        agreedSteps += hasExceededLimit ? WorkBudget.STEPS : isDataAgreed ? exactDataSteps : 0;
+    /** Adds the counts of a {@link WorkMeter}. A call that exceeds a limit may stop at different points, so its charge is fixed. */
+    void addMetered(long steps, long agreedPart, boolean hasExceededLimit) {
+        meteredSteps += steps;
+        agreedSteps += hasExceededLimit ? WorkBudget.STEPS : agreedPart;
     }
 
     /** Adds local steps for an access to the state, which is the only visible work of a service without limits. */

@@ -91,7 +91,7 @@ public final class Instrumenter {
      *
      * @param isInJar tests whether the class with a binary name is loaded from the jar
      */
-    public static byte[] instrument(byte[] classFile, ClassLoader loader, Predicate<String> isInJar) {
+    public static byte[] instrument(byte[] classFile, ClassLoader loader, Predicate<String> isInJar, AgreedCode agreed) {
         MeteredFrame.class.getModule().addExports(MeteredFrame.class.getPackageName(), loader.getUnnamedModule());
         Map<String, Integer> overflows = new HashMap<>();
         while (!overflows.containsValue(3)) {
@@ -100,7 +100,7 @@ public final class Instrumenter {
                     for (MethodNode method : type.methods) {
                         int count = overflows.getOrDefault(method.name + method.desc, 0);
                         if (method.instructions.size() > 0 && count < 2) {
-                            new Instrumenter(method, isInJar).insertProbes(count == 0);
+                            new Instrumenter(method, isInJar).insertProbes(count == 0, agreed.includes(type.name, method.name));
                         }
                     }
                 });
@@ -130,7 +130,7 @@ public final class Instrumenter {
                 || (node.getOpcode() >= Opcodes.IRETURN && node.getOpcode() <= Opcodes.PUTFIELD);
     }
 
-    private void insertProbes(boolean inDetail) {
+    private void insertProbes(boolean inDetail, boolean isAgreed) {
         if (isFree()) {
             return;
         }
@@ -164,7 +164,7 @@ public final class Instrumenter {
         method.instructions.insert(listOf(
                 push(1 + instructions.size() / INSTRUCTIONS_PER_STEP),
                 push(size),
-                push(kind()),
+                push(kind() + (isAgreed ? MeteredFrame.AGREED : 0)),
                 new MethodInsnNode(Opcodes.INVOKESTATIC, FRAME, "enter" + suffix, "(III)" + FRAME_TYPE),
                 new VarInsnNode(Opcodes.ASTORE, local)));
         declareLocal();

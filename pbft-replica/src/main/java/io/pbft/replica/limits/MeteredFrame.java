@@ -20,6 +20,9 @@ public final class MeteredFrame {
     /** A method whose work may depend on the replica. */
     static final int VARIABLE = 2;
 
+    /** Is added to the kind of a method in {@link AgreedCode}. The sum needs no more bytecode than a released jar has room for. */
+    static final int AGREED = 3;
+
     // A callee is in the jar, in a library, a state machine, which may be a layer around a handler, or a logger.
     static final int JAR = 0;
     static final int LIBRARY = 1;
@@ -38,14 +41,18 @@ public final class MeteredFrame {
     private final WorkMeter meter;
     private final int depth;
     private final boolean isVariable;
+    private final boolean isAgreed;
     private final int callerDepth;
     private final boolean callerIsVariable;
+    private final boolean callerIsAgreed;
     private final int callerCallee;
 
-    private MeteredFrame(WorkMeter meter, int depth, boolean isVariable) {
+    private MeteredFrame(WorkMeter meter, int depth, boolean isVariable, boolean isAgreed) {
         this.meter = meter;
         this.depth = depth;
         this.isVariable = isVariable;
+        this.isAgreed = isAgreed && meter.isAgreed;
+        callerIsAgreed = meter.isAgreed;
         callerDepth = meter.depth;
         callerIsVariable = meter.isVariable;
         callerCallee = meter.callee;
@@ -54,13 +61,13 @@ public final class MeteredFrame {
     /** @param size the depth that this method adds */
     public static MeteredFrame enter(int steps, int size, int kind) {
         WorkMeter meter = WorkMeter.charged();
-        boolean isCallback = meter.callee == LIBRARY || (meter.callee == LAYER && kind != HANDLER);
+        boolean isCallback = meter.callee == LIBRARY || (meter.callee == LAYER && kind % AGREED != HANDLER);
         int extra = meter.callee == JAR ? 0 : CALLBACK_COST;
-        boolean startsVariable = !meter.isVariable && (isCallback || kind == VARIABLE);
+        boolean startsVariable = !meter.isVariable && (isCallback || kind % AGREED == VARIABLE);
         int base = startsVariable ? Math.max(0, meter.depth - VARIABLE_DEPTH) : meter.depth;
-        MeteredFrame frame = new MeteredFrame(meter, base + size + extra, meter.isVariable || startsVariable);
+        MeteredFrame frame = new MeteredFrame(meter, base + size + extra, meter.isVariable || startsVariable, kind >= AGREED);
         meter.reach(frame.depth);
-        meter.charge(steps + extra, frame.isVariable);
+        meter.charge(steps + extra, frame.isVariable, frame.isAgreed);
         call(0, JAR, frame);
         return frame;
     }
@@ -68,6 +75,7 @@ public final class MeteredFrame {
     public static void exit(MeteredFrame frame) {
         frame.meter.depth = frame.callerDepth;
         frame.meter.isVariable = frame.callerIsVariable;
+        frame.meter.isAgreed = frame.callerIsAgreed;
         frame.meter.callee = frame.callerCallee;
     }
 
@@ -82,28 +90,29 @@ public final class MeteredFrame {
 
     /** Precedes a call. It never throws, so a {@code finally} block can still release a lock. */
     public static void call(int steps, int callee, MeteredFrame frame) {
-        frame.meter.add(steps, frame.isVariable);
+        frame.meter.add(steps, frame.isVariable, frame.isAgreed);
         frame.meter.depth = frame.depth;
         frame.meter.isVariable = frame.isVariable;
+        frame.meter.isAgreed = frame.isAgreed;
         frame.meter.callee = callee;
     }
 
     /** Precedes a backward jump. */
     public static void loop(int steps, MeteredFrame frame) {
-        frame.meter.charge(steps, frame.isVariable);
+        frame.meter.charge(steps, frame.isVariable, frame.isAgreed);
     }
 
     /** Precedes the allocation of an array. */
     public static void allocate(int length, int elementBytes, MeteredFrame frame) {
-        frame.meter.charge(Math.max(0, (long) length * elementBytes / WorkMeter.BYTES_PER_STEP), true);
+        frame.meter.charge(Math.max(0, (long) length * elementBytes / WorkMeter.BYTES_PER_STEP), true, frame.isAgreed);
     }
 
     /** Charges for the given number of copies of a string, an array or a collection. */
     public static void copy(@Nullable Object value, int copies, MeteredFrame frame) {
-        if (value instanceof String text) {
-            allocate(text.length(), copies * Character.BYTES, frame);
-        } else if (value instanceof StringBuilder text) {
-            allocate(text.length(), copies * Character.BYTES, frame);
+        if (value instanceof String || value instanceof StringBuilder) {
+            // The length of a text is never agreed, because a message for the log may quote the JDK.
+            long bytes = (long) ((CharSequence) value).length() * copies * Character.BYTES;
+            frame.meter.charge(bytes / WorkMeter.BYTES_PER_STEP, true, false);
         } else if (value instanceof Bytes bytes) {
             allocate(bytes.size(), copies, frame);
         } else if (value instanceof byte[] bytes) {

@@ -59,6 +59,10 @@ public final class WorkMeter {
     private long variableSteps;
     private long exactDataSteps;
     private long variableDataSteps;
+
+    /** The part of the four counts that the batch budget uses: the exact data, and all work of {@link AgreedCode}. */
+    private long agreedSteps;
+
     private long writtenBytes;
     private int deepest;
 
@@ -68,9 +72,10 @@ public final class WorkMeter {
     /** Is set for good, so that a jar cannot continue by catching it. */
     private @Nullable Error exceeded;
 
-    // These three describe the innermost method of the jar. MeteredFrame maintains them.
+    // These four describe the innermost method of the jar. MeteredFrame maintains them.
     int depth;
     boolean isVariable;
+    boolean isAgreed = true;
     int callee = MeteredFrame.LAYER;
 
     /** The largest of a call's counts, and its greatest depth. */
@@ -186,8 +191,7 @@ public final class WorkMeter {
     }
 
     private <T> T runAlone(Supplier<T> code) {
-        long exactBefore = exactDataSteps;
-        long otherBefore = exactSteps + variableSteps + variableDataSteps;
+        long stepsBefore = totalSteps();
         WorkMeter enclosing = open();
         try {
             T result = isRevised ? withoutForeignMessages(code) : code.get();
@@ -205,9 +209,7 @@ public final class WorkMeter {
             enclosing.peak = enclosing.peak.max(peak);
             if (isLimited()) {
                 enclosing.peak = enclosing.peak.max(new Usage(largestCount(), deepest));
-                long exact = exactDataSteps - exactBefore;
-                long other = exactSteps + variableSteps + variableDataSteps - otherBefore;
-                CallWork.ofThisThread().addMetered(exact, other, exceeded != null, isRevised);
+                CallWork.ofThisThread().addMetered(totalSteps() - stepsBefore, isRevised ? agreedSteps : 0, exceeded != null);
             }
         }
     }
@@ -259,7 +261,8 @@ public final class WorkMeter {
         }
     }
 
-    void add(long steps, boolean variable) {
+    void add(long steps, boolean variable, boolean agreed) {
+        agreedSteps += agreed ? steps : 0;
         if (variable) {
             variableSteps += steps;
         } else {
@@ -268,15 +271,16 @@ public final class WorkMeter {
     }
 
     /** Adds steps, and throws an {@link Error} if the call has exceeded a limit. */
-    void charge(long steps, boolean variable) {
-        add(steps, variable);
+    void charge(long steps, boolean variable, boolean agreed) {
+        add(steps, variable, agreed);
         requireWithinLimits();
     }
 
     /** Charges for an access to the state, or for the work of a format or table. */
     void chargeData(long steps) {
+        agreedSteps += isAgreed || !isVariable ? steps : 0;
         if (!isRevised) {
-            add(steps, isVariable);
+            add(steps, isVariable, false);
         } else if (isVariable) {
             variableDataSteps += steps;
         } else {
@@ -289,6 +293,10 @@ public final class WorkMeter {
     public static long dataSteps() {
         WorkMeter meter = current();
         return meter.exactDataSteps + meter.variableDataSteps;
+    }
+
+    private long totalSteps() {
+        return exactSteps + variableSteps + exactDataSteps + variableDataSteps;
     }
 
     private long largestCount() {

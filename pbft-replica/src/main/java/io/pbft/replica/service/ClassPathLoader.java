@@ -1,13 +1,19 @@
 package io.pbft.replica.service;
 
+import org.jspecify.annotations.Nullable;
+import java.io.UncheckedIOException;
+import io.pbft.replica.limits.AgreedCode;
 import io.pbft.replica.limits.Instrumenter;
 import java.io.IOException;
 import java.io.InputStream;
 
 /** Loads a test's class path again with the instrumentation of a pinned jar, so that the test needs no jar file. */
 final class ClassPathLoader extends ClassLoader {
-    ClassPathLoader(ClassLoader source) {
-        super("pinned-jar", source);
+    private final AgreedCode agreedCode;
+
+    ClassPathLoader(Class<?> provider) {
+        super("pinned-jar", provider.getClassLoader());
+        agreedCode = new AgreedCode(provider.getName(), name -> JarClassLoader.isSupplied(name) ? null : read(name));
         clearAssertionStatus();
     }
 
@@ -17,14 +23,19 @@ final class ClassPathLoader extends ClassLoader {
         if (loaded != null || JarClassLoader.isSupplied(name)) {
             return loaded != null ? loaded : getParent().loadClass(name);
         }
+        byte[] original = read(name);
+        if (original == null) {
+            throw new ClassNotFoundException(name);
+        }
+        byte[] code = Instrumenter.instrument(original, this, owner -> !JarClassLoader.isSupplied(owner), agreedCode);
+        return defineClass(name, code, 0, code.length);
+    }
+
+    private byte @Nullable [] read(String name) {
         try (InputStream in = getResourceAsStream(JarClassLoader.entryName(name))) {
-            if (in == null) {
-                throw new ClassNotFoundException(name);
-            }
-            byte[] code = Instrumenter.instrument(in.readAllBytes(), this, owner -> !JarClassLoader.isSupplied(owner));
-            return defineClass(name, code, 0, code.length);
+            return in == null ? null : in.readAllBytes();
         } catch (IOException e) {
-            throw new ClassNotFoundException(name, e);
+            throw new UncheckedIOException("cannot read the class " + name, e);
         }
     }
 }

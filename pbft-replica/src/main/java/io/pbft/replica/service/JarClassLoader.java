@@ -1,5 +1,6 @@
 package io.pbft.replica.service;
 
+import io.pbft.replica.limits.AgreedCode;
 import io.pbft.replica.limits.Instrumenter;
 import io.pbft.replica.limits.NewApi;
 import java.io.ByteArrayInputStream;
@@ -65,12 +66,15 @@ final class JarClassLoader extends ClassLoader {
     /** Whether the jar's activation records work limits. Otherwise the jar must behave exactly as in release 0.5.0. */
     private final boolean limited;
 
-    JarClassLoader(Map<String, byte[]> entries, boolean limited) {
+    final AgreedCode agreedCode;
+
+    JarClassLoader(Map<String, byte[]> entries, String provider, boolean limited) {
         super("pinned-jar", getPlatformClassLoader());
         this.limited = limited;
         this.content = limited ? new JarContent(entries) : null;
         this.entries = content == null ? entries : content.entries();
         this.domain = limited ? new ProtectionDomain(JarContent.codeSource(), null, this, null) : null;
+        this.agreedCode = new AgreedCode(provider, name -> limited && isInJar(name) ? this.entries.get(entryName(name)) : null);
         // Otherwise a replica that runs with -ea would compute different results.
         clearAssertionStatus();
     }
@@ -120,7 +124,7 @@ final class JarClassLoader extends ClassLoader {
         }
         if (code != null) {
             describePackage(packageOf(name));
-            code = limited ? Instrumenter.instrument(code, this, this::isInJar) : NewApi.hideMembers(code, this);
+            code = limited ? Instrumenter.instrument(code, this, this::isInJar, agreedCode) : NewApi.hideMembers(code, this);
             return defineClass(name, code, 0, code.length, domain);
         } else if (!limited) {
             return getParent().loadClass(name);

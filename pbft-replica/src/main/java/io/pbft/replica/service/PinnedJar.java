@@ -86,7 +86,7 @@ public final class PinnedJar {
         return of(
                 service,
                 version,
-                () -> instantiate(provider.getName(), new ClassPathLoader(provider.getClassLoader()), true));
+                () -> instantiate(provider.getName(), new ClassPathLoader(provider), true));
     }
 
     /** Returns whether the file is a readable jar whose manifest has one of the two attributes. */
@@ -128,7 +128,7 @@ public final class PinnedJar {
         requireSupportedClasses(entries);
         String provider = providerClass(entries);
         return new PinnedJar(
-                version, entries, limited -> instantiate(provider, new JarClassLoader(entries, limited), limited));
+                version, entries, limited -> instantiate(provider, new JarClassLoader(entries, provider, limited), limited));
     }
 
     private static IOException tooLarge() {

@@ -1,5 +1,6 @@
 package io.pbft.replica.service;
 
+import io.pbft.replica.limits.CallWork;
 import io.pbft.checkpoint.StateView;
 import io.pbft.crypto.Bytes;
 import io.pbft.protocol.ledger.FiredTimer;
@@ -25,7 +26,10 @@ public sealed class QueryContext implements StateView permits Transaction {
     }
 
     final Bytes encode(Format<Object> format, Object value, int bytesMax) {
-        return isBounded ? BoundedEncoding.encode(format, value, bytesMax) : format.encode(value);
+        if (isBounded) {
+            return BoundedEncoding.encode(format, value, bytesMax);
+        }
+        return CallWork.ofThisThread().hasBudget() ? BoundedEncoding.encodeForLayer(format, value) : format.encode(value);
     }
 
     /**

@@ -28,6 +28,7 @@ public final class BoundedEncoding {
     private final @Nullable LongConsumer meter = FormatMeter.get();
     private final int bytesMax;
     private final boolean mayOmit;
+    private boolean failsAtLimit = meter != null;
     private long omittedBytes;
 
     BoundedEncoding(int bytesMax, boolean mayOmit) {
@@ -40,6 +41,13 @@ public final class BoundedEncoding {
         return ((ExactJsonFormat<T>) format).encode(value, new BoundedEncoding(bytesMax, true));
     }
 
+    /** Encodes a value that a layer may still compress or split, and fails beyond 8 MiB. */
+    public static <T> Bytes encodeForLayer(Format<T> format, T value) {
+        BoundedEncoding out = new BoundedEncoding(RETAINED_MAX, false);
+        out.failsAtLimit = true;
+        return ((ExactJsonFormat<T>) format).encode(value, out);
+    }
+
     /** Returns the size of any bytes, or the size of the value that a placeholder stands for. */
     @SuppressWarnings("ReferenceEquality") // A client could forge the content of a placeholder.
     public static long sizeOf(Bytes bytes) {
@@ -47,17 +55,17 @@ public final class BoundedEncoding {
         return omitted != null && omitted.getKey() == bytes ? omitted.getValue() : bytes.size();
     }
 
-    /** Fails a metered call unless this many more characters fit. */
+    /** Fails an encoding of feature level 5 unless this many more characters fit. */
     void reserve(int length) {
-        if (meter != null && length > bytesMax - text.length()) {
+        if (failsAtLimit && length > bytesMax - text.length()) {
             throw new ExactCodecs.Mismatch("It has more than " + bytesMax + " bytes of JSON. Split it into parts.");
         }
     }
 
     @CanIgnoreReturnValue
     BoundedEncoding append(String part) {
+        reserve(part.length());
         if (meter != null) {
-            reserve(part.length());
             meter.accept(FormatMeter.FIELD_STEPS + part.length() / 2);
         } else if (mayOmit && text.length() > RETAINED_MAX && !part.isEmpty()) {
             omittedBytes += Bytes.utf8(text.toString()).size();

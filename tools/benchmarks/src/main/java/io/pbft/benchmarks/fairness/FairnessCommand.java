@@ -45,7 +45,7 @@ public final class FairnessCommand implements Callable<Integer> {
         SMALL,
         /** Stale queries that read until shortly before the work limit. */
         STALE,
-        /** Ordered queries that only compute, which the budget cannot count. This attack misses the target. */
+        /** Ordered queries that only compute, in a loop that stays within the work limit. */
         COMPUTE
     }
 

@@ -1,0 +1,237 @@
+package io.pbft.replica.limits;
+
+import java.util.ArrayDeque;
+import java.util.Deque;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
+import java.util.TreeSet;
+import java.util.function.Function;
+import java.util.regex.Pattern;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+import org.objectweb.asm.ClassReader;
+import org.objectweb.asm.Handle;
+import org.objectweb.asm.Opcodes;
+import org.objectweb.asm.Type;
+import org.objectweb.asm.tree.AbstractInsnNode;
+import org.objectweb.asm.tree.ClassNode;
+import org.objectweb.asm.tree.FieldInsnNode;
+import org.objectweb.asm.tree.FieldNode;
+import org.objectweb.asm.tree.InvokeDynamicInsnNode;
+import org.objectweb.asm.tree.MethodInsnNode;
+import org.objectweb.asm.tree.MethodNode;
+
+/**
+ * Decides whether a jar's code takes the same steps on every replica, so that the batch budget may count them (rule: batch
+ * budget). The jar must retain no mutable data between calls, and use only library members with a specified order. The decision
+ * affects replicated results, so a change needs a new feature level. See spec/batch-budget.md.
+ */
+public final class AgreedCode {
+    private static final int CONSTANT_CLASS = 7;
+
+    /** Bounds the memory and time for a jar with large libraries, which would not pass anyway. */
+    private static final int CLASSES_MAX = 1_000;
+
+    private static final String VALUES = "java/lang/(String|Boolean|Byte|Character|Short|Integer|Long|Float|Double)"
+            + "|java/(math|time)/[\\w/]+|java/util/(Comparator|UUID|HexFormat|Base64[\\w$]*|regex/Pattern)"
+            + "|io/pbft/(crypto/(Bytes|Digest)|replica/table/[\\w$]+)";
+    private static final Pattern IMMUTABLE =
+            Pattern.compile(VALUES + "|org/slf4j/Logger|io/pbft/protocol/service/Format");
+    private static final Pattern SUPERTYPES =
+            Pattern.compile("java/lang/(Object|Record|Enum|Comparable|\\w*Exception|annotation/Annotation)"
+                    + "|java/io/Serializable|java/util/Comparator|io/pbft/protocol/service/(?!Format)\\w+"
+                    + "|io/pbft/replica/(StateMachine|service/(TypedService|ServiceProvider))");
+
+    // These patterns match the start of a member in the form "owner.name(parameters)result".
+    private static final Pattern ALLOWED = Pattern.compile("(" + VALUES + "|\\[.*|java/nio/ByteBuffer"
+            + "|java/lang/(Object|Record|Enum|Number|(Strict)?Math|StringBuilder|CharSequence|Comparable|Iterable"
+            + "|\\w*(Exception|Error))"
+            + "|java/util/(Objects|Optional\\w*|Arrays|Collections?|(Array|Linked)?List|(List)?Iterator|(Array)?Deque"
+            + "|Queue|(Tree|Sorted|Navigable|Enum|LinkedHash)?(Map|Set)|Map\\$Entry|BitSet|StringJoiner"
+            + "|\\w+Statistics|regex/Matcher|function/\\w+|stream/((Int|Long|Double)?Stream|Collectors))"
+            + "|io/pbft/(checkpoint/[\\w$]+|protocol/service/(Rejection|Page)"
+            + "|replica/(Operation|OperationRandom|service/(TypedService|Transaction|QueryContext|Guard))))\\."
+            + "|java/lang/(System\\.arraycopy|Class\\.(get(Simple)?Name|desiredAssertionStatus|isInstance|cast))\\("
+            + "|java/util/random/RandomGenerator\\.next|io/pbft/protocol/service/Format\\.(exactJson|encode|decode)\\("
+            + "|org/slf4j/Logger(Factory)?\\.(getLogger|trace|debug|info|warn|error)\\(");
+    private static final Pattern VARIES = Pattern.compile("[^.]*\\.(hash|deepHash|parallel|unordered)"
+            + "|java/time/[^.]*\\.(now|system|tick)|java/lang/\\w*Math\\.random|java/util/UUID\\.random"
+            + "|java/util/Collections\\.shuffle|java/lang/\\w+\\.get(StackTrace|Boolean|Integer|Long)\\("
+            + "|java/util/(Set|Map)\\.(of|copyOf)(?!\\(\\))|(io/pbft|java/time)/.*\\)Ljava/util/(Set|Map);"
+            + "|java/util/stream/Collectors\\.(to\\w*(Set|Map)|groupingBy)(?!.*Supplier)");
+    private static final Pattern FLATTENS = Pattern.compile("java/util/stream/\\w+\\.(flatMap|mapMulti)");
+    private static final Pattern STOPS_EARLY =
+            Pattern.compile("java/util/stream/\\w+\\.(find|\\w+Match|limit|takeWhile|iterator|spliterator)");
+    private static final Pattern TAKES_SORT_KEY = Pattern.compile("java/util/Comparator\\.\\w+\\(Ljava/util/function/");
+
+    /** The methods that cannot influence the path of a call. */
+    private static final Pattern UNCHECKED =
+            Pattern.compile("hashCode|(lambda\\$)?sample(s|Operation|Query)(\\$\\d+)?");
+
+    private final Map<String, ClassNode> classes = new LinkedHashMap<>();
+    private final Set<String> retained = new TreeSet<>();
+
+    /** The names of the methods that libraries call an unspecified number of times. The jar's comparators join them. */
+    private final Set<String> uncounted = new TreeSet<>(List.of(
+            "equals", "hashCode", "toString", "compare", "compareTo", "values", "getMessage", "getCause"));
+
+    private boolean flattens;
+    private boolean stopsEarly;
+    private @Nullable String obstacle;
+
+    /**
+     * Examines the classes that a provider refers to, directly or indirectly.
+     *
+     * @param classFiles returns the class with a binary name, or null unless it is loaded from the jar
+     */
+    public AgreedCode(String provider, Function<String, byte @Nullable []> classFiles) {
+        try {
+            read(provider, classFiles);
+            classes.values().forEach(this::check);
+        } catch (RuntimeException malformed) {
+            require(false, provider, " refers to a malformed class");
+        }
+    }
+
+    /** Returns the first reason why the steps may differ between replicas. */
+    public Optional<String> obstacle() {
+        return Optional.ofNullable(obstacle);
+    }
+
+    boolean includes(String owner, String method) {
+        return obstacle == null && classes.containsKey(owner) && !uncounted.contains(method);
+    }
+
+    private void read(String provider, Function<String, byte @Nullable []> classFiles) {
+        Deque<String> pending = new ArrayDeque<>(List.of(provider.replace('.', '/')));
+        while (!pending.isEmpty() && obstacle == null) {
+            String name = pending.remove();
+            byte[] code = classes.containsKey(name) ? null : classFiles.apply(name.replace('/', '.'));
+            if (code != null) {
+                ClassReader reader = ClassRewriter.reader(code);
+                ClassNode type = new ClassNode();
+                reader.accept(type, ClassReader.SKIP_DEBUG | ClassReader.SKIP_FRAMES);
+                classes.put(name, type);
+                char[] buffer = new char[reader.getMaxStringLength()];
+                for (int item = 1; item < reader.getItemCount(); item++) {
+                    int offset = reader.getItem(item);
+                    if (offset > 0 && code[offset - 1] == CONSTANT_CLASS) {
+                        pending.add(reader.readUTF8(offset, buffer));
+                    }
+                }
+                require(classes.size() <= CLASSES_MAX, provider, " refers to more than " + CLASSES_MAX + " classes");
+            }
+        }
+    }
+
+    private void require(boolean condition, String subject, String reason) {
+        if (!condition && obstacle == null) {
+            obstacle = (subject + reason).replace('/', '.');
+        }
+    }
+
+    private static Stream<String> parents(ClassNode type) {
+        return Stream.concat(Stream.of(type.superName), type.interfaces.stream());
+    }
+
+    private void check(ClassNode type) {
+        parents(type)
+                .filter(parent -> !classes.containsKey(parent))
+                .forEach(parent -> require(SUPERTYPES.matcher(parent).matches(), type.name, " is a " + parent));
+        if (parents(type).anyMatch(parent -> parent.startsWith("io/pbft/replica/") && !classes.containsKey(parent))
+                || (type.access & Opcodes.ACC_ENUM) != 0) {
+            requireImmutable(Type.getObjectType(type.name), type.name);
+        }
+        type.fields.stream()
+                .filter(field -> (field.access & (Opcodes.ACC_STATIC | Opcodes.ACC_SYNTHETIC)) == Opcodes.ACC_STATIC)
+                .forEach(field -> requireConstant(type, field));
+        for (MethodNode method : type.methods) {
+            if (obstacle == null && !UNCHECKED.matcher(method.name).matches()) {
+                method.instructions.forEach(node -> check(node, type.name + "." + method.name));
+            }
+        }
+    }
+
+    private void check(AbstractInsnNode node, String location) {
+        if (node instanceof MethodInsnNode call) {
+            checkCall(call.owner, call.name + call.desc, location);
+            if (TAKES_SORT_KEY.matcher(call.owner + "." + call.name + call.desc).lookingAt()) {
+                excludeComparator(Type.getArgumentCount(call.desc) == 1 ? node.getPrevious() : node, location);
+            }
+        } else if (node instanceof InvokeDynamicInsnNode lambda && isLambda(lambda)) {
+            Handle target = (Handle) lambda.bsmArgs[1];
+            checkCall(target.getOwner(), target.getName() + target.getDesc(), location);
+            if (lambda.desc.endsWith(")Ljava/util/Comparator;")) {
+                excludeComparator(lambda, location);
+            }
+            // A handler, or a lambda of a constant, outlives the call together with the values that it captures.
+            if (location.endsWith("<clinit>") || lambda.bsmArgs[2].toString().matches("\\(.*Lio/pbft/replica/.*\\).*")) {
+                Stream.of(Type.getArgumentTypes(lambda.desc))
+                        .forEach(captured -> requireImmutable(captured, "a lambda in " + location));
+            }
+        }
+    }
+
+    private static boolean isLambda(InvokeDynamicInsnNode node) {
+        return node.bsm.getOwner().equals("java/lang/invoke/LambdaMetafactory");
+    }
+
+    private void checkCall(String owner, String method, String location) {
+        String member = owner + "." + method;
+        boolean isAllowed = classes.containsKey(owner)
+                ? !method.startsWith("hashCode(")
+                : ALLOWED.matcher(member).lookingAt() && !VARIES.matcher(member).lookingAt();
+        require(isAllowed, location, " uses " + member.substring(0, member.indexOf('(')).replace(".<init>", ""));
+        flattens |= FLATTENS.matcher(member).lookingAt();
+        stopsEarly |= STOPS_EARLY.matcher(member).lookingAt();
+        require(!flattens || !stopsEarly, location, " may stop early in a stream with flatMap");
+    }
+
+    private void excludeComparator(AbstractInsnNode node, String location) {
+        if (node instanceof InvokeDynamicInsnNode lambda
+                && isLambda(lambda)
+                && lambda.bsmArgs[1] instanceof Handle target
+                && (target.getTag() != Opcodes.H_INVOKEINTERFACE || target.getOwner().equals("java/util/Map$Entry"))) {
+            uncounted.add(target.getName());
+        } else {
+            require(false, location, " builds a comparator from something other than one lambda");
+        }
+    }
+
+    private void requireConstant(ClassNode type, FieldNode field) {
+        String subject = "the field " + type.name + "." + field.name;
+        require((field.access & Opcodes.ACC_FINAL) != 0, subject, " is not final");
+        boolean isFixedList = type.methods.stream()
+                .filter(method -> method.name.equals("<clinit>"))
+                .flatMap(method -> Stream.of(method.instructions.toArray()))
+                .anyMatch(node -> node instanceof MethodInsnNode call
+                        && (call.owner + "." + call.name).equals("java/util/List.of")
+                        && node.getNext() instanceof FieldInsnNode store
+                        && store.name.equals(field.name));
+        if (isFixedList && field.signature != null && field.signature.matches("[^<]*<L[^<]*;>;")) {
+            requireImmutable(Type.getType(field.signature.replaceAll(".*<|>;", "")), subject);
+        } else {
+            requireImmutable(Type.getType(field.desc), subject);
+        }
+    }
+
+    /** Checks a type whose instances outlive a call. For a class of the jar, this includes its subclasses and superclasses. */
+    private void requireImmutable(Type value, String subject) {
+        if (value.getSort() < Type.ARRAY || IMMUTABLE.matcher(value.getInternalName()).matches()) {
+            return;
+        }
+        ClassNode type = classes.get(value.getInternalName());
+        require(type != null && (type.access & Opcodes.ACC_INTERFACE) == 0, subject, " may hold mutable data");
+        if (type != null && obstacle == null && retained.add(type.name)) {
+            type.fields.stream()
+                    .filter(field -> (field.access & Opcodes.ACC_STATIC) == 0)
+                    .forEach(field -> requireConstant(type, field));
+            classes.values().stream()
+                    .filter(other -> other.superName.equals(type.name) || other.name.equals(type.superName))
+                    .forEach(other -> requireImmutable(Type.getObjectType(other.name), subject));
+        }
+    }
+}
