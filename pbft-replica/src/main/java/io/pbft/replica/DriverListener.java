@@ -59,6 +59,9 @@ public interface DriverListener {
         return true;
     }
 
+    /** Reports the local steps of a client whose calls in the last batch were expensive. */
+    default void onExpensiveTurn(int client, long steps) {}
+
     /** Reports an exception that the application's state machine threw. */
     default void onOperationFailed(OperationFailure failure) {}
 

@@ -475,7 +475,10 @@ public final class ReplicaDriver {
             mayHaveUnsyncedOutcome = true;
         }
         if (batch.knownOutcome().isEmpty()) {
-            operationRunner.measuredWork().ifPresent(this::handle);
+            operationRunner.measuredWork().ifPresent(work -> {
+                work.stepsByClient().forEach(dependencies.listener()::onExpensiveTurn);
+                handle(work);
+            });
         }
         if (batch.calls().stream().anyMatch(call -> call.client() >= Administrators.FIRST_ID)) {
             dependencies.listener().onVersionsMayHaveChanged();

@@ -98,6 +98,11 @@ final class EraListener implements DriverListener {
     }
 
     @Override
+    public void onExpensiveTurn(int client, long steps) {
+        failureLog.logTurn(client, steps);
+    }
+
+    @Override
     public void onCoreEvent(Effect.ReportEvent note) {
         context.counters.countEvent(note.event());
         primaryHandover.onCoreEvent(note.event());

@@ -1,5 +1,7 @@
 package io.pbft.replica.server.runtime;
 
+import io.pbft.protocol.ledger.FiredTimer;
+import io.pbft.replica.limits.WorkBudget;
 import io.pbft.protocol.service.Rejection;
 import io.pbft.replica.OperationFailure;
 import io.pbft.replica.PlainText;
@@ -27,6 +29,7 @@ final class FailureLog {
     private static final int MESSAGE_CHARS_MAX = 1_000;
     private static final int CAUSES_MAX = 8;
     private static final int FINGERPRINT_FRAMES = 8;
+    private static final long LONG_TURN_STEPS = 16 * WorkBudget.STEPS;
 
     private final int replica;
     private final LongSupplier nanoClock;
@@ -57,6 +60,15 @@ final class FailureLog {
         } catch (RuntimeException e) {
             // The exception's own methods are application code. A bug in them must not halt the replica.
             LOG.debug("replica {} cannot log a {}", replica, failure.cause().getClass());
+        }
+    }
+
+    /** Names a client that the batch budget could not stop. Such a turn takes so long that it cannot flood the log. */
+    void logTurn(int client, long steps) {
+        if (steps > LONG_TURN_STEPS) {
+            LOG.warn("replica {}: {} needed {} steps in one batch, which delayed all clients. Run pbft service try"
+                    + " to see whether the batch budget counts the service's code, or revoke the client",
+                    replica, client == FiredTimer.CLIENT ? "the timers" : "client " + client, steps);
         }
     }
 

@@ -64,6 +64,13 @@ class FailureLogTest {
     }
 
     @Test
+    void namesOnlyAClientWhoseTurnFarExceededTheBudget() {
+        log.logTurn(5, 50_000_000);
+        log.logTurn(6, 500_000_000);
+        assertThat(lines.list).singleElement().asString().contains("client 6 needed 500000000 steps");
+    }
+
+    @Test
     void limitsTheNumberOfOrigins() {
         for (int i = 0; i < 2 * FailureLog.FINGERPRINTS_MAX; i++) {
             Exception cause = new IllegalStateException();
