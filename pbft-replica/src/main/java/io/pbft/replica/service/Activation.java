@@ -3,11 +3,13 @@ package io.pbft.replica.service;
 import io.pbft.checkpoint.State;
 import io.pbft.checkpoint.StateView;
 import io.pbft.crypto.Bytes;
+import io.pbft.protocol.membership.JarRules;
 import io.pbft.protocol.service.Format;
 import io.pbft.protocol.service.Service;
 import io.pbft.protocol.service.TypeSchema;
 import io.pbft.protocol.service.TypedOperations;
 import io.pbft.replica.Operation;
+import io.pbft.replica.StateMachine;
 import io.pbft.replica.limits.MeteredState;
 import io.pbft.replica.schema.ServiceSchema;
 import io.pbft.replica.schema.StoredValues;
@@ -49,9 +51,7 @@ public final class Activation {
     /** Prepares the state of a new service, which runs no migration. */
     static ServiceSchema runFirst(ServiceProvider provider, int version, State own) {
         provider.typedService().ifPresent(typed -> typed.migrations.requireNoneAfter(version));
-        TableChanges tables = new TableChanges(provider.tables());
-        tables.prepare(MeteredState.of(own));
-        tables.activate(MeteredState.of(own));
+        new TableChanges(provider.tables()).activate(MeteredState.of(own));
         return schemaOf(provider);
     }
 
@@ -67,7 +67,6 @@ public final class Activation {
         Optional<TypedService> typed = provider.typedService();
         Optional<Integer> migrated = before.map(ServiceSchema::migration);
         TableChanges tables = new TableChanges(provider.tables());
-        tables.prepare(metered);
         provider.migrate(metered);
         typed.ifPresent(service -> service.migrations.run(version, migrated, service.newTransaction(context, metered)));
 
@@ -78,6 +77,11 @@ public final class Activation {
                 before.flatMap(ServiceSchema::timers), next.timers().orElseThrow(), timersOf(service, own)));
         tables.activate(metered);
         return typed.isPresent() ? next : new ServiceSchema(migrated.orElse(0), next.tables(), next.timers());
+    }
+
+    /** Returns a state machine that also continues the changes of tables that {@link #run} has started. */
+    public static StateMachine withTableChanges(StateMachine machine, ServiceProvider provider, JarRules rules) {
+        return new BuildingMachine(machine, provider, rules);
     }
 
     private static void checkRows(ServiceSchema before, ServiceSchema next, TableChanges tables, StateView own) {

@@ -140,6 +140,9 @@ public final class PinnedServices {
             ServiceProvider provider = newProvider(jar, rules);
             ClassLoader loader = provider.getClass().getClassLoader();
             StateMachine machine = new JarMachine(JarCode.run(loader, () -> create(version, jar, provider)), loader);
+            if (rules.isPresent() && rules.get().has(Feature.JAR_LEVELS)) {
+                return new BuildingMachine(new LimitedMachine(machine, rules.get()), provider, rules.get());
+            }
             return rules.isPresent() ? new LimitedMachine(machine, rules.get()) : machine;
         } catch (RuntimeException e) {
             // The jar has worked at its activation, so the cause may be local and must not become a result.
