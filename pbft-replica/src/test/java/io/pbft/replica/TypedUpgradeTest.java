@@ -169,7 +169,7 @@ class TypedUpgradeTest {
         begin(level, new Shop(ROWS, Expire.class));
         List<Long> costs = new ArrayList<>();
         for (int version = 2; version <= 4; version++) {
-            fill(version * 600);
+            fill(version * 800);
             assertThat(activate(version, new Shop(BARE, Expire.class))).contains("Bare.note was removed", "too many");
             costs.add(steps);
             assertThat(activate(version, new Shop(ROWS, Renamed.Expire.class))).contains("Expire.id was removed");
