@@ -11,9 +11,11 @@ import io.pbft.protocol.membership.JarRules;
 import io.pbft.protocol.service.Command;
 import io.pbft.protocol.service.JarVersion;
 import io.pbft.protocol.service.Service;
+import io.pbft.protocol.service.TypeSchema;
 import io.pbft.protocol.service.TypedOperations;
 import io.pbft.protocol.service.WorkLimits;
 import io.pbft.replica.kv.KvStateMachine;
+import io.pbft.replica.schema.ServiceSchema;
 import io.pbft.replica.service.Activation;
 import io.pbft.replica.service.JarStore;
 import io.pbft.replica.service.MissingJarError;
@@ -26,7 +28,9 @@ import io.pbft.replica.table.Table;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
+import java.util.TreeMap;
 import java.util.function.Consumer;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.Test;
@@ -228,6 +232,18 @@ class TypedUpgradeTest {
         assertThat(activate(2, new Shop(ROWS, Renamed.Expire.class)))
                 .contains(level == 4 ? "cannot read the timer t0" : "Expire.id was removed");
         assertThat(activate(2, new Shop(ROWS, Expire.class))).isEqualTo(DONE);
+    }
+
+    @Test
+    void schemaMayExceedOneValueAndShrinkAgain() {
+        for (int count : List.of(2_000, 1)) {
+            Map<String, Map<Integer, TypeSchema>> tables = new TreeMap<>();
+            TypeSchema type = TypeSchema.of(Row.class);
+            IntStream.range(0, count).forEach(table -> tables.put("t" + table, Map.of(1, type)));
+            ServiceSchema schema = new ServiceSchema(2, tables, Optional.empty());
+            schema.write(store.state(), "shop");
+            assertThat(ServiceSchema.read(store.state(), "shop")).contains(schema);
+        }
     }
 
     @Test

@@ -192,6 +192,7 @@ class PinnedJarTest {
                         List.of(JarVersion.retired("echo", 1)),
                         new Action.ChangeJar(jar.version(), Digest.ZERO),
                         Optional.empty(),
+                        Operation.of(Bytes.EMPTY),
                         state),
                 Map.of());
 

@@ -3,9 +3,11 @@ package io.pbft.replica.schema;
 import io.pbft.checkpoint.State;
 import io.pbft.checkpoint.StateView;
 import io.pbft.crypto.Bytes;
+import io.pbft.protocol.Limits;
 import io.pbft.protocol.service.Format;
 import io.pbft.protocol.service.Service;
 import io.pbft.protocol.service.TypeSchema;
+import java.util.HexFormat;
 import java.util.Map;
 import java.util.Optional;
 
@@ -25,11 +27,24 @@ public record ServiceSchema(int migration, Map<String, Map<Integer, TypeSchema>>
     private static final Format<ServiceSchema> FORMAT = Format.exactJson(ServiceSchema.class);
 
     public static Optional<ServiceSchema> read(StateView state, String service) {
-        return state.get(KEY_PREFIX.concat(Bytes.utf8(service))).map(FORMAT::decode);
+        return state.scan(prefixOf(service), Bytes.EMPTY, Integer.MAX_VALUE).stream()
+                .map(StateView.Entry::value)
+                .reduce(Bytes::concat)
+                .map(FORMAT::decode);
     }
 
+    /** Splits the JSON, because many tables with large enums can exceed the size of one value. */
     public void write(State state, String service) {
-        state.put(KEY_PREFIX.concat(Bytes.utf8(service)), FORMAT.encode(this));
+        state.scan(prefixOf(service), Bytes.EMPTY, Integer.MAX_VALUE).forEach(old -> state.delete(old.key()));
+        Bytes json = FORMAT.encode(this);
+        for (int start = 0; start < json.size(); start += Limits.VALUE_BYTES_MAX) {
+            Bytes key = prefixOf(service).concat(Bytes.utf8(HexFormat.of().toHexDigits(start)));
+            state.put(key, json.slice(start, Math.min(json.size(), start + Limits.VALUE_BYTES_MAX)));
+        }
+    }
+
+    private static Bytes prefixOf(String service) {
+        return KEY_PREFIX.concat(Bytes.utf8(service + "/"));
     }
 
     public boolean hasTypes() {

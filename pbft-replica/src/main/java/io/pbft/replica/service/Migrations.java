@@ -7,7 +7,7 @@ import java.util.function.Consumer;
 
 /**
  * The migrations of a {@link TypedService}. A service passes through each version exactly once, so an activation runs at most the
- * migration of its own version. The messages become replicated results, so they must not change.
+ * migration for that version. The messages become replicated results, so they must not change.
  */
 final class Migrations {
     private final NavigableMap<Integer, Consumer<Transaction>> byVersion = new TreeMap<>();
