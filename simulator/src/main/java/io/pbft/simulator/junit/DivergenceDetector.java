@@ -1,5 +1,7 @@
 package io.pbft.simulator.junit;
 
+import io.pbft.protocol.ledger.FiredTimer;
+import io.pbft.simulator.world.ValueText;
 import io.pbft.crypto.Bytes;
 import io.pbft.replica.Operation;
 import java.util.ArrayList;
@@ -19,6 +21,9 @@ final class DivergenceDetector {
 
     private final List<String> findings = new ArrayList<>();
 
+    /** Only the first difference is reported, because later ones usually repeat it or follow from it. */
+    private boolean hasDiverged;
+
     List<String> findings() {
         return List.copyOf(findings);
     }
@@ -31,7 +36,7 @@ final class DivergenceDetector {
     /** Reports an operation that failed because of its work or the size of its result. */
     void reportExceededLimit(Operation operation, Outcome outcome) {
         String reason = outcome.failure().orElse("");
-        addFinding("the operation " + Outcome.abbreviate(operation.payload()) + " of client " + operation.client()
+        addFinding("the operation " + ValueText.of(operation.payload()) + " of client " + operation.client()
                 + " exceeded a limit: " + reason
                 + (reason.startsWith("a result") ? ". Return large results in pages" : ""));
     }
@@ -39,14 +44,14 @@ final class DivergenceDetector {
     /** Reports a read that {@code apply} rejects. Reads reach {@code apply} if replicas return different results. */
     void reportRejectedRead(Operation query, Outcome applied) {
         applied.failure()
-                .ifPresent(reason -> addFinding("the read " + Outcome.abbreviate(query.payload()) + " of client "
+                .ifPresent(reason -> addFinding("the read " + ValueText.of(query.payload()) + " of client "
                         + query.client() + " succeeds in query, but apply rejects it: " + reason
                         + ". A read without enough matching replies is ordered, so apply must accept it too"));
     }
 
     /** A migration threw an exception, so the rest of the run does not test the new version. */
     void reportFailedActivation(Operation activation, String reason) {
-        addFinding("the operation " + Outcome.abbreviate(activation.payload()) + " failed: " + reason);
+        addFinding("the operation " + ValueText.of(activation.payload()) + " failed: " + reason);
     }
 
     /** Runs an operation on copies of the state machine from different class loaders, and compares the copies. */
@@ -75,10 +80,13 @@ final class DivergenceDetector {
 
     /** Compares two executions of an operation on the same state. */
     void compare(Operation operation, Outcome first, String where, Outcome other, String elsewhere) {
-        if (!first.equals(other)) {
-            addFinding("the operation " + Outcome.abbreviate(operation.payload()) + " of client " + operation.client()
-                    + " at sequence number " + operation.seq() + " has two outcomes: " + where + " " + first + "; "
-                    + elsewhere + " " + other);
+        if (!hasDiverged && !first.equals(other)) {
+            hasDiverged = true;
+            String call = operation.client() == FiredTimer.CLIENT
+                    ? "the timer " + ValueText.of(operation.payload())
+                    : "the operation " + ValueText.of(operation.payload()) + " of client " + operation.client();
+            addFinding(call + " at sequence number " + operation.seq() + " has two outcomes: " + where + " "
+                    + first.describeDifference(other) + "; " + elsewhere + " " + other.describeDifference(first));
         }
     }
 

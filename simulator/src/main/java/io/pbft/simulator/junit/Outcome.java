@@ -1,5 +1,9 @@
 package io.pbft.simulator.junit;
 
+import io.pbft.protocol.service.Service;
+import java.util.Objects;
+import java.util.stream.Stream;
+import io.pbft.simulator.world.ValueText;
 import io.pbft.checkpoint.State;
 import io.pbft.checkpoint.StateView;
 import io.pbft.crypto.Bytes;
@@ -40,15 +44,13 @@ record Outcome(
     /** Keeps the failure text short enough that a replica does not truncate it. */
     private static final int FAILURE_CHARS_MAX = 200;
 
-    private static final int SHOWN_BYTES_MAX = 60;
-
     /** Reports that an operation threw an {@link Error}, such as a stack overflow, which halts a replica. */
     static final class Halting extends Error {
         private static final long serialVersionUID = 1;
 
         Halting(Operation operation, Error cause) {
             super(
-                    "the operation " + abbreviate(operation.payload()) + " of client " + operation.client()
+                    "the operation " + ValueText.of(operation.payload()) + " of client " + operation.client()
                             + " at sequence number " + operation.seq() + " ends in " + cause
                             + ": a replica halts for that",
                     cause);
@@ -182,25 +184,30 @@ record Outcome(
         return result;
     }
 
-    @Override
-    public String toString() {
-        StringBuilder text = new StringBuilder(
-                failure.map(reason -> "failed: " + reason).orElseGet(() -> "answered " + abbreviate(result)));
-        writes.forEach((key, value) -> text.append(", ")
-                .append(abbreviate(key))
-                .append(" = ")
-                .append(value.map(Outcome::abbreviate).orElse("deleted")));
-        events.forEach(event -> text.append(", emitted ")
-                .append(abbreviate(event.key()))
-                .append(": ")
-                .append(abbreviate(event.value())));
-        return text.toString();
+    /** Describes the first effect that differs from those of another outcome. */
+    String describeDifference(Outcome other) {
+        if (failure.isPresent() || other.failure.isPresent() || !result.equals(other.result)) {
+            return failure.map(reason -> "failed: " + reason)
+                    .orElseGet(() -> "answered " + ValueText.atDifference(result, other.result));
+        }
+        Bytes key = Stream.concat(writes.keySet().stream(), other.writes.keySet().stream())
+                .filter(written -> !Objects.equals(writes.get(written), other.writes.get(written)))
+                .min(Bytes::compareTo)
+                .orElse(null);
+        if (key == null) {
+            return "emitted " + ValueText.atDifference(eventText(), other.eventText());
+        }
+        Bytes otherValue = other.writes.getOrDefault(key, Optional.empty()).orElse(Bytes.EMPTY);
+        String action = writes.getOrDefault(key, Optional.empty())
+                .map(value -> "stored " + ValueText.atDifference(value, otherValue) + " under")
+                .orElse(writes.containsKey(key) ? "deleted" : "did not write");
+        return action + " the key " + ValueText.of(key);
     }
 
-    static String abbreviate(Bytes bytes) {
-        String text = bytes.toUtf8();
-        boolean readable = text.length() <= SHOWN_BYTES_MAX && text.chars().noneMatch(c -> c < ' ' || c == '\uFFFD');
-        String hex = bytes.slice(0, Math.min(bytes.size(), SHOWN_BYTES_MAX)).toHex();
-        return readable ? '"' + text + '"' : "0x" + hex + (bytes.size() > SHOWN_BYTES_MAX ? "..." : "");
+    private Bytes eventText() {
+        return events.stream()
+                .map(event -> Service.withoutPrefix(event.key()).concat(Bytes.utf8(": ")).concat(event.value()))
+                .reduce((earlier, later) -> earlier.concat(Bytes.utf8(", ")).concat(later))
+                .orElse(Bytes.EMPTY);
     }
 }

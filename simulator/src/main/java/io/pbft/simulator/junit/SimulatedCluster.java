@@ -1,5 +1,9 @@
 package io.pbft.simulator.junit;
 
+import java.util.Comparator;
+import java.util.EnumSet;
+import java.util.Set;
+import io.pbft.simulator.check.Check;
 import io.pbft.crypto.Bytes;
 import io.pbft.protocol.Rights;
 import io.pbft.replica.StateMachine;
@@ -13,7 +17,6 @@ import io.pbft.simulator.Runner;
 import io.pbft.simulator.SimOptions;
 import io.pbft.simulator.SimResult;
 import io.pbft.simulator.Simulation;
-import io.pbft.simulator.check.ViolationCollector;
 import io.pbft.simulator.minimize.MinimizedRun;
 import io.pbft.simulator.minimize.Minimizer;
 import io.pbft.simulator.world.SplitMix64;
@@ -348,9 +351,12 @@ public final class SimulatedCluster {
 
     private static String describe(SimResult result) {
         StringBuilder text = new StringBuilder(result.verdict().label());
-        for (ViolationCollector.Violation violation : result.violations()) {
-            text.append("\n  ").append(violation.check().label()).append(": ").append(violation.text());
-        }
+        // The replay names the defects of the service, whose consequences the other checks repeat for each replica.
+        Set<Check> shown = EnumSet.noneOf(Check.class);
+        result.violations().stream()
+                .filter(found -> shown.add(found.check()) || found.check() == Check.REPLAY)
+                .sorted(Comparator.comparing(found -> found.check() != Check.REPLAY))
+                .forEach(found -> text.append("\n  " + found.check().label() + ": " + found.text()));
         return text.append("\n  again with .replay(\"")
                 .append(result.options().toCommandLine())
                 .append("\")")

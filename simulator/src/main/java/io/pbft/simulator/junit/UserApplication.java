@@ -1,5 +1,6 @@
 package io.pbft.simulator.junit;
 
+import io.pbft.simulator.world.ValueText;
 import io.pbft.checkpoint.State;
 import io.pbft.checkpoint.StateView;
 import io.pbft.crypto.Bytes;
@@ -368,7 +369,7 @@ final class UserApplication implements Application {
             if (userPayload(call.operation()).isPresent()) {
                 anySucceeded |= outcome.failure().isEmpty();
                 firstFailure = firstFailure.or(() -> outcome.failure()
-                        .map(failure -> "all operations failed, " + Outcome.abbreviate(operation.payload())
+                        .map(failure -> "all operations failed, " + ValueText.of(operation.payload())
                                 + " of client " + operation.client() + " first: " + failure));
             }
             if (!meter.tryCharge(call.client(), outcome.replyBytes())) {

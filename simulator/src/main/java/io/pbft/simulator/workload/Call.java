@@ -1,5 +1,6 @@
 package io.pbft.simulator.workload;
 
+import io.pbft.simulator.world.ValueText;
 import io.pbft.crypto.Bytes;
 import java.util.Optional;
 import java.util.regex.Pattern;
@@ -44,7 +45,7 @@ public record Call(long number, String verb, String key, String firstArgument, S
             // The operation of a user's service is an opaque payload, which may be text.
             String text = Bytes.fromHex(firstArgument).toUtf8();
             return text.contains("\uFFFD") || text.chars().anyMatch(Character::isISOControl)
-                    ? "0x" + firstArgument
+                    ? ValueText.of(Bytes.fromHex(firstArgument))
                     : text;
         }
         return (verb + " " + key + (verb.equals("put") ? "=" : " ") + firstArgument + " " + secondArgument).strip();
