@@ -1,5 +1,6 @@
 package io.pbft.simulator.check;
 
+import io.pbft.simulator.NodeFault;
 import io.pbft.protocol.Limits;
 import io.pbft.protocol.ProtocolParameters;
 import io.pbft.replica.core.ReplicaReport;
@@ -15,13 +16,18 @@ record MemoryCheck(ViolationCollector findings, SimOptions options, ProtocolPara
     /** An outcome and its certificate, which do not depend on the view. */
     private static final int OUTCOME_ENTRIES_PER_SLOT = 2;
 
-    void check(int replica, ReplicaReport report, int journalEntries, long highestView) {
+    void check(int replica, ReplicaReport report, int journalEntries, long highestView, long nowMicros) {
         long window = maxParameters.window();
         long clients = (long) options.clientsMax() + options.administratorCount();
         long sessionWindow = maxParameters.sessionWindow();
         long quota = (long) options.replicas() * RequestQueue.CLIENT_REQUESTS_MAX;
         // Only a Byzantine client can fill its quota, but a lagging replica may queue the whole workload.
         long requests = options.byzantineClients().size() * quota + options.operationCount() + clients * sessionWindow;
+        if (options.hasFault(NodeFault.Kind.REPLACE_REPLICA)) {
+            // A learner reports that it is ready once per status interval. It opens new sessions without waiting for a
+            // reply, so a stalled cluster queues these requests until they fill the learner's quota.
+            requests += Math.min(quota, nowMicros / 1_000 / options.parameters().statusIntervalMillis());
+        }
         long replies = ClientTable.CACHED_WINDOWS_MAX * sessionWindow + Limits.BATCH_OPERATIONS_MAX;
         require(replica, report.logSlots(), "sequence numbers in its log", window);
         require(replica, report.queuedRequests(), "queued requests", Math.min(requests, clients * quota));

@@ -547,7 +547,7 @@ public final class RunCheckers implements RunObserver {
     public void onStatusReport(int replica, ReplicaReport report, int journalEntries) {
         trackView(report);
         durableStateCheck.onReport(replica, report);
-        memoryCheck.check(replica, report, journalEntries, highestView);
+        memoryCheck.check(replica, report, journalEntries, highestView, world.now());
         findings.markActive(Check.MEMORY, Check.ROBUSTNESS);
     }
 
