@@ -1,5 +1,12 @@
 package io.pbft.replica;
 
+import io.pbft.protocol.ledger.FiredTimer;
+import java.util.Map;
+import java.util.Objects;
+import io.pbft.replica.timer.ScheduledTimer;
+import io.pbft.replica.timer.TimerSchedule;
+import java.util.TreeMap;
+import io.pbft.protocol.Outcome;
 import io.pbft.checkpoint.store.StateStore;
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Digest;
@@ -47,6 +54,11 @@ import org.jspecify.annotations.Nullable;
 public final class ActivationTrial {
     private static final int CLIENTS_MIN = 3;
     private static final long OPERATION_INTERVAL_MILLIS = 1_000;
+    private static final int TIMER_ROUNDS = 26;
+    private static final int BATCHES_PER_ROUND = 4;
+
+    /** A later deadline probably stands for "never", and could overflow the arithmetic of a correct service. */
+    private static final Duration HORIZON = Duration.ofDays(36_525);
 
     private final StateStore store;
     private final ActiveSettings settings;
@@ -55,6 +67,18 @@ public final class ActivationTrial {
     private long seq;
     private long timeMillis;
     private @Nullable Exception failure;
+
+    /** The writes of the current batch by position, if there is a listener. */
+    private final Map<Integer, List<StateWrite>> writes = new TreeMap<>();
+
+    /** The exceptions of the current batch by their replicated text. */
+    private final Map<Bytes, Exception> failures = new TreeMap<>();
+
+    private Consumer<Effects> listener = effects -> {};
+
+    /** The replicated effects of an activation, operation, query or timer. */
+    public record Effects(
+            Optional<FiredTimer> timer, List<StateWrite> writes, Input.Result result, Optional<Exception> failure) {}
 
     /** The result of a call, and the exception that caused it if the call failed. */
     public record Call(Input.Result result, Optional<Exception> failure, Duration duration, WorkMeter.Usage usage) {}
@@ -93,6 +117,7 @@ public final class ActivationTrial {
         this.store = store;
         this.settings = new ActiveSettings(store, clusterId, genesisJars);
         this.runner = new OperationRunner(machine, store, settings, failed -> {
+            failures.put(Bytes.utf8(FailureText.describe(failed.cause())), failed.cause());
             if (failed.kind() != OperationFailure.Kind.TIMER) {
                 failure = failed.cause();
             }
@@ -161,40 +186,74 @@ public final class ActivationTrial {
                 timeMillis,
                 Digest.ZERO,
                 List.of(new Effect.OperationCall(Administrators.FIRST_ID, operation.encode())),
-                ResultBudget.UNBOUNDED);
+                ResultBudget.UNBOUNDED,
+                Set.of(),
+                ownership,
+                Digest.ZERO);
         try {
-            return call(() -> runner.run(batch).get(0));
+            return call(() -> execute(batch).get(0));
         } catch (OutOfMemoryError e) {
             store.undoToMark(); // frees the memory that the caller needs to report the error
             throw e;
         }
     }
 
-    /** Reports the writes of each later call that succeeds. */
-    public void trackWrites(Consumer<List<StateWrite>> listener) {
-        runner.trackWrites((position, writes) -> {
-            if (position >= 0) {
-                listener.accept(writes);
-            }
-        });
+    /** Reports the effects of each later call and timer. */
+    public void setListener(Consumer<Effects> listener) {
+        this.listener = listener;
+        runner.trackWrites(writes::put);
     }
 
     /** Executes an operation in its own batch. The clients alternate, and have all permissions. */
     public Call apply(Bytes operation) {
-        seq++;
         timeMillis += OPERATION_INTERVAL_MILLIS;
-        int client = (int) (seq % Math.max(CLIENTS_MIN, organizations().size()));
-        Digest seed = Digest.of(Bytes.utf8(Long.toString(seq)));
-        Effect.Execute batch = new Effect.Execute(
-                seq,
-                timeMillis,
-                seed,
-                List.of(new Effect.OperationCall(client, operation)),
-                ResultBudget.UNBOUNDED,
-                Set.of(),
-                ownership,
-                seed);
-        return call(() -> runner.run(batch).get(0));
+        int client = (int) ((seq + 1) % Math.max(CLIENTS_MIN, organizations().size()));
+        Effect.Execute batch = nextBatch(List.of(new Effect.OperationCall(client, operation)));
+        return call(() -> execute(batch).get(0));
+    }
+
+    /**
+     * Advances the time and fires a bounded number of timers. The elapsed time at least doubles in each round, so a
+     * repeating timer cannot hide a deadline of the service that is up to a year away.
+     */
+    public void passDeadlines(String service, Runnable afterBatch) {
+        long start = timeMillis;
+        for (int round = 0; round < TIMER_ROUNDS && nextDeadline(service) - start < HORIZON.toMillis(); round++) {
+            timeMillis = Math.max(timeMillis, Math.max(nextDeadline(service), start + (1_000L << round)));
+            for (int batch = 0; batch < BATCHES_PER_ROUND && nextDeadline(service) <= timeMillis; batch++) {
+                execute(nextBatch(List.of()));
+                afterBatch.run();
+            }
+        }
+    }
+
+    private long nextDeadline(String service) {
+        return new TimerSchedule(store.state())
+                .earliest(other -> !other.equals(service))
+                .map(ScheduledTimer::timeMillis)
+                .orElse(Long.MAX_VALUE);
+    }
+
+    private Effect.Execute nextBatch(List<Effect.OperationCall> calls) {
+        Digest seed = Digest.of(Bytes.utf8(Long.toString(++seq)));
+        return new Effect.Execute(seq, timeMillis, seed, calls, ResultBudget.UNBOUNDED, Set.of(), ownership, seed);
+    }
+
+    private List<Input.Result> execute(Effect.Execute batch) {
+        failures.clear();
+        Input.Executed executed = runner.execute(batch);
+        int position = 0;
+        for (Input.TimerResult timer : executed.timers()) {
+            report(Optional.of(FiredTimer.decode(timer.operation())), --position, timer.result());
+        }
+        return executed.results();
+    }
+
+    private void report(Optional<FiredTimer> timer, int position, Input.Result result) {
+        List<StateWrite> own = Objects.requireNonNullElse(writes.remove(position), List.of());
+        Optional<Exception> cause = Optional.ofNullable(failures.get(result.content()))
+                .filter(known -> result.outcome() != Outcome.EXECUTED);
+        listener.accept(new Effects(timer, own, result, cause));
     }
 
     public Call query(Bytes query) {
@@ -206,6 +265,7 @@ public final class ActivationTrial {
         long start = System.nanoTime();
         List<Input.Result> result = new ArrayList<>();
         WorkMeter.Usage usage = WorkMeter.measure(() -> result.add(work.get()));
+        report(Optional.empty(), 0, result.get(0));
         return new Call(
                 result.get(0), Optional.ofNullable(failure), Duration.ofNanos(System.nanoTime() - start), usage);
     }

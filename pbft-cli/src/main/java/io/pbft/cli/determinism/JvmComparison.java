@@ -1,5 +1,10 @@
 package io.pbft.cli.determinism;
 
+import io.pbft.crypto.Bytes;
+import java.io.DataInputStream;
+import java.util.zip.InflaterInputStream;
+import io.pbft.cli.determinism.Workload.Step;
+import io.pbft.simulator.world.ValueText;
 import io.pbft.checkpoint.io.Directories;
 import java.io.BufferedReader;
 import java.io.IOException;
@@ -20,8 +25,11 @@ import java.util.stream.Stream;
  *
  * @param difference describes the first step whose effects differ
  * @param warnings the reasons why the comparison is incomplete, which are no evidence of non-determinism
+ * @param handlerFaults describes each handler that crashed and never succeeded
+ * @param handlerWarnings describes each other handler that crashed or never succeeded
  */
-public record JvmComparison(Optional<String> difference, List<String> warnings) {
+public record JvmComparison(
+        Optional<String> difference, List<String> warnings, List<String> handlerFaults, List<String> handlerWarnings) {
     /** The time after which a step counts as an endless loop, unless an activation is known to be slow. */
     public static final Duration STEP_TIMEOUT = Duration.ofMinutes(1);
 
@@ -38,16 +46,17 @@ public record JvmComparison(Optional<String> difference, List<String> warnings) 
             "(-D(?!com\\.sun\\.management|user\\.)|-Xm[sx]|-Xss|-XX:Max|--add-|--enable-|--sun-misc-).*"
                     + "|-XX:\\+Use\\w+GC";
 
-    /** Runs the JVMs one at a time, because only one process can open a stored state. */
+    /** Runs the JVMs one at a time, so that only one copy of a stored state exists. */
     public static JvmComparison run(Workload workload, Path workDirectory, Duration stepTimeout)
             throws InterruptedException {
         List<String> warnings = new ArrayList<>(workload.warnings);
         Optional<String> difference = Optional.empty();
+        boolean ranAllSteps = false;
         try {
             Path directory = Files.createTempDirectory(workDirectory, "pbft-jvms-");
             try {
                 Files.write(directory.resolve("setup"), workload.setup);
-                Files.write(directory.resolve("steps"), workload.steps);
+                Files.write(directory.resolve("steps"), workload.steps.stream().map(Step::line).toList());
                 List<String> failures = new ArrayList<>();
                 for (Jvm jvm : JVMS) {
                     if (!HashSalt.writePatch(directory.resolve(jvm.name()), jvm.salt())) {
@@ -57,17 +66,30 @@ public record JvmComparison(Optional<String> difference, List<String> warnings) 
                     execute(jvm, directory, stepTimeout).ifPresent(failures::add);
                 }
                 difference = compare(workload, directory, failures, warnings);
+                ranAllSteps = difference.isEmpty() && failures.isEmpty();
             } finally {
                 Directories.delete(directory);
             }
         } catch (IOException e) {
             warnings.add("cannot compare JVMs, because of " + e);
         }
-        return new JvmComparison(difference, warnings.stream().distinct().toList());
+        List<String> handlerFaults = new ArrayList<>();
+        List<String> handlerWarnings = new ArrayList<>();
+        if (ranAllSteps) {
+            workload.steps.stream()
+                    .flatMap(step -> step.handlers().stream())
+                    .distinct()
+                    .forEach(handler -> handler.report(handlerFaults, handlerWarnings));
+        }
+        return new JvmComparison(difference, warnings.stream().distinct().toList(), handlerFaults, handlerWarnings);
     }
 
     private static Path observations(Jvm jvm, Path directory) {
         return directory.resolve(jvm.name() + ".observations");
+    }
+
+    private static DataInputStream open(Jvm jvm, Path directory) throws IOException {
+        return new DataInputStream(new InflaterInputStream(Files.newInputStream(observations(jvm, directory))));
     }
 
     private static List<String> command(Jvm jvm, Path directory) {
@@ -133,27 +155,38 @@ public record JvmComparison(Optional<String> difference, List<String> warnings) 
 
     private static Optional<String> compare(
             Workload workload, Path directory, List<String> failures, List<String> warnings) throws IOException {
-        try (BufferedReader first = Files.newBufferedReader(observations(JVMS.get(0), directory));
-                BufferedReader second = Files.newBufferedReader(observations(JVMS.get(1), directory))) {
-            for (int step = 0; step < workload.steps.size(); ) {
-                Optional<Observation> one =
-                        Optional.ofNullable(first.readLine()).flatMap(Observation::decode);
-                Optional<Observation> other =
-                        Optional.ofNullable(second.readLine()).flatMap(Observation::decode);
-                String name = workload.stepNames.get(step);
+        try (DataInputStream first = open(JVMS.get(0), directory);
+                DataInputStream second = open(JVMS.get(1), directory)) {
+            Optional<Bytes> timer = Optional.empty();
+            for (int index = 0; index < workload.steps.size(); ) {
+                Optional<Observation> one = Observation.read(first);
+                Optional<Observation> other = Observation.read(second);
+                Step step = workload.steps.get(index);
+                String name = timer.map(payload -> "the timer " + ValueText.of(payload))
+                        .orElse(step.name());
                 if (one.isEmpty() || other.isEmpty()) {
                     warnings.add("the comparison of JVMs ended at " + name + ", because "
                             + (failures.isEmpty() ? "the jar ended the JVM" : String.join(" and ", failures)));
                     break;
                 }
-                if (!one.equals(other)) {
+                if (!one.get().matches(other.get())) {
                     return Optional.of(name + " differs between two JVMs, so replicas would diverge. The first "
-                            + one.get().describe() + ", and the second "
-                            + other.get().describe()
+                            + one.get().describeDifference(other.get()) + ", and the second "
+                            + other.get().describeDifference(one.get())
                             + ". Look for the iteration order of Set.of, Map.of and hash tables, for clocks,"
                             + " and for the default locale, time zone and charset");
                 }
-                step += one.get().endsStep() ? 1 : 0;
+                switch (one.get().kind()) {
+                    case FIRED -> timer = Optional.of(one.get().value());
+                    case RETURNED, FAILED -> {
+                        for (HandlerCoverage handler : step.handlers()) {
+                            handler.count(timer.orElse(step.payload()), timer.isPresent(), one.get());
+                        }
+                        timer = Optional.empty();
+                    }
+                    case STEP_ENDED -> index++;
+                    default -> {}
+                }
             }
         }
         return Optional.empty();

@@ -1,62 +1,70 @@
 package io.pbft.cli.determinism;
 
-import io.pbft.cli.text.Literal;
-import io.pbft.crypto.Bytes;
-import io.pbft.crypto.Digest;
 import io.pbft.protocol.service.Service;
+import io.pbft.crypto.Bytes;
+import io.pbft.simulator.world.ValueText;
+import java.io.DataInputStream;
+import java.io.DataOutputStream;
+import java.io.EOFException;
+import java.io.IOException;
+import java.util.List;
 import java.util.Optional;
 
-/** One replicated effect of a step. A step's writes come first, then its events, and its result or failure comes last. */
-record Observation(Kind kind, Bytes key, Bytes shownValue, Digest valueDigest) {
-    private static final int SHOWN_BYTES_MAX = 120;
-
+/**
+ * One replicated effect of a call. A call's writes come first, then its events, and its result or failure comes last. A
+ * step may contain the calls of timers, each of which starts with {@code FIRED}.
+ *
+ * @param key for a failure, its location in the jar, which is not replicated
+ */
+record Observation(Kind kind, Bytes key, Bytes value) {
     enum Kind {
+        FIRED,
         STORED,
         DELETED,
         EMITTED,
         RETURNED,
-        FAILED
+        FAILED,
+        STEP_ENDED
     }
 
-    static Observation of(Kind kind, Bytes key, Bytes value) {
-        return new Observation(kind, key, abbreviate(value), Digest.of(value));
+    void write(DataOutputStream out) throws IOException {
+        out.writeUTF(kind.name());
+        for (Bytes field : List.of(key, value)) {
+            out.writeInt(field.size());
+            out.write(field.toByteArray());
+        }
     }
 
-    static Bytes abbreviate(Bytes value) {
-        return value.size() <= SHOWN_BYTES_MAX
-                ? value
-                : value.slice(0, SHOWN_BYTES_MAX).concat(Bytes.utf8("..."));
+    /** Returns empty at the end of the stream, which a dying JVM may have truncated. */
+    static Optional<Observation> read(DataInputStream in) throws IOException {
+        try {
+            return Optional.of(new Observation(Kind.valueOf(in.readUTF()), readField(in), readField(in)));
+        } catch (EOFException e) {
+            return Optional.empty();
+        }
     }
 
-    String encode() {
-        return kind + " " + key.toHex() + " " + shownValue.toHex() + " " + valueDigest.toHex();
+    private static Bytes readField(DataInputStream in) throws IOException {
+        byte[] field = new byte[in.readInt()];
+        in.readFully(field);
+        return Bytes.wrap(field);
     }
 
-    /** Returns empty for a line that a dying JVM has truncated. */
-    static Optional<Observation> decode(String line) {
-        String[] words = line.split(" ", -1);
-        return words.length < 4 || words[3].length() < 2 * Digest.SIZE
-                ? Optional.empty()
-                : Optional.of(new Observation(
-                        Kind.valueOf(words[0]),
-                        Bytes.fromHex(words[1]),
-                        Bytes.fromHex(words[2]),
-                        Digest.fromHex(words[3])));
+    boolean matches(Observation other) {
+        return kind == other.kind && value.equals(other.value) && (kind == Kind.FAILED || key.equals(other.key));
     }
 
-    boolean endsStep() {
-        return kind == Kind.RETURNED || kind == Kind.FAILED;
-    }
-
-    String describe() {
-        String value = Literal.of(shownValue);
-        String shownKey = Literal.of(Service.withoutPrefix(key));
+    String describeDifference(Observation other) {
+        String shown = ValueText.atDifference(value, other.value);
+        String shownKey = ValueText.atDifference(Service.withoutPrefix(key), Service.withoutPrefix(other.key));
         return switch (kind) {
-            case STORED -> "stored " + value + " under the key " + shownKey;
+            case FIRED -> "fired the timer " + shown;
+            case STORED -> "stored " + shown + " under the key " + shownKey;
             case DELETED -> "deleted the key " + shownKey;
-            case EMITTED -> "emitted " + value + " for the key " + shownKey;
-            case RETURNED -> "returned " + value;
-            case FAILED -> "failed with " + value;
+            case EMITTED -> "emitted " + shown + " for the key " + shownKey;
+            case RETURNED -> "returned " + shown;
+            case FAILED -> "failed with " + shown;
+            case STEP_ENDED -> "fired no further timer";
         };
     }
 }

@@ -1,6 +1,7 @@
 package io.pbft.cli.determinism;
 
-import io.pbft.cli.text.Literal;
+import io.pbft.replica.service.TypedService;
+import io.pbft.simulator.world.ValueText;
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Digest;
 import io.pbft.protocol.service.JarVersion;
@@ -21,6 +22,12 @@ public final class Workload {
     /** The default number of sample operations, and of sample queries, for each version of a service. */
     public static final int SAMPLES = 200;
 
+    /** The time advances before this sample, so that the remaining samples see the effects of the timers. */
+    public static final int SAMPLES_BEFORE_DEADLINES = 150;
+
+    /** @param handlers those of the version that is active during the step */
+    record Step(String line, String name, Bytes payload, List<HandlerCoverage> handlers) {}
+
     /** The first word of a line in the script. */
     enum Keyword {
         CLUSTER,
@@ -29,17 +36,20 @@ public final class Workload {
         JARS,
         RELEASES_JAR,
         STATE,
+        SERVICE,
         ACTIVATE_JAR,
         ACTIVATE_RELEASE,
+        FINISH_BUILDS,
+        PASS_DEADLINES,
         OPERATION,
         QUERY
     }
 
     final List<String> setup = new ArrayList<>();
-    final List<String> steps = new ArrayList<>();
-    final List<String> stepNames = new ArrayList<>();
+    final List<Step> steps = new ArrayList<>();
     final List<String> warnings = new ArrayList<>();
     private final List<String> organizations;
+    private List<HandlerCoverage> handlers = List.of();
 
     /**
      * @param jars the values of {@code --service}, of which only pinned jars and directories count
@@ -74,19 +84,25 @@ public final class Workload {
 
     public void activate(JarVersion jar, Optional<WorkLimits> limits) {
         String chosen = limits.map(it -> " " + it.steps() + " " + it.depth()).orElse("");
-        addStep(Keyword.ACTIVATE_JAR, encode(jar) + chosen, "the activation of version " + jar.version());
+        addStep(Keyword.ACTIVATE_JAR, encode(jar) + chosen, "the activation of version " + jar.version(), Bytes.EMPTY);
     }
 
     public void activate(String service, int from, int to) {
-        addStep(Keyword.ACTIVATE_RELEASE, service + " " + from + " " + to, "the activation of version " + to);
+        addStep(Keyword.ACTIVATE_RELEASE, service + " " + from + " " + to, "the activation of version " + to, Bytes.EMPTY);
     }
 
     /** Adds the provider's sample operations, each followed by a sample query. */
-    public void addSamples(ServiceProvider provider, long seed, long count) {
+    public void addSamples(ServiceProvider provider, int version, long seed, long count) {
         SplittableRandom random = new SplittableRandom(seed);
         try {
             Bytes prefix = Service.prefix(provider.name());
+            setup.add(Keyword.SERVICE + " " + provider.name());
+            handlers = provider instanceof TypedService typed ? HandlerCoverage.of(typed, version) : List.of();
+            addStep(Keyword.FINISH_BUILDS, provider.name(), "the background work of version " + version, Bytes.EMPTY);
             for (long number = 0; number < count; number++) {
+                if (number == SAMPLES_BEFORE_DEADLINES) {
+                    addStep(Keyword.PASS_DEADLINES, provider.name(), "the firing of later timers", Bytes.EMPTY);
+                }
                 addSample(
                         Keyword.OPERATION,
                         "operation",
@@ -101,14 +117,12 @@ public final class Workload {
 
     private void addSample(Keyword keyword, String noun, Bytes prefix, Optional<Bytes> sample) {
         sample.filter(payload -> payload.startsWith(prefix))
-                .ifPresent(payload -> addStep(
-                        keyword,
-                        payload.toHex(),
-                        "the " + noun + " " + Literal.of(Observation.abbreviate(Service.withoutPrefix(payload)))));
+                .ifPresent(payload ->
+                        addStep(keyword, payload.toHex(), "the " + noun + " " + ValueText.of(payload), payload));
     }
 
-    private void addStep(Keyword keyword, String arguments, String name) {
-        steps.add(keyword + " " + arguments);
-        stepNames.add(name + " (step " + steps.size() + ")");
+    private void addStep(Keyword keyword, String arguments, String name, Bytes payload) {
+        String numbered = name + " (step " + (steps.size() + 1) + ")";
+        steps.add(new Step(keyword + " " + arguments, numbered, Service.withoutPrefix(payload), handlers));
     }
 }

@@ -1,5 +1,10 @@
 package io.pbft.cli.determinism;
 
+import java.io.DataOutputStream;
+import io.pbft.protocol.ledger.FiredTimer;
+import java.io.UncheckedIOException;
+import java.io.BufferedOutputStream;
+import java.util.zip.DeflaterOutputStream;
 import io.pbft.checkpoint.durable.LmdbStateStore;
 import io.pbft.checkpoint.store.MemoryStateStore;
 import io.pbft.checkpoint.store.StateStore;
@@ -28,9 +33,11 @@ import java.util.stream.Stream;
 /** The main class of the JVMs of a {@link JvmComparison}. It executes a {@link Workload} and writes its observations. */
 final class WorkloadRunner {
     private final List<String> setup;
+    private final DataOutputStream out;
 
-    private WorkloadRunner(List<String> setup) {
+    private WorkloadRunner(List<String> setup, DataOutputStream out) {
         this.setup = setup;
+        this.out = out;
     }
 
     /** @param args the files of the setup, the steps and the observations, and the locale */
@@ -42,9 +49,10 @@ final class WorkloadRunner {
                 .ifPresent(parent ->
                         parent.onExit().thenRun(() -> Runtime.getRuntime().halt(1)));
         int exit = 0;
-        try (PrintWriter out = new PrintWriter(Files.newBufferedWriter(Path.of(args[2])), true)) {
-            new WorkloadRunner(Files.readAllLines(Path.of(args[0])))
-                    .run(Path.of(args[1]), Locale.forLanguageTag(args[3]), seen -> out.println(seen.encode()));
+        try (DataOutputStream out = new DataOutputStream(
+                new BufferedOutputStream(new DeflaterOutputStream(Files.newOutputStream(Path.of(args[2])), true)))) {
+            new WorkloadRunner(Files.readAllLines(Path.of(args[0])), out)
+                    .run(Path.of(args[1]), Locale.forLanguageTag(args[3]));
         } catch (IOException | RuntimeException | Error e) {
             System.err.println(e);
             exit = 1;
@@ -53,8 +61,9 @@ final class WorkloadRunner {
         Runtime.getRuntime().halt(exit);
     }
 
-    private void run(Path steps, Locale locale, Consumer<Observation> out) throws IOException {
-        try (StateStore store = openState()) {
+    private void run(Path steps, Locale locale) throws IOException {
+        List<Path> stored = paths(Keyword.STATE);
+        try (StateCopy copy = stored.isEmpty() ? null : new StateCopy(stored.get(0))) {
             Locale.setDefault(locale);
             ServiceFiles jars = new ServiceFiles(
                     ServiceFiles.of(paths(Keyword.JARS)).store(), List.of(), paths(Keyword.RELEASES_JAR));
@@ -62,40 +71,63 @@ final class WorkloadRunner {
                     Digest.fromHex(values(Keyword.CLUSTER).findFirst().orElseThrow()),
                     values(Keyword.GENESIS_JAR).map(WorkloadRunner::decodeJar).toList(),
                     values(Keyword.ORGANIZATION).toList(),
-                    store,
+                    copy == null ? new MemoryStateStore(new MemoryStateStore.Disk()) : copy.store(),
                     jars.forReplay(Services.of(new KvStateMachine())));
-            // The order of writes is not replicated, and neither is a write that changes nothing.
-            trial.trackWrites(writes -> writes.stream()
-                    .filter(write -> !write.before().equals(write.after()))
-                    .sorted(Comparator.comparing(StateWrite::key))
-                    .forEach(write -> out.accept(Observation.of(
-                            write.after().isPresent() ? Kind.STORED : Kind.DELETED,
-                            write.key(),
-                            write.after().orElse(Bytes.EMPTY)))));
+            trial.setListener(this::observe);
             for (String step : Files.readAllLines(steps)) {
-                ActivationTrial.Call call = execute(trial, step);
-                call.result()
-                        .events()
-                        .forEach(event -> out.accept(Observation.of(Kind.EMITTED, event.key(), event.body())));
-                Kind kind = call.failure().isPresent() ? Kind.FAILED : Kind.RETURNED;
-                out.accept(Observation.of(kind, Bytes.EMPTY, call.result().content()));
+                execute(trial, step, copy == null ? () -> {} : copy::afterBatch);
+                write(Kind.STEP_ENDED, Bytes.EMPTY, Bytes.EMPTY);
             }
         }
     }
 
-    private StateStore openState() {
-        List<Path> stored = paths(Keyword.STATE);
-        return stored.isEmpty()
-                ? new MemoryStateStore(new MemoryStateStore.Disk())
-                : LmdbStateStore.open(stored.get(0), Runnable::run, failure -> {
-                    throw failure;
-                });
+    private void observe(ActivationTrial.Effects call) {
+        if (call.timer().isPresent()) {
+            FiredTimer timer = call.timer().get();
+            if (values(Keyword.SERVICE).noneMatch(timer.service()::equals)) {
+                return;
+            }
+            write(Kind.FIRED, Bytes.utf8(timer.name()), timer.payload());
+        }
+        // The order of writes is not replicated, and neither is a write that changes nothing.
+        call.writes().stream()
+                .filter(it -> !it.before().equals(it.after()))
+                .sorted(Comparator.comparing(StateWrite::key))
+                .forEach(it -> write(
+                        it.after().isPresent() ? Kind.STORED : Kind.DELETED,
+                        it.key(),
+                        it.after().orElse(Bytes.EMPTY)));
+        call.result().events().forEach(event -> write(Kind.EMITTED, event.key(), event.body()));
+        write(
+                call.failure().isPresent() ? Kind.FAILED : Kind.RETURNED,
+                Bytes.utf8(call.failure().flatMap(WorkloadRunner::location).orElse("")),
+                call.result().content());
     }
 
-    private static ActivationTrial.Call execute(ActivationTrial trial, String step) {
+    private static Optional<String> location(Throwable failure) {
+        return Stream.concat(Stream.ofNullable(failure.getCause()), Stream.of(failure))
+                .flatMap(thrown -> Stream.of(thrown.getStackTrace()))
+                .filter(frame -> "pinned-jar".equals(frame.getClassLoaderName()))
+                .map(frame -> " (" + frame.getFileName() + ":" + frame.getLineNumber() + ")")
+                .findFirst();
+    }
+
+    private void write(Kind kind, Bytes key, Bytes value) {
+        try {
+            new Observation(kind, key, value).write(out);
+            if (kind == Kind.FIRED || kind == Kind.STEP_ENDED) {
+                // The command measures progress by the size of the file.
+                out.flush();
+            }
+        } catch (IOException e) {
+            throw new UncheckedIOException(e);
+        }
+    }
+
+    private static void execute(ActivationTrial trial, String step, Runnable afterBatch) {
         String[] line = step.split(" ", 2);
         String[] words = line[1].split(" ", -1);
-        return switch (Keyword.valueOf(line[0])) {
+        switch (Keyword.valueOf(line[0])) {
             case ACTIVATE_JAR ->
                 trial.activate(
                         decodeJar(line[1]),
@@ -103,10 +135,12 @@ final class WorkloadRunner {
                                 ? Optional.of(new WorkLimits(Long.parseLong(words[3]), Integer.parseInt(words[4])))
                                 : Optional.empty());
             case ACTIVATE_RELEASE -> trial.activate(words[0], Integer.parseInt(words[1]), Integer.parseInt(words[2]));
+            case FINISH_BUILDS -> trial.finishBuilds(line[1], afterBatch);
+            case PASS_DEADLINES -> trial.passDeadlines(line[1], afterBatch);
             case OPERATION -> trial.apply(Bytes.fromHex(line[1]));
             case QUERY -> trial.query(Bytes.fromHex(line[1]));
             default -> throw new IllegalArgumentException(line[0] + " is not a step");
-        };
+        }
     }
 
     private static JarVersion decodeJar(String text) {

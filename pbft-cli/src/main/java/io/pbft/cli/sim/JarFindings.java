@@ -8,17 +8,15 @@ import java.util.List;
 import java.util.Optional;
 
 /** The findings about the jars of {@code --service} that do not depend on a simulated run. */
-record JarFindings(Optional<String> jvmDifference, List<String> warnings) {
+record JarFindings(Optional<String> jvmDifference, List<String> handlerFaults, List<String> warnings) {
     boolean passed() {
-        return jvmDifference.isEmpty();
+        return jvmDifference.isEmpty() && handlerFaults.isEmpty();
     }
 
     ObjectNode addTo(ObjectNode json) {
         jvmDifference.ifPresent(difference -> json.put("jvmDifference", difference));
-        if (!warnings.isEmpty()) {
-            ArrayNode array = json.putArray("warnings");
-            warnings.forEach(array::add);
-        }
+        handlerFaults.forEach(fault -> json.withArray("handlerFaults").add(fault));
+        warnings.forEach(warning -> json.withArray("warnings").add(warning));
         return json;
     }
 
@@ -27,5 +25,6 @@ record JarFindings(Optional<String> jvmDifference, List<String> warnings) {
         warnings.forEach(warning -> err.println(TerminalText.escapeLine("Warning: " + warning)));
         err.flush();
         jvmDifference.ifPresent(difference -> out.println(TerminalText.escapeLine("Fault: " + difference)));
+        handlerFaults.forEach(fault -> out.println(TerminalText.escapeLine("Fault: " + fault)));
     }
 }

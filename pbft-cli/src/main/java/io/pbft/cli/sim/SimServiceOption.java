@@ -93,12 +93,13 @@ final class SimServiceOption {
             JarScan.warnings(file).forEach(warning -> warnings.add(file.getFileName() + ": " + warning));
         }
         if (files.isEmpty() || !simulationPassed) {
-            return new JarFindings(Optional.empty(), warnings);
+            return new JarFindings(Optional.empty(), List.of(), warnings);
         }
         JvmComparison comparison = JvmComparison.run(
                 workload(options), Path.of(System.getProperty("java.io.tmpdir")), JvmComparison.STEP_TIMEOUT);
         warnings.addAll(comparison.warnings());
-        return new JarFindings(comparison.difference(), warnings);
+        warnings.addAll(comparison.handlerWarnings());
+        return new JarFindings(comparison.difference(), comparison.handlerFaults(), warnings);
     }
 
     /** Returns a workload that starts from an empty state, and activates the versions one at a time. */
@@ -116,7 +117,7 @@ final class SimServiceOption {
             if (i > 0) {
                 workload.activate(pinned.get(i).version(), Optional.empty());
             }
-            workload.addSamples(pinned.get(i).newProvider(), options.seed() + i, count);
+            workload.addSamples(pinned.get(i).newProvider(), pinned.get(i).version().version(), options.seed() + i, count);
         }
         for (Path file : sorted.releasesJars()) {
             ServiceJar jar = ServiceJar.load(file);
@@ -129,7 +130,8 @@ final class SimServiceOption {
                                 build.versions().get(i - 1),
                                 build.versions().get(i));
                     }
-                    workload.addSamples(jar.providers().get(service), options.seed() + i, count);
+                    workload.addSamples(
+                            jar.providers().get(service), build.versions().get(i), options.seed() + i, count);
                 }
             }
         }
