@@ -96,7 +96,12 @@ public final class InMemoryState implements State {
     }
 
     private StateMachine machineOf(TypedService service) {
-        return limits.isPresent() ? service.create() : new LimitedMachine(service.create(), WorkLimits.DEFAULT);
+        StateMachine machine = limits.isPresent() ? service.create() : new LimitedMachine(service.create(), rules());
+        return Activation.withTableChanges(machine, service, rules());
+    }
+
+    private JarRules rules() {
+        return JarRules.newest(limits.orElse(WorkLimits.DEFAULT));
     }
 
     /** Adds organizations. From now on, this state supplies the organizations and the client's owner to each operation. */
@@ -248,7 +253,8 @@ public final class InMemoryState implements State {
 
     /**
      * Replaces a typed service with its next version, as the activation of a pinned jar does. It runs that version's migration, and
-     * compares the types of the rows and timers. If it throws, the state is unchanged.
+     * compares the types of the rows and timers. If it throws, the state is unchanged. Advance the time to finish the
+     * indexes of large tables.
      *
      * @param version the version of {@code next}
      */
@@ -256,10 +262,9 @@ public final class InMemoryState implements State {
         Operation context = inContext(Operation.of(Bytes.EMPTY).withClient(Administrators.FIRST_ID))
                 .nested(appliedCount++);
         Optional<ServiceSchema> before = Optional.of(Activation.schemaOf(active));
-        JarRules rules = JarRules.newest(limits.orElse(WorkLimits.DEFAULT));
         runOnWholeState(true, state -> {
             State own = new StateWithTimers(state, clockMillis, SizeLimit.NO_CLIENT, () -> {});
-            WorkMeter.runMigration(rules, () -> Activation.run(next, version, before, context, own));
+            WorkMeter.runMigration(rules(), () -> Activation.run(next, version, before, context, own));
             FailedTimers.retry(state, service -> true);
             return true;
         });

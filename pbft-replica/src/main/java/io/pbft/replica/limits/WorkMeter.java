@@ -59,6 +59,10 @@ public final class WorkMeter {
     private long variableSteps;
     private long exactDataSteps;
     private long variableDataSteps;
+
+    /** The part of the four counts that the batch budget uses: the exact data, and all work of {@link AgreedCode}. */
+    private long agreedSteps;
+
     private long writtenBytes;
     private int deepest;
 
@@ -68,9 +72,10 @@ public final class WorkMeter {
     /** Is set for good, so that a jar cannot continue by catching it. */
     private @Nullable Error exceeded;
 
-    // These three describe the innermost method of the jar. MeteredFrame maintains them.
+    // These four describe the innermost method of the jar. MeteredFrame maintains them.
     int depth;
     boolean isVariable;
+    boolean isAgreed = true;
     int callee = MeteredFrame.LAYER;
 
     /** The largest of a call's counts, and its greatest depth. */
@@ -136,6 +141,55 @@ public final class WorkMeter {
         return new WorkMeter(current().stepsMax, current().depthMax, current().isRevised).runAlone(code);
     }
 
+    /** Returns whether the current call belongs to a jar with {@link Feature#JAR_LEVELS}. */
+    public static boolean hasJarLevels() {
+        return current().isRevised;
+    }
+
+    /** Returns whether the current call is a migration of a jar with {@link Feature#JAR_LEVELS}. */
+    public static boolean isRevisedMigration() {
+        return current().isRevised && current().isMigration;
+    }
+
+    public static long operationStepsMax() {
+        return current().stepsMax / (current().isMigration ? MIGRATION_FACTOR : 1);
+    }
+
+    /**
+     * Runs a part of the current call within the limit of one operation, and adds its steps to the call. A part that
+     * exceeds the limit may stop at different points, so it costs a fixed quarter of it, and the call can continue.
+     */
+    public static <T> T runPart(Supplier<T> code) {
+        current().requireWithinLimits();
+        WorkMeter part = new WorkMeter(operationStepsMax(), current().depthMax, current().isRevised);
+        WorkMeter call = part.open();
+        part.depth = call.depth;
+        part.isVariable = call.isVariable;
+        part.callee = MeteredFrame.LIBRARY;
+        try {
+            T result = code.get();
+            part.requireWithinLimits();
+            return result;
+        } catch (Throwable e) {
+            MachineErrors.rethrow(e);
+            Error cause = part.findExcess();
+            if (cause == null) {
+                throw e;
+            }
+            throw new LimitExceededException(cause);
+        } finally {
+            call.makeCurrent();
+            if (part.exceeded == null) {
+                call.exactSteps += part.exactSteps;
+                call.variableSteps += part.variableSteps;
+                call.exactDataSteps += part.exactDataSteps;
+                call.variableDataSteps += part.variableDataSteps;
+                call.reach(part.deepest);
+            }
+            call.chargeData(part.exceeded == null ? 0 : part.stepsMax / 4);
+        }
+    }
+
     /** Runs work of pbft that is no part of the current call. */
     public static void runUnlimited(Runnable code) {
         measure(code);
@@ -186,8 +240,7 @@ public final class WorkMeter {
     }
 
     private <T> T runAlone(Supplier<T> code) {
-        long exactBefore = exactDataSteps;
-        long otherBefore = exactSteps + variableSteps + variableDataSteps;
+        long stepsBefore = totalSteps();
         WorkMeter enclosing = open();
         try {
             T result = isRevised ? withoutForeignMessages(code) : code.get();
@@ -205,9 +258,7 @@ public final class WorkMeter {
             enclosing.peak = enclosing.peak.max(peak);
             if (isLimited()) {
                 enclosing.peak = enclosing.peak.max(new Usage(largestCount(), deepest));
-                long exact = exactDataSteps - exactBefore;
-                long other = exactSteps + variableSteps + variableDataSteps - otherBefore;
-                CallWork.ofThisThread().addMetered(exact, other, exceeded != null, isRevised);
+                CallWork.ofThisThread().addMetered(totalSteps() - stepsBefore, isRevised ? agreedSteps : 0, exceeded != null);
             }
         }
     }
@@ -259,7 +310,8 @@ public final class WorkMeter {
         }
     }
 
-    void add(long steps, boolean variable) {
+    void add(long steps, boolean variable, boolean agreed) {
+        agreedSteps += agreed ? steps : 0;
         if (variable) {
             variableSteps += steps;
         } else {
@@ -268,15 +320,16 @@ public final class WorkMeter {
     }
 
     /** Adds steps, and throws an {@link Error} if the call has exceeded a limit. */
-    void charge(long steps, boolean variable) {
-        add(steps, variable);
+    void charge(long steps, boolean variable, boolean agreed) {
+        add(steps, variable, agreed);
         requireWithinLimits();
     }
 
     /** Charges for an access to the state, or for the work of a format or table. */
     void chargeData(long steps) {
+        agreedSteps += isAgreed || !isVariable ? steps : 0;
         if (!isRevised) {
-            add(steps, isVariable);
+            add(steps, isVariable, false);
         } else if (isVariable) {
             variableDataSteps += steps;
         } else {
@@ -289,6 +342,10 @@ public final class WorkMeter {
     public static long dataSteps() {
         WorkMeter meter = current();
         return meter.exactDataSteps + meter.variableDataSteps;
+    }
+
+    private long totalSteps() {
+        return exactSteps + variableSteps + exactDataSteps + variableDataSteps;
     }
 
     private long largestCount() {
@@ -336,7 +393,7 @@ public final class WorkMeter {
         return isMigration
                 ? stepsMax + " steps, " + depthMax + " nested calls or " + migratedBytesMax()
                         + " written bytes in the migration. Look for an endless loop or recursion, raise --max-steps,"
-                        + " or declare large tables withDeferredIndexBuilds()"
+                        + " or declare large tables " + (isRevised ? "withConversion()" : "withDeferredIndexBuilds()")
                 : stepsMax + " steps or " + depthMax
                         + " nested calls. Look for an endless loop or recursion, or do less in one operation";
     }
