@@ -1,27 +1,25 @@
 package io.pbft.replica;
 
-import io.pbft.protocol.ledger.FiredTimer;
-import java.util.Map;
-import java.util.Objects;
-import io.pbft.replica.timer.ScheduledTimer;
-import io.pbft.replica.timer.TimerSchedule;
-import java.util.TreeMap;
-import io.pbft.protocol.Outcome;
+import io.pbft.checkpoint.ServiceTimers;
 import io.pbft.checkpoint.store.StateStore;
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Digest;
 import io.pbft.protocol.Administrators;
 import io.pbft.protocol.ClusterConfig;
 import io.pbft.protocol.ClusterSettings;
+import io.pbft.protocol.Outcome;
 import io.pbft.protocol.Rights;
 import io.pbft.protocol.governance.Action;
 import io.pbft.protocol.governance.GrantedClients;
 import io.pbft.protocol.governance.Ownership;
+import io.pbft.protocol.ledger.FiredTimer;
 import io.pbft.protocol.membership.AdminOperation;
 import io.pbft.protocol.membership.JarChange;
 import io.pbft.protocol.membership.JarRules;
 import io.pbft.protocol.membership.ServiceChange;
 import io.pbft.protocol.service.JarVersion;
+import io.pbft.protocol.service.Service;
+import io.pbft.protocol.service.Timer;
 import io.pbft.protocol.service.WorkLimits;
 import io.pbft.replica.core.Config;
 import io.pbft.replica.core.Effect;
@@ -33,11 +31,17 @@ import io.pbft.replica.core.execution.Execution;
 import io.pbft.replica.core.replicated.Registry;
 import io.pbft.replica.core.replicated.SystemEntry;
 import io.pbft.replica.limits.WorkMeter;
+import io.pbft.replica.table.TableChanges;
+import io.pbft.replica.timer.ScheduledTimer;
+import io.pbft.replica.timer.TimerSchedule;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
+import java.util.Objects;
 import java.util.Optional;
 import java.util.Set;
+import java.util.TreeMap;
 import java.util.function.Consumer;
 import java.util.function.Supplier;
 import java.util.stream.Collectors;
@@ -210,6 +214,18 @@ public final class ActivationTrial {
         int client = (int) ((seq + 1) % Math.max(CLIENTS_MIN, organizations().size()));
         Effect.Execute batch = nextBatch(List.of(new Effect.OperationCall(client, operation)));
         return call(() -> execute(batch).get(0));
+    }
+
+    /** Runs the background work on the service's tables to its end, and returns the reason if that work itself failed. */
+    public Optional<String> finishBuilds(String service, Runnable afterBatch) {
+        ServiceTimers timers =
+                new TimerSchedule(store.state()).within(Service.prefix(service)).within(TableChanges.ROUTE);
+        while (timers.status(TableChanges.TIMER_NAME).phase() == Timer.Phase.WAITING) {
+            timeMillis += ServiceTimers.REPEAT_MILLIS_MIN;
+            execute(nextBatch(List.of()));
+            afterBatch.run();
+        }
+        return Optional.of(timers.status(TableChanges.TIMER_NAME).failure()).filter(text -> !text.isEmpty());
     }
 
     /**

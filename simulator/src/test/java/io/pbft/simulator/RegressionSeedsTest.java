@@ -3,6 +3,8 @@ package io.pbft.simulator;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import java.util.List;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
@@ -282,6 +284,25 @@ class RegressionSeedsTest {
         assertThat(result.verdict()).as(result.violations().toString()).isEqualTo(SimResult.Verdict.OK);
         assertThat(result.replyCount()).isEqualTo(result.options().operationCount());
         assertThat(result.tooManyFaulty()).isFalse();
+    }
+
+    /** Two faulty replicas stall the cluster for minutes, during which a learner keeps opening sessions. */
+    @Test
+    @Tag("long")
+    void queueBoundCoversTheRequestsOfALearner() {
+        SimOptions options = SimOptions.parse(List.of(("--seed 6274 --clients 5 --administrators 2 --workload "
+                        + "append --think 15924us --read-share 0.11 --spread 1 --byzantine 3=false-outlines,own-keys,"
+                        + "conflicting-view-change@212323us..3600000ms,silent@212323us..3600000ms --latency "
+                        + "50ms..295871us --partition 143959us..219267us:{2}|{0,1,3} --partition "
+                        + "212323us..1525709us:{1}|{0,2,3} --gst 1525709us --lose-disk 0@212323us --crash 0@326521us "
+                        + "--restart 0@1126454us --crash 2@203567us --restart 2@957365us --crash 0@375669us --restart"
+                        + " 0@874540us --crash 0@89182us --restart 0@696446us --add-client 3@9216us --add-client "
+                        + "4@493328us --rotate-administrator 1@175969us --replace-replica 0@4979us "
+                        + "--change-parameters 296289us=checkpointInterval=5,window=12 --parameters batchBytesMax=141"
+                        + ",batchOperationsMax=9,fairnessTimeoutMillis=680,pipelineDepth=5,requestTimeoutMillis=170,s"
+                        + "tatusIntervalMillis=70,viewChangeTimeoutMaxMillis=1900,viewChangeTimeoutMillis=380,window="
+                        + "29 --feature-level 4").split(" ")));
+        assertThat(Simulation.run(options, false).violations()).isEmpty();
     }
 
     /** These runs were recorded at feature level 3, and a different level changes their timing. */

@@ -13,9 +13,11 @@ final class HandlerCoverage {
     /** The replicated text of an exception for which the service has given no reason, and that of an error. */
     private static final String CRASH = "javax?(\\.[\\w$]+)+|the service's code threw an Error.*";
 
+    private static final String TAG_START = "{\"type\":\"";
+
     private final String name;
     private final boolean isTimer;
-    private final Bytes payloadPrefix;
+    private final String tag;
     private int calls;
     private int successes;
     private int crashes;
@@ -25,7 +27,7 @@ final class HandlerCoverage {
         String kind = isTimer ? "timer" : Command.class.isAssignableFrom(type) ? "command" : "query";
         this.name = "the handler of the " + kind + " " + type.getSimpleName() + " in version " + version;
         this.isTimer = isTimer;
-        this.payloadPrefix = Bytes.utf8("{\"type\":\"" + type.getSimpleName() + '"');
+        this.tag = TAG_START + type.getSimpleName() + '"';
     }
 
     static List<HandlerCoverage> of(TypedService service, int version) {
@@ -37,7 +39,9 @@ final class HandlerCoverage {
 
     /** Counts the result of a call, unless the call belongs to a different handler. */
     void count(Bytes payload, boolean fromTimer, Observation result) {
-        if (fromTimer != isTimer || !payload.startsWith(payloadPrefix)) {
+        // The envelope of a layer may precede the record.
+        String call = payload.toUtf8();
+        if (fromTimer != isTimer || !call.startsWith(tag, call.indexOf(TAG_START))) {
             return;
         }
         calls++;

@@ -1,14 +1,13 @@
 package io.pbft.cli.determinism;
 
-import java.io.UncheckedIOException;
-import java.util.Optional;
-import io.pbft.replica.limits.AgreedCode;
 import io.pbft.cli.text.TerminalText;
+import io.pbft.replica.limits.AgreedCode;
 import io.pbft.replica.service.PinnedJar;
 import io.pbft.replica.service.ServiceProvider;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.PrintWriter;
+import java.io.UncheckedIOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
 import java.util.ArrayDeque;
@@ -16,6 +15,7 @@ import java.util.ArrayList;
 import java.util.Deque;
 import java.util.HashSet;
 import java.util.List;
+import java.util.Optional;
 import java.util.Set;
 import java.util.SortedMap;
 import java.util.TreeMap;
@@ -42,6 +42,9 @@ public final class JarScan {
             + "|org/(slf4j|bouncycastle|joda|yaml|eclipse/collections|apache/(commons|logging|avro|groovy)"
             + "|codehaus/groovy)|io/netty|io/micrometer|ch/qos/logback|it/unimi/dsi)/");
 
+    private static final String UNVERSIONED_MIGRATION = "the provider overrides migrate, which has no version and so runs"
+            + " again in every later jar that keeps it. Check that it has not run before, or use TypedService.onMigration";
+
     private JarScan() {}
 
     /** Returns a warning for each finding, ordered by class. */
@@ -49,7 +52,11 @@ public final class JarScan {
         SortedMap<String, List<String>> byClass = new TreeMap<>();
         boolean pinned = PinnedJar.isPinned(file);
         try (JarFile jar = new JarFile(file.toFile(), false, ZipFile.OPEN_READ, Runtime.Version.parse("17"))) {
-            byClass.put("", pinned ? LoadingScan.ofEntries(jar) : List.of());
+            List<String> general = new ArrayList<>(pinned ? LoadingScan.ofEntries(jar) : List.of());
+            if (pinned && PinnedJar.read(file).hasUnversionedMigration()) {
+                general.add(UNVERSIONED_MIGRATION);
+            }
+            byClass.put("", general);
             Deque<String> pending = new ArrayDeque<>();
             new String(read(jar, "META-INF/services/" + ServiceProvider.class.getName()), StandardCharsets.UTF_8)
                     .lines()

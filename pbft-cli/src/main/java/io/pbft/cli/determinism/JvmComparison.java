@@ -1,12 +1,10 @@
 package io.pbft.cli.determinism;
 
-import io.pbft.crypto.Bytes;
-import java.io.DataInputStream;
-import java.util.zip.InflaterInputStream;
-import io.pbft.cli.determinism.Workload.Step;
-import io.pbft.simulator.world.ValueText;
 import io.pbft.checkpoint.io.Directories;
-import java.io.BufferedReader;
+import io.pbft.cli.determinism.Workload.Step;
+import io.pbft.crypto.Bytes;
+import io.pbft.simulator.world.ValueText;
+import java.io.DataInputStream;
 import java.io.IOException;
 import java.lang.management.ManagementFactory;
 import java.nio.charset.StandardCharsets;
@@ -18,6 +16,7 @@ import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.TimeUnit;
 import java.util.stream.Stream;
+import java.util.zip.InflaterInputStream;
 
 /**
  * The result of executing a workload in two new JVMs, which differ in hash salt, identity hash codes, locale, time zone and
@@ -157,12 +156,12 @@ public record JvmComparison(
             Workload workload, Path directory, List<String> failures, List<String> warnings) throws IOException {
         try (DataInputStream first = open(JVMS.get(0), directory);
                 DataInputStream second = open(JVMS.get(1), directory)) {
-            Optional<Bytes> timer = Optional.empty();
+            Optional<Observation> timer = Optional.empty();
             for (int index = 0; index < workload.steps.size(); ) {
                 Optional<Observation> one = Observation.read(first);
                 Optional<Observation> other = Observation.read(second);
                 Step step = workload.steps.get(index);
-                String name = timer.map(payload -> "the timer " + ValueText.of(payload))
+                String name = timer.map(it -> "the timer " + ValueText.of(it.key()) + " for " + ValueText.of(it.value()))
                         .orElse(step.name());
                 if (one.isEmpty() || other.isEmpty()) {
                     warnings.add("the comparison of JVMs ended at " + name + ", because "
@@ -177,10 +176,11 @@ public record JvmComparison(
                             + " and for the default locale, time zone and charset");
                 }
                 switch (one.get().kind()) {
-                    case FIRED -> timer = Optional.of(one.get().value());
+                    case FIRED -> timer = one;
                     case RETURNED, FAILED -> {
+                        Bytes payload = timer.map(Observation::value).orElse(step.payload());
                         for (HandlerCoverage handler : step.handlers()) {
-                            handler.count(timer.orElse(step.payload()), timer.isPresent(), one.get());
+                            handler.count(payload, timer.isPresent(), one.get());
                         }
                         timer = Optional.empty();
                     }

@@ -1,7 +1,7 @@
 package io.pbft.cli.determinism;
 
-import io.pbft.protocol.service.Service;
 import io.pbft.crypto.Bytes;
+import io.pbft.protocol.service.Service;
 import io.pbft.simulator.world.ValueText;
 import java.io.DataInputStream;
 import java.io.DataOutputStream;

@@ -1,13 +1,12 @@
 package io.pbft.cli.determinism;
 
-import io.pbft.replica.service.TypedService;
-import io.pbft.simulator.world.ValueText;
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Digest;
 import io.pbft.protocol.service.JarVersion;
 import io.pbft.protocol.service.Service;
 import io.pbft.protocol.service.WorkLimits;
 import io.pbft.replica.service.ServiceProvider;
+import io.pbft.simulator.world.ValueText;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
@@ -50,6 +49,7 @@ public final class Workload {
     final List<String> warnings = new ArrayList<>();
     private final List<String> organizations;
     private List<HandlerCoverage> handlers = List.of();
+    private int calls;
 
     /**
      * @param jars the values of {@code --service}, of which only pinned jars and directories count
@@ -97,8 +97,12 @@ public final class Workload {
         try {
             Bytes prefix = Service.prefix(provider.name());
             setup.add(Keyword.SERVICE + " " + provider.name());
-            handlers = provider instanceof TypedService typed ? HandlerCoverage.of(typed, version) : List.of();
-            addStep(Keyword.FINISH_BUILDS, provider.name(), "the background work of version " + version, Bytes.EMPTY);
+            handlers = provider.typedService()
+                    .map(typed -> HandlerCoverage.of(typed, version))
+                    .orElse(List.of());
+            if (!steps.isEmpty()) {
+                addStep(Keyword.FINISH_BUILDS, provider.name(), "the work on the tables", Bytes.EMPTY);
+            }
             for (long number = 0; number < count; number++) {
                 if (number == SAMPLES_BEFORE_DEADLINES) {
                     addStep(Keyword.PASS_DEADLINES, provider.name(), "the firing of later timers", Bytes.EMPTY);
@@ -122,7 +126,8 @@ public final class Workload {
     }
 
     private void addStep(Keyword keyword, String arguments, String name, Bytes payload) {
-        String numbered = name + " (step " + (steps.size() + 1) + ")";
+        boolean isCall = keyword != Keyword.FINISH_BUILDS && keyword != Keyword.PASS_DEADLINES;
+        String numbered = isCall ? name + " (step " + ++calls + ")" : name;
         steps.add(new Step(keyword + " " + arguments, numbered, Service.withoutPrefix(payload), handlers));
     }
 }

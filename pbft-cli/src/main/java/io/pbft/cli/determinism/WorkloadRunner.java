@@ -1,34 +1,30 @@
 package io.pbft.cli.determinism;
 
-import java.io.DataOutputStream;
-import io.pbft.protocol.ledger.FiredTimer;
-import java.io.UncheckedIOException;
-import java.io.BufferedOutputStream;
-import java.util.zip.DeflaterOutputStream;
-import io.pbft.checkpoint.durable.LmdbStateStore;
 import io.pbft.checkpoint.store.MemoryStateStore;
-import io.pbft.checkpoint.store.StateStore;
 import io.pbft.cli.determinism.Observation.Kind;
 import io.pbft.cli.determinism.Workload.Keyword;
 import io.pbft.cli.service.ServiceFiles;
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Digest;
+import io.pbft.protocol.ledger.FiredTimer;
 import io.pbft.protocol.service.JarVersion;
 import io.pbft.protocol.service.WorkLimits;
 import io.pbft.replica.ActivationTrial;
 import io.pbft.replica.StateWrite;
 import io.pbft.replica.kv.KvStateMachine;
 import io.pbft.replica.service.Services;
+import java.io.BufferedOutputStream;
+import java.io.DataOutputStream;
 import java.io.IOException;
-import java.io.PrintWriter;
+import java.io.UncheckedIOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Locale;
 import java.util.Optional;
-import java.util.function.Consumer;
 import java.util.stream.Stream;
+import java.util.zip.DeflaterOutputStream;
 
 /** The main class of the JVMs of a {@link JvmComparison}. It executes a {@link Workload} and writes its observations. */
 final class WorkloadRunner {

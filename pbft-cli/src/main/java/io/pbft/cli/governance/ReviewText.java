@@ -1,5 +1,8 @@
 package io.pbft.cli.governance;
 
+import io.pbft.cli.determinism.JarScan;
+import io.pbft.cli.service.ServiceFiles;
+import io.pbft.cli.support.CliException;
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Digest;
 import io.pbft.protocol.ClusterConfig.ReplicaInfo;
@@ -12,6 +15,7 @@ import io.pbft.protocol.governance.Organization;
 import io.pbft.protocol.service.JarVersion;
 import io.pbft.replica.server.doctor.CharterChecks;
 import java.io.PrintWriter;
+import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.HexFormat;
 import java.util.LinkedHashSet;
@@ -26,6 +30,7 @@ import java.util.stream.Stream;
 final class ReviewText {
     private final List<String> lines = new ArrayList<>();
     private final Set<String> warnings = new LinkedHashSet<>();
+    private final List<JarVersion> jars = new ArrayList<>();
     private String digestHex = "";
 
     /** Adds the line that identifies the reviewed content. */
@@ -73,9 +78,22 @@ final class ReviewText {
 
     /** Adds a jar's digest in the form of sha256sum, and warns about its power. */
     void jar(JarVersion jar) {
+        jars.add(jar);
         value("sha256", jar.digest().toHex());
         warn("A jar runs with all privileges of every replica. Build it from source that you have"
                 + " reviewed, and compare the output of sha256sum.");
+    }
+
+    /** Adds the warnings about the reviewer's copies of the described jars, without running their code. */
+    ReviewText scanJars(List<Path> files) {
+        for (Path file : files) {
+            if (!jars.contains(ServiceFiles.readPinned(file).version())) {
+                throw CliException.failed("cannot review " + file + ", because the document names no jar with its"
+                        + " digest and version. Obtain the right jar before you approve");
+            }
+            JarScan.warnings(file).forEach(warning -> warn(file.getFileName() + ": " + warning));
+        }
+        return this;
     }
 
     /** Lists each organization with its keys and replicas. */

@@ -11,6 +11,7 @@ import io.pbft.crypto.Digest;
 import io.pbft.protocol.service.Service;
 import io.pbft.replica.VersionedService;
 import io.pbft.replica.core.Input;
+import io.pbft.replica.schema.ServiceSchema;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
@@ -45,7 +46,8 @@ final class MigrationChanges {
 
     private void add(LmdbStateStore.Difference difference) {
         Bytes key = Service.withoutPrefix(difference.key());
-        if (key.equals(VersionedService.ACTIVE_VERSION_KEY)) {
+        if (key.equals(VersionedService.ACTIVE_VERSION_KEY)
+                || difference.key().startsWith(ServiceSchema.KEY_PREFIX)) {
             return;
         }
         Tally tally = difference.before().isEmpty() ? added : difference.after().isEmpty() ? deleted : changed;

@@ -1,9 +1,11 @@
 package io.pbft.cli.ledger;
 
 import com.fasterxml.jackson.databind.node.ObjectNode;
+import io.pbft.checkpoint.State;
 import io.pbft.checkpoint.StorageFailure;
 import io.pbft.checkpoint.durable.LmdbStateStore;
 import io.pbft.cli.determinism.JvmComparison;
+import io.pbft.cli.determinism.StateCopy;
 import io.pbft.cli.determinism.Workload;
 import io.pbft.cli.text.Literal;
 import io.pbft.crypto.Bytes;
@@ -19,12 +21,15 @@ import io.pbft.replica.StateMachine;
 import io.pbft.replica.VersionedService;
 import io.pbft.replica.core.Input;
 import io.pbft.replica.limits.LimitExceededException;
+import io.pbft.replica.limits.NewApi;
 import io.pbft.replica.limits.WorkMeter;
 import io.pbft.replica.limits.WorkMeter.Usage;
 import io.pbft.replica.server.config.ServiceBuild;
+import io.pbft.replica.service.Activation;
 import io.pbft.replica.service.MissingJarError;
-import io.pbft.replica.service.PinnedJar;
 import io.pbft.replica.service.ServiceProvider;
+import io.pbft.replica.table.TableProgress;
+import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -34,6 +39,7 @@ import java.util.Optional;
 import java.util.Random;
 import java.util.SplittableRandom;
 import java.util.stream.LongStream;
+import java.util.stream.Stream;
 
 /** Activates one service of a jar twice on the same stored state, compares it between JVMs, and reports the findings. */
 final class ServiceTrial {
@@ -86,23 +92,22 @@ final class ServiceTrial {
                 .put("version", version);
     }
 
-    void run(long pauseMillisMax) throws InterruptedException {
+    void run(long pauseMillisMax) throws IOException, InterruptedException {
         report.line("service", build.name() + ", version " + version);
-        jar.pinned()
-                .flatMap(PinnedJar::firstUseOfNewApi)
-                .ifPresent(use -> report.line("  needs", "feature level 4, for " + use));
+        Stream.of(NewApi.LEVEL_5, NewApi.LEVEL_4)
+                .flatMap(api -> jar.pinned().flatMap(pinned -> pinned.firstUseOfNewApi(api)).stream()
+                        .map(use -> "feature level " + api.level() + ", for " + use))
+                .findFirst()
+                .ifPresent(need -> report.line("  needs", need));
         try {
             Run first = activateAndQuery();
             if (reportMigration(first)) {
                 Run second = activateAndQuery();
                 // In the second run the service's code is as cold as on a replica, and the code of pbft is warm.
                 reportPause(second.pause(), pauseMillisMax);
-                // This JVM cannot interrupt a sample, so it runs only samples that ended in the other JVMs.
-                if (reportDeterminism(first.replicatedEffects().equals(second.replicatedEffects()))
-                        && compareJvms(first)) {
-                    jar.pinned().ifPresent(this::reportWork);
-                }
-                reportQueries(first.answers());
+                boolean compared = reportDeterminism(first.replicatedEffects().equals(second.replicatedEffects()))
+                        && compareJvms(first);
+                reportQueries(jar.pinned().isPresent() ? finishUpgrade(first, compared) : first.answers());
             }
         } catch (MissingJarError | StorageFailure notTheJar) {
             throw notTheJar;
@@ -135,15 +140,19 @@ final class ServiceTrial {
             List<Input.Event> events =
                     activation.map(call -> call.result().events()).orElse(List.of());
             MigrationChanges changes = new MigrationChanges(store, events);
-            List<Answer> answers = new ArrayList<>();
-            if (activation.flatMap(ActivationTrial.Call::failure).isEmpty()) {
-                for (Bytes query : sampleQueries(trial.organizations())) {
-                    ActivationTrial.Call call = trial.query(query);
-                    answers.add(new Answer(query, Digest.of(call.result().content()), call.failure()));
-                }
-            }
+            List<Answer> answers =
+                    activation.flatMap(ActivationTrial.Call::failure).isEmpty() ? answerQueries(trial) : List.of();
             return new Run(activation, changes, trial.settings(), trial.organizations(), answers);
         }
+    }
+
+    private List<Answer> answerQueries(ActivationTrial trial) {
+        List<Answer> answers = new ArrayList<>();
+        for (Bytes query : sampleQueries(trial.organizations())) {
+            ActivationTrial.Call call = trial.query(query);
+            answers.add(new Answer(query, Digest.of(call.result().content()), call.failure()));
+        }
+        return answers;
     }
 
     private Optional<ActivationTrial.Call> activateRelease(
@@ -202,16 +211,20 @@ final class ServiceTrial {
             return false;
         }
         run.changes().addTo(report, json.putObject("changes"));
-        ClusterSettings after = run.settings();
-        if (after.limitBytes() > 0
-                && after.stateBytes() > after.limitBytes()
-                && run.changes().growthBytes() > 0) {
+        if (jar.pinned().isEmpty()) {
+            reportSize(run, run.settings());
+        }
+        return true;
+    }
+
+    private void reportSize(Run run, ClusterSettings after) {
+        long growth = run.changes().growthBytes() + after.stateBytes() - run.settings().stateBytes();
+        if (after.limitBytes() > 0 && after.stateBytes() > after.limitBytes() && growth > 0) {
             fault(
                     "SIZE_LIMIT",
                     "the state grows to " + after.stateBytes() + " bytes, beyond its limit of " + after.limitBytes()
                             + ", so later writes would fail. Raise the limit first");
         }
-        return true;
     }
 
     private void reportPause(Duration pause, long millisMax) {
@@ -252,7 +265,7 @@ final class ServiceTrial {
         } else if (run.activation().isPresent()) {
             workload.activate(build.name(), activeRelease, version);
         }
-        workload.addSamples(jar.newProvider(build.name()), 0, Workload.SAMPLES);
+        workload.addSamples(jar.newProvider(build.name()), version, 0, Workload.SAMPLES);
         JvmComparison comparison = JvmComparison.run(
                 workload,
                 Objects.requireNonNull(directory.getParent()),
@@ -262,41 +275,84 @@ final class ServiceTrial {
         String agreement = comparison.warnings().isEmpty() ? "same changes and results" : "not fully compared";
         report.line("  other JVMs", comparison.difference().isPresent() ? "differ" : agreement);
         comparison.difference().ifPresent(difference -> fault("NONDETERMINISTIC", difference));
+        comparison.handlerFaults().forEach(message -> fault("HANDLER", message));
+        comparison.handlerWarnings().forEach(warning -> report.warn(build.name() + ": " + warning));
         return comparison.difference().isEmpty() && comparison.warnings().isEmpty();
     }
 
-    /** Runs the migration and the samples once more, and reports how close they come to the limits. */
-    private void reportWork(PinnedJar pinned) {
-        try (LmdbStateStore store = openState()) {
-            ActivationTrial trial = new ActivationTrial(cluster, store, jar.newMachine(cluster));
-            Usage migration = trial.activate(pinned.version(), jar.limits()).usage();
-            WorkLimits limits = trial.limits(build.name()).orElse(null);
-            if (limits == null) {
-                report.line("  work", "unlimited, because the cluster lacks feature level 4");
-                return;
+    /** Activates a pinned jar once more, and returns the answers to the queries after its background work. */
+    private List<Answer> finishUpgrade(Run first, boolean compared) throws IOException {
+        try (StateCopy copy = new StateCopy(directory)) {
+            ActivationTrial trial = new ActivationTrial(cluster, copy.store(), jar.newMachine(cluster));
+            Usage migration =
+                    trial.activate(jar.pinned().orElseThrow().version(), jar.limits()).usage();
+            trial.finishBuilds(build.name(), copy::afterBatch)
+                    .ifPresent(reason -> fault("DATA", "the background work on the tables fails with " + reason));
+            reportData(copy.store().state());
+            reportSize(first, trial.settings());
+            List<Answer> answers = answerQueries(trial);
+            // This JVM cannot interrupt a sample, so it runs only samples that ended in the other JVMs.
+            if (compared) {
+                reportWork(trial, copy, migration);
             }
-            ServiceProvider provider = pinned.newProvider();
-            SplittableRandom random = new SplittableRandom(0);
-            List<ActivationTrial.Call> calls = new ArrayList<>();
-            for (long number = 0; number < Workload.SAMPLES; number++) {
-                provider.sampleOperation(number, random, trial.organizations())
-                        .map(trial::apply)
-                        .ifPresent(calls::add);
-                provider.sampleQuery(number, random, trial.organizations())
-                        .map(trial::query)
-                        .ifPresent(calls::add);
-                if (calls.stream().anyMatch(call -> call.failure().orElse(null) instanceof LimitExceededException)) {
-                    fault(
-                            "WORK_LIMIT",
-                            "sample " + number
-                                    + " exceeds a limit. Correct the jar, or raise --max-steps or --max-depth");
-                    break;
-                }
-            }
-            Usage samples = calls.stream().map(ActivationTrial.Call::usage).reduce(Usage.NONE, Usage::max);
-            reportUsage("migration", migration, limits.steps() * WorkMeter.MIGRATION_FACTOR, limits.depth());
-            reportUsage("samples", samples, limits.steps(), limits.depth());
+            return answers;
         }
+    }
+
+    private void reportData(State state) {
+        List<TableProgress> tables = TableProgress.read(state, build.name());
+        tables.stream()
+                .filter(table -> table.failedRows() > 0)
+                .forEach(table -> fault(
+                        "DATA",
+                        "at least " + table.failedRows() + " of the rows of the table " + table.table()
+                                + " cannot be read, converted or indexed. Correct the jar or the rows. The first is "
+                                + table.firstFailure()));
+        try {
+            // This runs without work limits, so it must not meet a row that has exceeded them.
+            if (tables.isEmpty()) {
+                long count = Activation.decodeAll(jar.newProvider(build.name()), state);
+                json.put("rowsAndTimers", count);
+                report.line("  data", count + " rows and timers read");
+            }
+        } catch (StorageFailure notTheJar) {
+            throw notTheJar;
+        } catch (RuntimeException e) {
+            fault("DATA", describe(e));
+        }
+    }
+
+    /** Runs the samples and their timers once more, and reports how close they come to the limits. */
+    private void reportWork(ActivationTrial trial, StateCopy copy, Usage migration) {
+        WorkLimits limits = trial.limits(build.name()).orElse(null);
+        if (limits == null) {
+            report.line("  work", "unlimited, because the cluster lacks feature level 4");
+            return;
+        }
+        ServiceProvider provider = jar.newProvider(build.name());
+        SplittableRandom random = new SplittableRandom(0);
+        List<ActivationTrial.Call> calls = new ArrayList<>();
+        Usage timers = Usage.NONE;
+        for (long number = 0; number < Workload.SAMPLES; number++) {
+            if (number == Workload.SAMPLES_BEFORE_DEADLINES) {
+                timers = WorkMeter.measure(() -> trial.passDeadlines(build.name(), copy::afterBatch));
+            }
+            provider.sampleOperation(number, random, trial.organizations())
+                    .map(trial::apply)
+                    .ifPresent(calls::add);
+            provider.sampleQuery(number, random, trial.organizations())
+                    .map(trial::query)
+                    .ifPresent(calls::add);
+            if (calls.stream().anyMatch(call -> call.failure().orElse(null) instanceof LimitExceededException)) {
+                fault(
+                        "WORK_LIMIT",
+                        "sample " + number + " exceeds a limit. Correct the jar, or raise --max-steps or --max-depth");
+                break;
+            }
+        }
+        Usage samples = calls.stream().map(ActivationTrial.Call::usage).reduce(timers, Usage::max);
+        reportUsage("migration", migration, limits.steps() * WorkMeter.MIGRATION_FACTOR, limits.depth());
+        reportUsage("samples", samples, limits.steps(), limits.depth());
     }
 
     private void reportUsage(String name, Usage usage, long stepsMax, int depthMax) {

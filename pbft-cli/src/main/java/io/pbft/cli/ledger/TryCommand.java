@@ -138,7 +138,8 @@ public final class TryCommand implements Callable<Integer> {
         return report.hasFaults() ? Exit.NEGATIVE_RESULT : Exit.OK;
     }
 
-    private void tryServices(CandidateJar jar, ClusterConfig cluster, Path state) throws InterruptedException {
+    private void tryServices(CandidateJar jar, ClusterConfig cluster, Path state)
+            throws IOException, InterruptedException {
         for (ServiceBuild build : jar.builds()) {
             new ServiceTrial(jar, build, cluster, state, report)
                     .run(pauseMillisMax.orElse(cluster.parameters().requestTimeoutMillis()));

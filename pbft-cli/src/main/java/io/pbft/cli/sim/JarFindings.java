@@ -1,6 +1,5 @@
 package io.pbft.cli.sim;
 
-import com.fasterxml.jackson.databind.node.ArrayNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.pbft.cli.text.TerminalText;
 import java.io.PrintWriter;

@@ -146,7 +146,7 @@ public class JvmComparisonTest {
 
     private JvmComparison compare(Duration stepTimeout, String... operations) throws Exception {
         Workload workload = new Workload(Digest.ZERO, List.of(), List.of(), List.of(), List.of(jar(Probe.class, "")));
-        workload.addSamples(new Probe(operations), 0, operations.length);
+        workload.addSamples(new Probe(operations), 1, 0, operations.length);
         Path work = Files.createTempDirectory(temp, "work");
         JvmComparison comparison = JvmComparison.run(workload, work, stepTimeout);
         assertThat(work).isEmptyDirectory();
@@ -201,7 +201,7 @@ public class JvmComparisonTest {
                 throw new Error("not implemented");
             }
         };
-        workload.addSamples(unfinished, 0, 1);
+        workload.addSamples(unfinished, 1, 0, 1);
         assertThat(workload.warnings).singleElement().asString().contains("not implemented");
     }
 

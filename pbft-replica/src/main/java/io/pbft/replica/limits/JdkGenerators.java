@@ -1,9 +1,9 @@
 package io.pbft.replica.limits;
 
-import java.util.Arrays;
-import java.nio.charset.StandardCharsets;
+import java.io.IOException;
 import java.net.URL;
-import java.util.Collections;
+import java.nio.charset.StandardCharsets;
+import java.util.Arrays;
 import java.util.Enumeration;
 import java.util.List;
 import java.util.concurrent.atomic.AtomicBoolean;
@@ -45,9 +45,9 @@ public final class JdkGenerators {
         ClassLoader previous = Thread.currentThread().getContextClassLoader();
         Thread.currentThread().setContextClassLoader(new ClassLoader(module.getClassLoader()) {
             @Override
-            public Enumeration<URL> getResources(String name) {
+            public Enumeration<URL> getResources(String name) throws IOException {
                 builtNow.set(true);
-                return Collections.emptyEnumeration();
+                return super.getResources(name);
             }
         });
         try {

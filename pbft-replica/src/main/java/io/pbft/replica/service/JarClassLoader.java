@@ -4,6 +4,7 @@ import io.pbft.protocol.membership.JarRules;
 import io.pbft.replica.limits.AgreedCode;
 import io.pbft.replica.limits.Instrumenter;
 import io.pbft.replica.limits.JarClasses;
+import io.pbft.replica.limits.JdkGenerators;
 import io.pbft.replica.limits.NewApi;
 import java.io.ByteArrayInputStream;
 import java.io.InputStream;
@@ -139,6 +140,7 @@ final class JarClassLoader extends ClassLoader {
             for (NewApi api : hidden) {
                 code = api.hideMembers(code, new JarClasses(entries), this);
             }
+            code = JdkGenerators.adapt(code, this, level > JarRules.FIRST_LEVEL);
             return defineClass(name, code, 0, code.length, domain);
         } else if (!limited) {
             return getParent().loadClass(name);

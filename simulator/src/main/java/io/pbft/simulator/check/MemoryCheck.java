@@ -1,11 +1,11 @@
 package io.pbft.simulator.check;
 
-import io.pbft.simulator.NodeFault;
 import io.pbft.protocol.Limits;
 import io.pbft.protocol.ProtocolParameters;
 import io.pbft.replica.core.ReplicaReport;
 import io.pbft.replica.core.replicated.ClientTable;
 import io.pbft.replica.core.state.RequestQueue;
+import io.pbft.simulator.NodeFault;
 import io.pbft.simulator.SimOptions;
 
 /** Checks the sizes of a correct replica's log, queue, reply cache and journal. */

@@ -12,6 +12,7 @@ import io.pbft.replica.service.JarStore;
 import io.pbft.replica.service.PinnedJar;
 import io.pbft.replica.service.ServiceProvider;
 import io.pbft.replica.service.Services;
+import io.pbft.replica.service.TypedService;
 import io.pbft.replica.table.Tables;
 import java.util.ArrayList;
 import java.util.List;
@@ -38,7 +39,7 @@ final class JarRollout {
     /** The agreed versions of each operation. A Byzantine client can repeat one on both sides of an activation. */
     private final Map<Bytes, List<Integer>> versionsByPosition = new TreeMap<>();
 
-    /** The version whose code ran since {@link #takeVersionThatRan} was called, or 0. */
+    /** The version whose code ran since {@link #beginCall} was called, or 0. */
     private int versionThatRan;
 
     JarRollout(JarSeries series) {
@@ -67,10 +68,13 @@ final class JarRollout {
         return Services.of(new KvStateMachine()).withJars(store(replica));
     }
 
-    /** Returns the version that ran the last call. If the call did not reach the service, any version gives its result. */
-    int takeVersionThatRan(String replica, boolean correct, long seq, Optional<Bytes> position) {
-        int version = versionThatRan;
+    void beginCall() {
         versionThatRan = 0;
+    }
+
+    /** Returns the version that ran the last call. If the call did not reach the service, any version gives its result. */
+    int recordVersionThatRan(String replica, boolean correct, long seq, Optional<Bytes> position) {
+        int version = versionThatRan;
         if (version > 0 && correct) {
             executions.add(new Execution(replica, seq, position, version));
         }
@@ -128,7 +132,14 @@ final class JarRollout {
 
         @Override
         public Tables tables() {
+            // The background work on tables bypasses the state machine.
+            versionThatRan = version;
             return provider.tables();
+        }
+
+        @Override
+        public Optional<TypedService> typedService() {
+            return provider.typedService();
         }
 
         @Override

@@ -1,11 +1,13 @@
 package io.pbft.simulator.junit;
 
 import io.pbft.crypto.Bytes;
+import io.pbft.protocol.membership.JarRules;
 import io.pbft.protocol.service.JarVersion;
 import io.pbft.protocol.service.WorkLimits;
 import io.pbft.replica.StateMachine;
 import io.pbft.replica.kv.KvStateMachine;
 import io.pbft.replica.limits.LimitedMachine;
+import io.pbft.replica.service.BuildingMachine;
 import io.pbft.replica.service.PinnedJar;
 import io.pbft.replica.service.ServiceProvider;
 import io.pbft.replica.service.Services;
@@ -66,8 +68,9 @@ final class JarSeries {
 
     /** Runs a provider without the mechanism that selects jars, so that the checks do not depend on that mechanism. */
     StateMachine referenceMachine(ServiceProvider provider) {
-        return Services.of(new KvStateMachine())
-                .with(service(), new LimitedMachine(provider.create(), WorkLimits.DEFAULT));
+        JarRules rules = JarRules.newest(WorkLimits.DEFAULT);
+        StateMachine machine = new BuildingMachine(new LimitedMachine(provider.create(), rules), provider, rules);
+        return Services.of(new KvStateMachine()).with(service(), machine);
     }
 
     /** Returns the providers of all versions for which {@code sample} finds one. */

@@ -1,31 +1,33 @@
 package io.pbft.simulator.junit;
 
-import io.pbft.protocol.service.Service;
-import java.util.Objects;
-import java.util.stream.Stream;
-import io.pbft.simulator.world.ValueText;
 import io.pbft.checkpoint.State;
 import io.pbft.checkpoint.StateView;
 import io.pbft.crypto.Bytes;
 import io.pbft.protocol.Limits;
 import io.pbft.protocol.MachineErrors;
 import io.pbft.protocol.membership.JarRules;
+import io.pbft.protocol.service.Service;
 import io.pbft.protocol.service.WorkLimits;
 import io.pbft.replica.Operation;
 import io.pbft.replica.StateMachine;
 import io.pbft.replica.VersionedService;
 import io.pbft.replica.limits.LimitExceededException;
-import io.pbft.replica.limits.MeteredState;
 import io.pbft.replica.limits.WorkMeter;
+import io.pbft.replica.schema.ServiceSchema;
+import io.pbft.replica.service.Activation;
 import io.pbft.replica.service.ServiceProvider;
 import io.pbft.replica.service.Services;
 import io.pbft.replica.timer.StateWithTimers;
 import io.pbft.replica.timer.TimerSchedule;
+import io.pbft.simulator.world.ValueText;
 import java.util.List;
+import java.util.Objects;
 import java.util.Optional;
 import java.util.SortedMap;
 import java.util.TreeMap;
+import java.util.function.Consumer;
 import java.util.function.Function;
+import java.util.stream.Stream;
 
 /**
  * The effects of one execution of an operation, which must be identical on all replicas.
@@ -84,13 +86,15 @@ record Outcome(
     }
 
     /** Runs the migration of a pinned jar on the keys of its service. */
-    static Outcome ofMigration(ServiceProvider provider, Operation operation, State state) {
+    static Outcome ofMigration(
+            ServiceProvider provider, int version, ServiceSchema before, Operation operation, State state) {
+        Operation context = operation.withPayload(Bytes.EMPTY);
+        Consumer<State> migration = own -> Activation.run(provider, version, Optional.of(before), context, own);
         return of(
                 operation,
                 state,
                 overlay -> WorkMeter.runMigration(JarRules.newest(WorkLimits.DEFAULT), () -> {
-                    Services.migration(provider.name(), own -> provider.migrate(MeteredState.of(own)))
-                            .accept(overlay);
+                    Services.migration(provider.name(), migration).accept(overlay);
                     return Bytes.EMPTY;
                 }));
     }

@@ -1,9 +1,5 @@
 package io.pbft.simulator.junit;
 
-import java.util.Comparator;
-import java.util.EnumSet;
-import java.util.Set;
-import io.pbft.simulator.check.Check;
 import io.pbft.crypto.Bytes;
 import io.pbft.protocol.Rights;
 import io.pbft.replica.StateMachine;
@@ -17,13 +13,17 @@ import io.pbft.simulator.Runner;
 import io.pbft.simulator.SimOptions;
 import io.pbft.simulator.SimResult;
 import io.pbft.simulator.Simulation;
+import io.pbft.simulator.check.Check;
 import io.pbft.simulator.minimize.MinimizedRun;
 import io.pbft.simulator.minimize.Minimizer;
 import io.pbft.simulator.world.SplitMix64;
 import java.io.Serializable;
 import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.EnumSet;
 import java.util.List;
 import java.util.Optional;
+import java.util.Set;
 import java.util.SplittableRandom;
 import java.util.function.Supplier;
 import java.util.random.RandomGenerator;

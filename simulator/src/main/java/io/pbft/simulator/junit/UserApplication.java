@@ -1,6 +1,5 @@
 package io.pbft.simulator.junit;
 
-import io.pbft.simulator.world.ValueText;
 import io.pbft.checkpoint.State;
 import io.pbft.checkpoint.StateView;
 import io.pbft.crypto.Bytes;
@@ -16,9 +15,12 @@ import io.pbft.replica.VersionedService;
 import io.pbft.replica.core.Effect;
 import io.pbft.replica.core.Input;
 import io.pbft.replica.core.ResultBudget;
+import io.pbft.replica.schema.ServiceSchema;
+import io.pbft.replica.service.Activation;
 import io.pbft.replica.service.PinnedServices;
 import io.pbft.replica.service.ServiceProvider;
 import io.pbft.replica.timer.DueTimers;
+import io.pbft.replica.timer.FailedTimers;
 import io.pbft.replica.timer.ScheduledTimer;
 import io.pbft.replica.timer.StateWithTimers;
 import io.pbft.replica.timer.TimerSchedule;
@@ -28,6 +30,7 @@ import io.pbft.simulator.workload.KeyModel;
 import io.pbft.simulator.workload.Specification;
 import io.pbft.simulator.world.KeyedRandom;
 import io.pbft.simulator.world.RandomDecisionKind;
+import io.pbft.simulator.world.ValueText;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -187,13 +190,14 @@ final class UserApplication implements Application {
         }
 
         private int versionThatRan(Operation operation, Optional<Bytes> position) {
-            return rollout.map(jars -> jars.takeVersionThatRan(replicaName, correct, operation.seq(), position))
+            return rollout.map(jars -> jars.recordVersionThatRan(replicaName, correct, operation.seq(), position))
                     .orElse(0);
         }
 
         @Override
         public Bytes apply(Operation wrapped, State state) {
             Operation operation = unwrap(wrapped);
+            rollout.ifPresent(JarRollout::beginCall);
             Outcome outcome = Outcome.ofApply(machine, operation, state);
             int version =
                     versionThatRan(operation, Optional.of(DivergenceDetector.position(wrapped.payload(), operation)));
@@ -233,6 +237,7 @@ final class UserApplication implements Application {
             queriesByClient
                     .computeIfAbsent(operation.client(), client -> new TreeMap<>())
                     .put(operation.seq(), operation);
+            rollout.ifPresent(JarRollout::beginCall);
             Outcome outcome = Outcome.ofQuery(machine, operation, state);
             int version = versionThatRan(operation, Optional.empty());
             Outcome trial = inUnusualLocale(() -> Outcome.ofQuery(newInstance(version), operation, state));
@@ -343,7 +348,9 @@ final class UserApplication implements Application {
             if (call.client() >= Administrators.FIRST_ID) {
                 AdminOperation adminOperation = AdminOperation.decode(call.operation());
                 if (adminOperation instanceof AdminOperation.ChangeJar change) {
-                    activate(change.change().change().action().next());
+                    activate(
+                            change.change().change().action().next(),
+                            newOperation(batch, call, Limits.RESULT_BYTES_MAX).nested(position));
                 } else {
                     activate(
                             ((AdminOperation.ActivateService) adminOperation)
@@ -379,15 +386,18 @@ final class UserApplication implements Application {
             return Optional.of(toResponse(outcome));
         }
 
-        private void activate(JarVersion next) {
+        private void activate(JarVersion next, Operation context) {
             // An administrator that lost a reply repeats its request, which then fails harmlessly.
             if (next.version() != agreedVersion() + 1) {
                 return;
             }
-            Operation operation = activationOperation(next.service(), agreedVersion(), next.version())
-                    .withSeq(seq);
-            List<ServiceProvider> providers = settings.jars().orElseThrow().providers(next.version());
-            Function<ServiceProvider, Outcome> migrate = provider -> Outcome.ofMigration(provider, operation, state);
+            Operation operation = context.withPayload(activationOperation(next.service(), agreedVersion(), next.version())
+                    .payload());
+            JarSeries jars = settings.jars().orElseThrow();
+            List<ServiceProvider> providers = jars.providers(next.version());
+            ServiceSchema before = Activation.schemaOf(jars.providers(agreedVersion()).get(0));
+            Function<ServiceProvider, Outcome> migrate =
+                    provider -> Outcome.ofMigration(provider, next.version(), before, operation, state);
             try {
                 Outcome outcome = migrate.apply(providers.get(0));
                 Outcome trial = inUnusualLocale(() -> migrate.apply(providers.get(0)));
@@ -396,6 +406,7 @@ final class UserApplication implements Application {
                 outcome.failure().ifPresent(failure -> divergences.reportFailedActivation(operation, failure));
                 if (outcome.failure().isEmpty()) {
                     outcome.applyWritesTo(state);
+                    FailedTimers.retry(wholeState, name -> true);
                     rollout.orElseThrow().onReplayedActivation(seq);
                     machine = newInstance(agreedVersion());
                     copies = reloadedCopies();
@@ -421,6 +432,7 @@ final class UserApplication implements Application {
                 }
                 meter.tryCharge(client, outcome.replyBytes());
                 outcome.applyWritesTo(state);
+                FailedTimers.retry(wholeState, name -> outcome.failure().isEmpty() && !change.isVersionQuery());
             } catch (Outcome.Halting e) {
                 divergences.reportHalt(e);
             }
