@@ -15,6 +15,7 @@ import io.pbft.cli.service.TestJars;
 import io.pbft.client.ClientConfig;
 import io.pbft.client.OperationFailedException;
 import io.pbft.client.PbftClient;
+import io.pbft.protocol.membership.ServiceCondition;
 import io.pbft.replica.server.ReplicaStatus;
 import io.pbft.replica.server.net.FreePorts;
 import java.io.IOException;
@@ -187,6 +188,11 @@ class ServiceBugsIT {
         }
         load.awaitIncrements();
         assertFails(() -> load.payments().query(new Quote(Bug.NONE)), PaymentLoad.SUSPENDED);
+        ServiceCondition suspended = new ServiceCondition("payments", ServiceCondition.SUSPENDED, "", 0);
+        load.await(
+                "a replica reports the suspension",
+                () -> status(present[0]).stream()
+                        .anyMatch(status -> status.services().conditions().contains(suspended)));
         if (absent != NO_REPLICA) {
             restart(absent);
         }
