@@ -1,6 +1,7 @@
 package io.pbft.replica.service;
 
 import io.pbft.protocol.membership.JarRules;
+import io.pbft.replica.limits.AgreedCode;
 import io.pbft.replica.limits.Instrumenter;
 import io.pbft.replica.limits.JarClasses;
 import io.pbft.replica.limits.NewApi;
@@ -71,13 +72,16 @@ final class JarClassLoader extends ClassLoader {
     /** The feature level of the jar's activation. */
     private final int level;
 
-    JarClassLoader(Map<String, byte[]> entries, int level) {
+    final AgreedCode agreedCode;
+
+    JarClassLoader(Map<String, byte[]> entries, String provider, int level) {
         super("pinned-jar", getPlatformClassLoader());
         this.level = level;
         this.limited = level >= JarRules.FIRST_LEVEL;
         this.content = limited ? new JarContent(entries) : null;
         this.entries = content == null ? entries : content.entries();
         this.domain = limited ? new ProtectionDomain(JarContent.codeSource(), null, this, null) : null;
+        this.agreedCode = new AgreedCode(provider, name -> limited && isInJar(name) ? this.entries.get(entryName(name)) : null);
         // Otherwise a replica that runs with -ea would compute different results.
         clearAssertionStatus();
     }
@@ -130,7 +134,7 @@ final class JarClassLoader extends ClassLoader {
         }
         if (code != null) {
             describePackage(packageOf(name));
-            code = limited ? Instrumenter.instrument(code, this, this::isInJar) : code;
+            code = limited ? Instrumenter.instrument(code, this, this::isInJar, agreedCode) : code;
             // This follows the instrumentation, so that the steps equal those of the earlier release.
             for (NewApi api : hidden) {
                 code = api.hideMembers(code, new JarClasses(entries), this);

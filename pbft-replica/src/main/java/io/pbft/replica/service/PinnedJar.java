@@ -89,7 +89,7 @@ public final class PinnedJar {
         return of(
                 service,
                 version,
-                () -> instantiate(provider.getName(), new ClassPathLoader(provider.getClassLoader()), true));
+                () -> instantiate(provider.getName(), new ClassPathLoader(provider), true));
     }
 
     /** Returns whether the file is a readable jar whose manifest has one of the two attributes. */
@@ -133,7 +133,8 @@ public final class PinnedJar {
         return new PinnedJar(
                 version,
                 entries,
-                level -> instantiate(provider, new JarClassLoader(entries, level), level >= JarRules.FIRST_LEVEL));
+                level -> instantiate(
+                        provider, new JarClassLoader(entries, provider, level), level >= JarRules.FIRST_LEVEL));
     }
 
     private static IOException tooLarge() {
