@@ -13,15 +13,14 @@ import java.util.TreeMap;
  * can read a replica's status. The constructor restricts the text, because it reaches terminals.
  *
  * @param service the name of the service, which is empty for the unnamed service
- * @param kind one of the constants, or a kind of a later release
+ * @param kind one of the constants, the phase of a table's background work, or a kind of a later release
  * @param table the affected table, or an empty string
- * @param count the number of timers or rows
+ * @param count the number of timers, of failed rows up to 100, or of processed rows and index entries
  */
 @JsonIgnoreProperties(ignoreUnknown = true)
 public record ServiceCondition(String service, String kind, String table, long count) {
     public static final String SUSPENDED = "suspended";
     public static final String FAILED_TIMERS = "failed-timers";
-    public static final String CHANGING_TABLE = "changing-table";
     public static final String FAILED_ROWS = "failed-rows";
 
     /** The code with which replicas reject a call to a suspended service. */
@@ -60,8 +59,9 @@ public record ServiceCondition(String service, String kind, String table, long c
         return switch (kind) {
             case SUSPENDED -> "was suspended by a repair, and rejects all calls";
             case FAILED_TIMERS -> "has " + count + " failed timer" + plural;
-            case CHANGING_TABLE -> "is changing the table " + table + ", and has processed " + count + " row" + plural;
-            case FAILED_ROWS -> "could not convert or index " + count + " row" + plural + " of the table " + table;
+            case "checking", "building", "converting", "dropping" ->
+                "is " + kind + " the table " + table + " (" + count + " rows and index entries so far)";
+            case FAILED_ROWS -> "has at least " + count + " failed row" + plural + " in the table " + table;
             default -> "reports " + kind;
         };
     }

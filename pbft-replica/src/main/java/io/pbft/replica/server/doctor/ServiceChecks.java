@@ -31,7 +31,11 @@ final class ServiceChecks {
                         "Find the timers with pbft timer list, and their errors in a replica's log. Then activate a"
                                 + " corrected version, which fires them again.");
             case ServiceCondition.FAILED_ROWS ->
-                finding(Kind.ROWS_FAILED, condition, "Replace or delete these rows, or activate a corrected version.");
+                finding(
+                        Kind.ROWS_FAILED,
+                        condition,
+                        "Search a replica's log for \"failed row\". Replace or delete these rows, or activate a"
+                                + " corrected version.");
             default -> Stream.empty();
         };
     }

@@ -148,8 +148,9 @@ final class EraCore {
                 long now = System.nanoTime();
                 runOrHalt(() -> transfers.log(loop.transferReport(), now));
                 if (now - conditionsDueNanos >= 0 && !driver.isHalted()) {
-                    conditionsDueNanos = now + CONDITIONS_INTERVAL_NANOS;
                     runOrHalt(() -> readConditions(store));
+                    // However many tables there are, these reads take at most 5% of the thread's time.
+                    conditionsDueNanos = now + Math.max(CONDITIONS_INTERVAL_NANOS, 20 * (System.nanoTime() - now));
                 }
                 return !closing.get() && !driver.isHalted();
             }

@@ -2,8 +2,11 @@ package io.pbft.replica.server.status;
 
 import io.pbft.checkpoint.State;
 import io.pbft.checkpoint.store.StateStore;
+import io.pbft.crypto.Digest;
 import io.pbft.protocol.BuiltInService;
+import io.pbft.protocol.membership.Feature;
 import io.pbft.protocol.membership.FeatureLevel;
+import io.pbft.protocol.membership.JarRules;
 import io.pbft.protocol.membership.ServiceCondition;
 import io.pbft.protocol.membership.ServiceReport;
 import io.pbft.protocol.membership.ServiceReport.Entry;
@@ -13,6 +16,7 @@ import io.pbft.replica.core.replicated.StoredSettings;
 import io.pbft.replica.server.config.JarServices;
 import io.pbft.replica.server.config.ServiceBuild;
 import io.pbft.replica.service.PinnedServices;
+import io.pbft.replica.table.TableProgress;
 import io.pbft.replica.timer.FailedTimers;
 import java.util.ArrayList;
 import java.util.List;
@@ -61,8 +65,10 @@ public final class ServiceReporter {
         try {
             List<ServiceCondition> found = new ArrayList<>();
             // A repair ends with a checkpoint, but the activation that ends the suspension may be more recent.
-            store.systemEntry(StoredSettings.KEY).stream()
-                    .flatMap(entry -> StoredSettings.decode(entry).suspended().stream())
+            StoredSettings stored = store.systemEntry(StoredSettings.KEY)
+                    .map(StoredSettings::decode)
+                    .orElseGet(() -> StoredSettings.initial(Digest.ZERO, List.of()));
+            stored.suspended().stream()
                     .filter(pinned::contains)
                     .forEach(jar -> found.add(new ServiceCondition(jar.service(), ServiceCondition.SUSPENDED, "", 0)));
             Map<String, Long> timers = new TreeMap<>();
@@ -70,10 +76,32 @@ public final class ServiceReporter {
             pinned.stream().filter(JarVersion::isRetired).forEach(jar -> timers.remove(jar.service()));
             timers.forEach(
                     (name, count) -> found.add(new ServiceCondition(name, ServiceCondition.FAILED_TIMERS, "", count)));
+            for (JarVersion jar : pinned) {
+                JarRules rules = stored.rules().get(jar.service());
+                boolean isEarlier = stored.jars().contains(jar) && (rules == null || !rules.has(Feature.JAR_LEVELS));
+                if (!jar.isRetired() && !isEarlier) {
+                    TableProgress.read(store.state(), jar.service()).forEach(table -> addTable(table, found));
+                }
+            }
             conditions = found.stream().limit(CONDITIONS_MAX).toList();
         } catch (RuntimeException e) {
             // The status must not halt the replica, because a corrupt record may be repairable.
             LOG.debug("Cannot read the conditions of the services", e);
+        }
+    }
+
+    private void addTable(TableProgress table, List<ServiceCondition> found) {
+        if (!table.phase().equals("done")) {
+            found.add(new ServiceCondition(table.service(), table.phase(), table.table(), table.processed()));
+        }
+        if (table.failedRows() > 0 && found.size() < CONDITIONS_MAX) {
+            ServiceCondition failed = new ServiceCondition(
+                    table.service(), ServiceCondition.FAILED_ROWS, table.table(), table.failedRows());
+            found.add(failed);
+            if (!conditions.contains(failed)) {
+                String first = table.firstFailure().replaceAll("\\p{C}", "?");
+                LOG.warn("The service {} {}. The first is {}", table.service(), failed.describe(), first);
+            }
         }
     }
 

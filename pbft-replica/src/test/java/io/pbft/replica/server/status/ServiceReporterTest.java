@@ -7,6 +7,7 @@ import io.pbft.checkpoint.store.MemoryStateStore;
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Digest;
 import io.pbft.protocol.membership.FeatureLevel;
+import io.pbft.protocol.membership.ServiceCondition;
 import io.pbft.protocol.membership.ServiceReport.Entry;
 import io.pbft.protocol.service.JarVersion;
 import io.pbft.protocol.service.Service;
@@ -20,6 +21,24 @@ import java.util.Set;
 import org.junit.jupiter.api.Test;
 
 class ServiceReporterTest {
+    @Test
+    void tableChangeIsReportedWithoutTheKeysOfItsFailedRows() {
+        MemoryStateStore store = new MemoryStateStore(new MemoryStateStore.Disk());
+        Bytes bank = Service.prefix("bank");
+        store.state().put(bank.concat(Bytes.utf8("_work#rows#")), Bytes.fromHex("430000000000000007"));
+        store.state().put(bank.concat(Bytes.utf8("_failed#rows##alice#")), Bytes.utf8("alice: invalid"));
+        List<JarVersion> pinned = List.of(new JarVersion("bank", 2, Digest.of(bank)));
+        ServiceReporter reporter = new ServiceReporter(JarServices.of(new KvStateMachine()));
+
+        reporter.readConditions(store, pinned);
+
+        assertThat(reporter.report(pinned, Set.of(), FeatureLevel.NEWEST).conditions())
+                .extracting(ServiceCondition::describe)
+                .containsExactly(
+                        "is converting the table rows (7 rows and index entries so far)",
+                        "has at least 1 failed row in the table rows");
+    }
+
     /** A pinned jar may let clients write any key, including the one in which its predecessor stored the version. */
     @Test
     void dataOfAPinnedServiceNeitherHaltsTheReplicaNorHidesOtherServices() {
