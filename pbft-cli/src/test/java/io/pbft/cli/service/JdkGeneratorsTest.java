@@ -4,7 +4,6 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.pbft.checkpoint.store.MemoryStateStore;
 import io.pbft.crypto.Digest;
-import io.pbft.protocol.service.Query;
 import io.pbft.protocol.service.Service;
 import io.pbft.protocol.service.TypedOperations;
 import io.pbft.replica.ActivationTrial;
@@ -12,36 +11,16 @@ import io.pbft.replica.kv.KvStateMachine;
 import io.pbft.replica.service.JarStore;
 import io.pbft.replica.service.PinnedJar;
 import io.pbft.replica.service.Services;
-import io.pbft.replica.service.TypedService;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Optional;
-import java.util.random.RandomGenerator;
-import java.util.random.RandomGeneratorFactory;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** No other test may use the JDK's generators by name, because the first use in a JVM decides which ones exist. */
-public class JdkGeneratorsTest {
-    public static final class Dice extends TypedService {
-        public record Draw(String how) implements Query<String> {}
-
-        public Dice() {
-            super("dice");
-            onQuery(Draw.class, (draw, view) -> switch (draw.how()) {
-                case "default" -> RandomGenerator.getDefault().getClass().getSimpleName();
-                case "all" -> "" + RandomGeneratorFactory.all().count();
-                case "reference" -> Optional.of("L64X128MixRandom")
-                        .map(RandomGeneratorFactory::of)
-                        .orElseThrow()
-                        .name();
-                default -> "" + RandomGeneratorFactory.of(draw.how()).create(42).nextInt(1000);
-            });
-        }
-    }
-
+class JdkGeneratorsTest {
     private static List<String> results(PinnedJar jar, int level) {
         ActivationTrial replica = new ActivationTrial(
                 Digest.ZERO,
@@ -52,14 +31,14 @@ public class JdkGeneratorsTest {
         replica.activate("pbft-features", 3, level);
         replica.activate(jar.version(), Optional.empty());
         return Stream.of("L64X128MixRandom", "reference", "default", "all", "Random")
-                .map(how -> Service.prefix("dice").concat(TypedOperations.encode(new Dice.Draw(how))))
+                .map(how -> Service.prefix("dice").concat(TypedOperations.encode(new DiceService.Draw(how))))
                 .map(query -> replica.query(query).result().content().toUtf8().replace("\"", ""))
                 .toList();
     }
 
     @Test
     void onlyAJarOfLevel5GainsGenerators(@TempDir Path temp) throws IOException {
-        PinnedJar jar = PinnedJar.read(TestJars.withNestedClasses(temp, Dice.class, "dice", 1));
+        PinnedJar jar = PinnedJar.read(TestJars.withNestedClasses(temp, DiceService.class, "dice", 1));
         List<String> released = results(jar, 4);
         if (Runtime.version().feature() == 17) {
             String start = "[REJECTED] No implementation of the random number generator algorithm ";

@@ -7,7 +7,7 @@ import io.pbft.protocol.service.WorkLimits;
 import io.pbft.replica.StateMachine;
 import io.pbft.replica.kv.KvStateMachine;
 import io.pbft.replica.limits.LimitedMachine;
-import io.pbft.replica.service.BuildingMachine;
+import io.pbft.replica.service.Activation;
 import io.pbft.replica.service.PinnedJar;
 import io.pbft.replica.service.ServiceProvider;
 import io.pbft.replica.service.Services;
@@ -69,7 +69,8 @@ final class JarSeries {
     /** Runs a provider without the mechanism that selects jars, so that the checks do not depend on that mechanism. */
     StateMachine referenceMachine(ServiceProvider provider) {
         JarRules rules = JarRules.newest(WorkLimits.DEFAULT);
-        StateMachine machine = new BuildingMachine(new LimitedMachine(provider.create(), rules), provider, rules);
+        StateMachine machine =
+                Activation.withTableChanges(new LimitedMachine(provider.create(), rules), provider, rules);
         return Services.of(new KvStateMachine()).with(service(), machine);
     }
 

@@ -1,0 +1,119 @@
+package io.pbft.cli.service;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import io.pbft.cli.CommandRun;
+import io.pbft.cli.Eventually;
+import io.pbft.cli.run.BuiltInServices;
+import io.pbft.cli.support.Json;
+import io.pbft.client.ClientConfig;
+import io.pbft.client.PbftClient;
+import io.pbft.crypto.Bytes;
+import io.pbft.protocol.ClusterConfig;
+import io.pbft.protocol.service.Service;
+import io.pbft.protocol.service.TypedOperations;
+import io.pbft.replica.server.NewCluster;
+import io.pbft.replica.server.ReplicaServer;
+import io.pbft.replica.service.JarStore;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+/** Runs typed services through {@code pbft sim} and {@code pbft service try}. */
+@Tag("slow")
+class HandlerChecksTest {
+    static final int ROWS = 14_000;
+
+    @TempDir
+    private Path temp;
+
+    private Path jar(Class<?> provider, int version) throws IOException {
+        return TestJars.withNestedClasses(temp, provider, "app", version);
+    }
+
+    private static JsonNode run(int exit, Object... words) {
+        CommandRun run = CommandRun.of(words);
+        assertThat(run.exit()).as(run.toString()).isEqualTo(exit);
+        return Json.parse(run.out());
+    }
+
+    @Test
+    void comparisonShowsWhereTheWritesOfALateTimerDiffer() throws IOException {
+        JsonNode report = run(1, "sim", "--service", jar(LateSetService.class, 1), "--ops", 4, "--json");
+        assertThat(report.path("jvmDifference").asText())
+                .contains("the timer \"end\"", "Expire", "x[1, 2]", "x[2, 1]")
+                .hasSizeLessThan(500);
+    }
+
+    @Test
+    void simulationNamesEachHandlerThatNeverSucceeded() throws IOException {
+        JsonNode report = run(1, "sim", "--service", jar(CrashingService.class, 1), "--ops", 12, "--json");
+        assertThat(report.path("handlerFaults"))
+                .singleElement()
+                .asString()
+                .contains("command Divide", "ArithmeticException (CrashingService.java:");
+        assertThat(report.path("warnings").toString())
+                .contains("query Refused in version 1 never succeeded", "timer Unused in version 1 never ran")
+                .doesNotContain("Hold", "Expire");
+    }
+
+    @Test
+    void simulationRunsTypedMigrationsAndConversions() throws IOException {
+        run(0, "sim", "--service", jar(FillingService.class, 1), "--service", jar(ConvertingService.class, 2), "--json");
+    }
+
+    @Test
+    @Tag("long")
+    void trialConvertsEveryRowAndReportsTheLastOne() throws Exception {
+        Path dir = temp.resolve("cluster");
+        Path first = jar(FillingService.class, 1);
+        ClusterConfig config = NewCluster.local(4).in(dir);
+        List<ReplicaServer> replicas = new ArrayList<>();
+        try (PbftClient client = PbftClient.connect(ClientConfig.fromDirectory(dir, 0))) {
+            for (int id = 0; id < 4; id++) {
+                replicas.add(ReplicaServer.fromDirectory(
+                        dir, id, BuiltInServices.of(config).withJars(JarStore.of(first))));
+            }
+            run(0, "service", "activate", "--dir", dir, first, "--json");
+            for (int from = 0; from <= ROWS; from += 500) {
+                if (from == ROWS) {
+                    run(0, "backup", "--dir", dir, temp.resolve("good"), "--json");
+                }
+                Bytes fill = TypedOperations.encode(new FillingService.Fill(from, from + 500));
+                long seq = PbftClient.await(client.submit(Service.prefix("app").concat(fill))).seq();
+                Eventually.holds(
+                        "all replicas have the rows",
+                        () -> replicas.stream().allMatch(it -> it.status().lastExecuted() >= seq));
+            }
+            run(0, "backup", "--dir", dir, temp.resolve("bad"), "--json");
+        } finally {
+            replicas.forEach(ReplicaServer::close);
+        }
+        assertThat(attempt(0, ConvertingService.class, "good").at("/services/0/rowsAndTimers").asInt())
+                .isEqualTo(ROWS + 1);
+        assertThat(attempt(1, ConvertingService.class, "bad").path("faults"))
+                .singleElement()
+                .asString()
+                .contains("DATA", "table rows", "14000", "ArithmeticException");
+        assertThat(attempt(1, CrashingService.class, "good").path("faults").findValuesAsText("code"))
+                .containsExactly("HANDLER");
+    }
+
+    private JsonNode attempt(int exit, Class<?> provider, String backup) throws IOException {
+        return run(
+                exit,
+                "service",
+                "try",
+                jar(provider, 2),
+                "--backup=" + temp.resolve(backup),
+                "--service=" + jar(FillingService.class, 1),
+                "--work-dir=" + temp,
+                "--max-pause=" + Integer.MAX_VALUE,
+                "--json");
+    }
+}
