@@ -165,6 +165,7 @@ public final class WorkMeter {
         WorkMeter call = part.open();
         part.depth = call.depth;
         part.isVariable = call.isVariable;
+        part.isAgreed = call.isAgreed;
         part.callee = MeteredFrame.LIBRARY;
         try {
             T result = code.get();
@@ -184,6 +185,7 @@ public final class WorkMeter {
                 call.variableSteps += part.variableSteps;
                 call.exactDataSteps += part.exactDataSteps;
                 call.variableDataSteps += part.variableDataSteps;
+                call.agreedSteps += part.agreedSteps;
                 call.reach(part.deepest);
             }
             call.chargeData(part.exceeded == null ? 0 : part.stepsMax / 4);

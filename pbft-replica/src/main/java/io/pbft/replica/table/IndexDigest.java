@@ -43,13 +43,14 @@ import org.objectweb.asm.tree.VarInsnNode;
  *
  * <p>It covers the methods that the function can reach, and those of the row's types that a library calls. If the code
  * creates an object, or a call may have several targets, it covers the whole class. The digest is empty if the function
- * is not written in the call of {@link Index#of}, captures values or uses reflection.
+ * is not written in exactly one call of {@link Index#of}, captures values or uses reflection.
  */
 final class IndexDigest {
+    private static final int METHODS_MAX = 2_000;
     private static final Pattern SUPPLIED = Pattern.compile(
             "(java|io/pbft/(checkpoint|crypto|protocol|replica)|com/fasterxml/jackson|org/slf4j)/.*|\\[.*");
-    private static final Pattern REFLECTION =
-            Pattern.compile("java/lang/(reflect/|invoke/|Class(?!\\.desired)(Loader)?\\.).*|java/util/(Resource|Service).*");
+    private static final Pattern REFLECTION = Pattern.compile(
+            "java/lang/(reflect/|invoke/|Class(?!\\.desired)(Loader)?\\.).*|java/util/(Resource|Service).*");
     private static final Pattern CLASS_NAME = Pattern.compile("L([^;<:]+)[;<]");
     private static final List<String> CALLBACKS = List.of("<init>", "toString", "equals", "hashCode", "compareTo");
 
@@ -66,7 +67,9 @@ final class IndexDigest {
 
     static Bytes of(Index<?> index, Class<?> rowType, int rowVersion) {
         Class<?> function = index.keyOf.getClass();
-        if (!function.isHidden() || function.getClassLoader() == null || function.getDeclaredFields().length > 0) {
+        if (!function.isHidden()
+                || function.getClassLoader() == null
+                || function.getDeclaredConstructors()[0].getParameterCount() > 0) {
             return Bytes.EMPTY;
         }
         try {
@@ -74,7 +77,7 @@ final class IndexDigest {
             ClassNode host = digest.load(Type.getInternalName(function.getNestHost()));
             digest.addDeclarations(host, index.name, rowType);
             orEmpty(host.nestMembers).forEach(name -> digest.addDeclarations(digest.load(name), index.name, rowType));
-            if (digest.methods.isEmpty()) {
+            if (digest.methods.size() != 1) {
                 return Bytes.EMPTY;
             }
             digest.addDataTypes(Type.getDescriptor(rowType));
@@ -150,7 +153,9 @@ final class IndexDigest {
     }
 
     private void add(MethodNode method) {
-        if (!methods.contains(method)) {
+        if (methods.size() == METHODS_MAX) {
+            throw new IllegalArgumentException("the function reaches too much code");
+        } else if (!methods.contains(method)) {
             methods.add(method);
         }
     }

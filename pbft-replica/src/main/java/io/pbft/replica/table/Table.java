@@ -45,6 +45,8 @@ public final class Table<K, V> {
     /** The maximum size of a row's JSON, and of all rows of a page. A page therefore always fits into a result. */
     public static final int ROW_BYTES_MAX = 128 << 10;
 
+    private static final int CONVERSIONS_TRIED = 8;
+
     final Layout layout;
     final List<Index<V>> indexes;
     final boolean defersBuilds;
@@ -230,6 +232,17 @@ public final class Table<K, V> {
                 }
             }
         }
+    }
+
+    /** Fails if none of the first rows can be converted, because a raised row version cannot be undone. */
+    void checkConversion(StateView view) {
+        List<Entry> first = view.scan(layout.rows(), Bytes.EMPTY, CONVERSIONS_TRIED);
+        for (Entry row : first.subList(1, first.size())) {
+            if (!Attempt.of(() -> Optional.of(decode(row.key(), row.value()))).failed()) {
+                return;
+            }
+        }
+        decode(first.get(0).key(), first.get(0).value());
     }
 
     List<Bytes> check(Entry row) {

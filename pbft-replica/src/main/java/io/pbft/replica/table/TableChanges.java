@@ -102,6 +102,8 @@ public final class TableChanges {
         versions.add(table.format.version());
         if (versions.size() == 1) {
             table.checkFirstRows(state);
+        } else {
+            table.checkConversion(state);
         }
         for (Index<?> index : table.indexes) {
             Bytes digest = table.digest(index);

@@ -5,6 +5,7 @@ import io.pbft.benchmarks.compare.LedgerAuditCommand;
 import io.pbft.benchmarks.compare.LedgerCostCommand;
 import io.pbft.benchmarks.compare.LoadCommand;
 import io.pbft.benchmarks.compare.Subprocess;
+import io.pbft.benchmarks.compare.TablesCommand;
 import io.pbft.benchmarks.fairness.FairnessCommand;
 import io.pbft.benchmarks.pair.PairCommand;
 import io.pbft.benchmarks.registry.RegistryCommand;
@@ -23,6 +24,7 @@ import picocli.CommandLine.Command;
             RegistryCommand.class,
             StepsCommand.class,
             FairnessCommand.class,
+            TablesCommand.class,
             LedgerAuditCommand.class,
             LedgerCostCommand.class,
             LoadCommand.class

@@ -45,10 +45,17 @@ public final class PbftService implements Service {
     /** Runs the replicas on loopback with {@code pbft up}. */
     static PbftService start(Path directory, int clients, String... initOptions)
             throws IOException, InterruptedException {
+        return start(directory, clients, List.of(), initOptions);
+    }
+
+    static PbftService start(Path directory, int clients, List<String> upOptions, String... initOptions)
+            throws IOException, InterruptedException {
         Services.initCluster(directory, REPLICAS, clients, initOptions);
         Path log = directory.resolve("up.log");
         String options = launcherOptions("");
-        List<String> command = List.of("env", options, Subprocess.launcherPath(), "up", "--dir=" + directory);
+        List<String> command =
+                new ArrayList<>(List.of("env", options, Subprocess.launcherPath(), "up", "--dir=" + directory));
+        command.addAll(upOptions);
         Subprocess up = Subprocess.startLogged(command, log);
         try {
             awaitLine(log, "are up");

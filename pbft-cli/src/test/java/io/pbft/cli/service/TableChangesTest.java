@@ -1,0 +1,306 @@
+package io.pbft.cli.service;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.pbft.checkpoint.store.MemoryStateStore;
+import io.pbft.crypto.Bytes;
+import io.pbft.crypto.Digest;
+import io.pbft.protocol.service.Service;
+import io.pbft.protocol.service.WorkLimits;
+import io.pbft.replica.ActivationTrial;
+import io.pbft.replica.ActivationTrial.Call;
+import io.pbft.replica.kv.KvStateMachine;
+import io.pbft.replica.limits.WorkBudget;
+import io.pbft.replica.service.JarStore;
+import io.pbft.replica.service.PinnedJar;
+import io.pbft.replica.service.Services;
+import io.pbft.replica.table.TableProgress;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.Optional;
+import java.util.Random;
+import java.util.TreeMap;
+import java.util.stream.Collectors;
+import java.util.stream.IntStream;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
+
+/** Changes the table of an instrumented jar. Each operation has its own batch, which starts with one background step. */
+class TableChangesTest {
+    private static final int LARGE = 5_000;
+
+    @TempDir
+    Path temp;
+
+    private final JarStore jars = JarStore.of();
+    private final MemoryStateStore store = new MemoryStateStore(new MemoryStateStore.Disk());
+    private final ActivationTrial replica = new ActivationTrial(
+            Digest.ZERO, List.of(), List.of(), store, Services.of(new KvStateMachine()).withJars(jars));
+    private final TreeMap<Integer, Integer> model = new TreeMap<>();
+    private Optional<WorkLimits> limits = Optional.empty();
+    private int version;
+
+    private void start(int level, int rows, String... edits) throws IOException {
+        replica.activate("pbft-features", 3, level);
+        activate(edits);
+        fill(rows);
+    }
+
+    private void fill(int rows) {
+        for (int from = model.size(); from < rows; from += 100) {
+            apply("fill " + from + " " + (from + 100));
+            IntStream.range(from, from + 100).forEach(id -> model.put(id, id));
+        }
+    }
+
+    private Call tryActivate(String... edits) throws IOException {
+        PinnedJar jar = TableJars.of(temp, version + 1, edits);
+        jars.add(jar);
+        Call call = replica.activate(jar.version(), limits);
+        version += call.failure().isEmpty() ? 1 : 0;
+        return call;
+    }
+
+    private long activate(String... edits) throws IOException {
+        Call call = tryActivate(edits);
+        assertThat(call.failure()).isEmpty();
+        return call.usage().steps();
+    }
+
+    private long apply(String operation) {
+        Call call = replica.apply(Service.prefix("shop").concat(Bytes.utf8(operation)));
+        assertThat(call.failure()).isEmpty();
+        return call.usage().steps();
+    }
+
+    private void put(int id, int n) {
+        apply("put " + id + " " + n);
+        model.put(id, n);
+    }
+
+    private void delete(int id) {
+        apply("delete " + id);
+        model.remove(id);
+    }
+
+    private String query(String query) {
+        return replica.query(Service.prefix("shop").concat(Bytes.utf8(query))).result().content().toUtf8();
+    }
+
+    private List<TableProgress> progress() {
+        return TableProgress.read(store.state(), "shop");
+    }
+
+    /** Returns the most work among the remaining steps. The service tries to cancel the timer after each. */
+    private long finish() {
+        long most = 0;
+        for (int batch = 0; progress().stream().anyMatch(table -> !table.phase().equals("done")); batch++) {
+            assertThat(batch).as("%s", progress()).isLessThan(100);
+            most = Math.max(most, apply("cancel"));
+        }
+        return most;
+    }
+
+    private String expected(int modulus, int group) {
+        return model.entrySet().stream().filter(row -> row.getValue() % modulus == group).toList().toString();
+    }
+
+    private void assertComplete(int modulus) {
+        assertThat(progress()).isEmpty();
+        for (int group = 0; group < modulus; group++) {
+            assertThat(query("a " + group)).isEqualTo(expected(modulus, group));
+        }
+    }
+
+    private int count(String prefix) {
+        return store.state().scan(Service.prefix("shop").concat(Bytes.utf8(prefix)), Bytes.EMPTY, 99_999).size();
+    }
+
+    /** Returns the edits for a row version that converts version i + 1 with expression i. */
+    private static String[] converting(String... expressions) {
+        String table = IntStream.range(0, expressions.length)
+                .mapToObj(i -> ".withConversion(" + (i + 1) + ", Old.class, o -> row(o.id(), " + expressions[i] + "))")
+                .collect(Collectors.joining());
+        return new String[] {"/*table*/", ".withRowVersion(" + (expressions.length + 1) + ")" + table};
+    }
+
+    private void writeAndCompare(Random random, int operations, int modulus) {
+        for (int i = 0; i < operations; i++) {
+            int id = random.nextInt(LARGE + 500);
+            assertThat(query("row " + id)).isEqualTo(model.subMap(id, id + 1).entrySet().toString());
+            switch (random.nextInt(4)) {
+                case 0 -> delete(id);
+                case 1 -> apply("build 3");
+                default -> put(id, random.nextInt(100));
+            }
+            String answer = query("a " + id % modulus);
+            if (!answer.startsWith("[INDEX_BUILDING]")) {
+                assertThat(answer).isEqualTo(expected(modulus, id % modulus));
+            }
+        }
+    }
+
+    @Test
+    void tableMatchesAModelWhileVersionsInterruptEachOther() throws IOException {
+        Random random = new Random(1);
+        start(5, LARGE);
+        activate("% 7", "% 11");
+        assertThat(query("b 4999")).isEqualTo("[4999=4999]");
+        writeAndCompare(random, 3, 11);
+        assertThat(progress().get(0).unavailableIndexes()).containsExactly("a");
+        activate("% 7", "% 11");
+        writeAndCompare(random, 12, 11);
+        assertComplete(11);
+
+        activate(converting("o.n() * 2"));
+        model.replaceAll((id, n) -> n * 2);
+        writeAndCompare(random, 6, 7);
+        assertThat(progress().get(0).phase()).isEqualTo("converting");
+        assertThat(tryActivate("/*table*/", ".withRowVersion(2)").failure().orElseThrow())
+                .hasMessageContaining("rows of version 1");
+        activate(converting("o.n() * 6", "o.n() * 3"));
+        model.replaceAll((id, n) -> n * 3);
+        writeAndCompare(random, 20, 7);
+        assertComplete(7);
+        assertThat(count("_index")).isEqualTo(2 * model.size());
+
+        assertThat(tryActivate().failure().orElseThrow()).hasMessageContaining("rows of version 3");
+        activate("/*table*/", ".withRowVersion(3)", "A, B)", "A)");
+        assertThat(finish()).isLessThan(WorkBudget.STEPS / 4);
+        assertComplete(7);
+        assertThat(count("_index")).isEqualTo(model.size());
+    }
+
+    @Test
+    void workOfActivationsAndStepsDoesNotGrowWithTheTable() throws IOException {
+        start(5, LARGE);
+        long steps = activate();
+        fill(2 * LARGE);
+        assertThat(activate()).isEqualTo(steps);
+        assertThat(activate(converting("o.n() * 2"))).isLessThan(WorkBudget.STEPS);
+        assertThat(finish()).isLessThan(WorkBudget.STEPS / 4);
+        assertThat(activate("/*migration*/", "T.withRowVersion(2).drop(state);", "Tables.of(T)", "Tables.of()"))
+                .isLessThan(WorkBudget.STEPS / 4);
+        assertThat(query("row 9999")).startsWith("[TABLE_DROPPED]");
+        assertThat(finish()).isLessThan(WorkBudget.STEPS / 4);
+        assertThat(count("")).isZero();
+    }
+
+    @Test
+    void unrelatedChangesKeepALargeIndexAvailable() throws IOException {
+        start(5, LARGE);
+        activate(
+                "/*members*/", "\nstatic Runnable first = () -> {};",
+                "record Row(int id, int n)", "record Row(int id, int n, Optional<String> note)",
+                "new Row(id, n)", "new Row(id, n, Optional.empty())");
+        assertThat(progress().get(0).phase()).isEqualTo("checking");
+        assertThat(query("a 3")).isEqualTo(expected(7, 3));
+    }
+
+    /** Each change affects only the last row, which the activation does not reach. */
+    @ParameterizedTest
+    @CsvSource(
+            delimiter = '|',
+            value = {
+                "group(r.n()) | r.id() == LAST ? 9 : null",
+                "n % 7; } | S.contains(n) ? 9 : 0; } static final List<Integer> S = List.of(LAST);",
+                "n % 7; | new Object() { public int hashCode() { return n == LAST ? 9 : 0; } }.hashCode();",
+                "Row(int id, int n) {} | Row(int id, int n) { Row { n = id == LAST ? 0 : n; } }",
+                "r -> group(r.n())); | f(LAST)); static java.util.function.Function<Row, Integer> f(int last)"
+                        + " { return r -> r.id() == last ? 9 : 0; }"
+            })
+    void changedFunctionIsDetectedWithoutReadingTheAffectedRow(String text, String replacement) throws IOException {
+        start(5, LARGE, text, replacement.replace("LAST", "9999"));
+        activate(text, replacement.replace("LAST", "4999"));
+        assertThat(query("a 9")).startsWith("[INDEX_BUILDING]");
+    }
+
+    @Test
+    void passRebuildsAnIndexThatLacksAnEntryDespiteItsDigest() throws IOException {
+        start(5, 100);
+        activate("/*migration*/", "state.delete(state.scan(T.rowsBy(A, 3).prefix(), Bytes.EMPTY, 1).get(0).key());");
+        assertComplete(7);
+    }
+
+    @Test
+    void smallTableOfLevel4IsCompleteAtItsNextActivation() throws IOException {
+        start(4, 1_000);
+        replica.activate("pbft-features", 4, 5);
+        put(1, 2);
+        assertThat(count("_")).isEqualTo(2_001);
+        activate(converting("o.n() * 2"));
+        model.replaceAll((id, n) -> n * 2);
+        assertComplete(7);
+    }
+
+    @ParameterizedTest
+    @CsvSource(
+            delimiter = '|',
+            value = {
+                "group(r.n()) | group(trap(r.n()))",
+                "/*table*/ | .withRowVersion(2).withConversion(1, Old.class, o -> row(o.id(), trap(o.n())))",
+                "Row(int id, int n) {} | Row(int id, int n) { Row { trap(n); } }"
+            })
+    void rowsThatThrowOrLoopBlockNoBuildAndCanBeReplacedOrDeleted(String text, String replacement) throws IOException {
+        limits = Optional.of(new WorkLimits(1_000_000, 500));
+        start(5, 600);
+        IntStream.range(0, 6).forEach(i -> put(300 + i, -1 - i % 3));
+        activate(text, replacement);
+        finish();
+        assertThat(progress().get(0).failedRows()).isEqualTo(6);
+        assertThat(progress().get(0).firstFailure()).startsWith("t#0000000000000000300#: ");
+        assertThat(query("row 300")).startsWith(text.startsWith("group") ? "[300=-1]" : "[ROW_UNREADABLE]");
+        assertThat(query("b 5")).startsWith(text.startsWith("group") ? "[5=5]" : "[INDEX_INCOMPLETE]");
+        for (int i = 0; i < 3; i++) {
+            put(300 + i, i);
+            assertThat(query("a 0")).startsWith("[INDEX_INCOMPLETE]");
+            delete(303 + i);
+            assertThat(query("b " + (303 + i))).doesNotContain("=");
+        }
+        assertComplete(7);
+        assertThat(query("b 305")).isEqualTo("[]");
+        assertThat(count("_failed")).isZero();
+    }
+
+    @Test
+    void correctedConversionRetriesTheFailedRows() throws IOException {
+        start(5, 100);
+        put(0, -1);
+        assertThat(tryActivate(converting("trap(-1)")).failure()).isPresent();
+        activate(converting("trap(o.n())"));
+        assertThat(tryActivate("/*table*/", ".withRowVersion(2)").failure()).isPresent();
+        activate(converting("o.n() + 2"));
+        model.put(0, 1);
+        assertComplete(7);
+    }
+
+    @Test
+    void slowFunctionShortensTheSteps() throws IOException {
+        limits = Optional.of(new WorkLimits(1_000_000, 500));
+        start(5, 100);
+        IntStream.range(0, 100).forEach(id -> put(id, -4));
+        activate("group(r.n())", "group(trap(r.n()))");
+        assertThat(finish()).isBetween(1L, 2_000_000L);
+        assertThat(count("_index#t#a#")).isEqualTo(100);
+    }
+
+    @Test
+    void migrationCanUseTheNameOfADroppedTableAgain() throws IOException {
+        start(5, 2_000);
+        activate("/*migration*/", "T.drop(state); T.insert(state, row(1999, 0));");
+        model.clear();
+        model.put(1999, 0);
+        apply("cancel");
+        assertComplete(7);
+    }
+
+    @Test
+    void dropRefusesToDeleteRowsThatTheMigrationHasCopiedIntoTheSameName() throws IOException {
+        start(5, 300);
+        String copy = "Table.of(\"t\", Row.class, Integer.class, Row::n).put(state, row(1, 999)); T.drop(state);";
+        assertThat(tryActivate("/*migration*/", copy).failure().orElseThrow()).hasMessageContaining("different key");
+    }
+}

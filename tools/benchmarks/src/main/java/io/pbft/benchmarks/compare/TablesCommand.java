@@ -1,0 +1,198 @@
+package io.pbft.benchmarks.compare;
+
+import io.pbft.benchmarks.compare.AccountVersions.Put;
+import io.pbft.benchmarks.compare.AccountVersions.Total;
+import io.pbft.benchmarks.programs.Poll;
+import io.pbft.cli.Main;
+import io.pbft.client.ClientConfig;
+import io.pbft.client.OperationFailedException;
+import io.pbft.client.PbftClient;
+import io.pbft.client.service.TypedClient;
+import io.pbft.crypto.Bytes;
+import io.pbft.replica.server.ReplicaStatus;
+import io.pbft.replica.service.ServiceProvider;
+import java.io.IOException;
+import java.io.InputStream;
+import java.io.PrintWriter;
+import java.io.StringWriter;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Queue;
+import java.util.concurrent.Callable;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ConcurrentLinkedQueue;
+import java.util.concurrent.Executors;
+import java.util.concurrent.Future;
+import java.util.concurrent.ScheduledExecutorService;
+import java.util.concurrent.ThreadLocalRandom;
+import java.util.concurrent.TimeUnit;
+import java.util.stream.IntStream;
+import java.util.stream.LongStream;
+import java.util.zip.ZipEntry;
+import java.util.zip.ZipOutputStream;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Option;
+
+/** Implements {@code tools/benchmarks/run tables}. */
+@Command(
+        name = "tables",
+        mixinStandardHelpOptions = true,
+        showDefaultValues = true,
+        description = "Index, convert and drop a table under load, and kill a backup during each change."
+                + " Exits with 1 after a view change or a pause of more than one second.")
+public final class TablesCommand implements Callable<Integer> {
+    private static final List<String> CHANGES = List.of("index", "convert", "drop");
+    private static final int ROWS_PER_PUT = 500;
+
+    /** The replicas index at most 5,120 rows per second, so the kill precedes the middle of the change. */
+    private static final int ROWS_PER_MILLI_BEFORE_KILL = 12;
+
+    @Option(names = "--dir", required = true, paramLabel = "DIR", description = "An empty or missing directory.")
+    private Path directory;
+
+    @Option(names = "--rows", paramLabel = "N", description = "The rows of the table.")
+    private int rows = 1_000_000;
+
+    @Option(names = "--rate", paramLabel = "N", description = "The writes per second during the changes.")
+    private int rate = 100;
+
+    @Override
+    public Integer call() {
+        return Verdict.print(directory, this::measure);
+    }
+
+    private Verdict measure() throws IOException, InterruptedException {
+        Path jars = Files.createDirectory(directory.resolve("jars"));
+        for (int version = 1; version <= 4; version++) {
+            writeJar(version);
+        }
+        Path cluster = directory.resolve("cluster");
+        try (PbftService replicas = PbftService.start(cluster, 2, List.of("--service=" + jars), "--ledger");
+                PbftClient client = PbftClient.connect(
+                        ClientConfig.fromDirectory(cluster, 1).withDeadline(Duration.ofMinutes(2)))) {
+            TypedClient accounts = new TypedClient(client, "accounts");
+            activate(1);
+            for (int from = 0; from < rows; from += ROWS_PER_PUT) {
+                accounts.call(new Put(from, Math.min(ROWS_PER_PUT, rows - from)));
+            }
+            List<Verdict> verdicts = new ArrayList<>();
+            for (int version = 2; version <= 4; version++) {
+                verdicts.add(change(version, replicas, accounts));
+                System.out.println(verdicts.get(version - 2).figures());
+            }
+            return Verdict.all(rows + " rows", verdicts);
+        }
+    }
+
+    private Verdict change(int version, PbftService replicas, TypedClient accounts)
+            throws IOException, InterruptedException {
+        int primary = replicas.leader();
+        int backup = (primary + version - 1) % PbftService.REPLICAS;
+        long view = replicas.awaitStatus(primary, "report its status", any -> true).view();
+        long start = System.nanoTime();
+        Load load = new Load(accounts);
+        ScheduledExecutorService writer = Executors.newSingleThreadScheduledExecutor();
+        Future<?> writing = writer.scheduleAtFixedRate(load::write, 0, 1_000_000 / rate, TimeUnit.MICROSECONDS);
+        boolean killedInTime;
+        try {
+            activate(version);
+            Thread.sleep(rows / ROWS_PER_MILLI_BEFORE_KILL);
+            List<String> command = replicas.commandLine(backup);
+            replicas.kill(backup);
+            killedInTime = !isComplete(version, accounts, 0);
+            replicas.restart(command);
+            Poll.everyMillis(1_000, Duration.ofHours(1))
+                    .until("the change is complete", () -> isComplete(version, accounts, 0));
+        } finally {
+            writing.cancel(false);
+            writer.shutdown();
+        }
+        long seconds = Duration.ofNanos(System.nanoTime() - start).toSeconds();
+        long[] millis = load.writes.stream().mapToLong(CompletableFuture::join).sorted().toArray();
+        ReplicaStatus end = replicas.awaitStatus(primary, "report its status", any -> true);
+        replicas.awaitStatus(backup, "catch up", status -> status.lastExecuted() >= end.lastExecuted());
+        boolean complete = IntStream.range(0, 100).allMatch(i -> isComplete(version, accounts, 99 * i));
+        return new Verdict(
+                complete && killedInTime && end.view() == view && load.pauseMillis() <= 1_000,
+                CHANGES.get(version - 2) + " " + seconds + " s, " + (end.view() - view) + " view changes, longest pause "
+                        + load.pauseMillis() + " ms, latency p50 " + millis[millis.length / 2] + " ms, max "
+                        + millis[millis.length - 1] + " ms" + (killedInTime ? "" : ", ended before the kill"));
+    }
+
+    /** Throws if the index gives an incomplete answer. */
+    private boolean isComplete(int version, TypedClient accounts, int owner) {
+        try {
+            long total = accounts.call(new Total(owner));
+            long euros = LongStream.iterate(owner, id -> id < rows, id -> id + AccountVersions.OWNERS).sum();
+            if (version < 4 && total != 100 * euros) {
+                throw new IllegalStateException("The index returned " + total + " cents for " + euros + " euros");
+            }
+            return version < 4 || total == 0;
+        } catch (OperationFailedException e) {
+            if (String.valueOf(e.getMessage()).contains("INDEX_BUILDING")) {
+                return false;
+            }
+            throw e;
+        }
+    }
+
+    /** Overwrites random rows, and measures the longest time without a reply. */
+    private final class Load {
+        final Queue<CompletableFuture<Long>> writes = new ConcurrentLinkedQueue<>();
+        private final TypedClient accounts;
+        private long lastReplyNanos = System.nanoTime();
+        private long pauseNanos;
+
+        Load(TypedClient accounts) {
+            this.accounts = accounts;
+        }
+
+        void write() {
+            long sent = System.nanoTime();
+            Put put = new Put(ThreadLocalRandom.current().nextInt(rows), 1);
+            writes.add(accounts.submit(put).thenApply(done -> onReply(sent)));
+        }
+
+        private synchronized long onReply(long sent) {
+            long now = System.nanoTime();
+            pauseNanos = Math.max(pauseNanos, now - lastReplyNanos);
+            lastReplyNanos = now;
+            return (now - sent) / 1_000_000;
+        }
+
+        synchronized long pauseMillis() {
+            return pauseNanos / 1_000_000;
+        }
+    }
+
+    private void activate(int version) throws IOException {
+        StringWriter text = new StringWriter();
+        String[] command = {"service", "activate", "--dir=" + directory.resolve("cluster"), jar(version).toString()};
+        if (Main.run(new PrintWriter(text), new PrintWriter(text), command) != 0) {
+            throw new IOException("Cannot activate version " + version + ": " + text);
+        }
+    }
+
+    private Path jar(int version) {
+        return directory.resolve("jars/accounts-" + version + ".jar");
+    }
+
+    private void writeJar(int version) throws IOException {
+        try (ZipOutputStream jar = new ZipOutputStream(Files.newOutputStream(jar(version)))) {
+            jar.putNextEntry(new ZipEntry("META-INF/MANIFEST.MF"));
+            jar.write(Bytes.utf8("Pbft-Service: accounts\nPbft-Service-Version: " + version + "\n").toByteArray());
+            jar.putNextEntry(new ZipEntry("META-INF/services/" + ServiceProvider.class.getName()));
+            jar.write(Bytes.utf8(AccountVersions.class.getName() + "$V" + version).toByteArray());
+            for (Class<?> type : AccountVersions.class.getNestMembers()) {
+                String name = type.getName().replace('.', '/') + ".class";
+                jar.putNextEntry(new ZipEntry(name));
+                try (InputStream code = type.getResourceAsStream("/" + name)) {
+                    code.transferTo(jar);
+                }
+            }
+        }
+    }
+}
