@@ -1,7 +1,6 @@
 package io.pbft.replica;
 
 import io.pbft.checkpoint.journal.Journal;
-import io.pbft.checkpoint.journal.JournalEntry;
 import io.pbft.checkpoint.store.StateStore;
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Digest;
@@ -11,18 +10,12 @@ import io.pbft.protocol.ClusterSettings;
 import io.pbft.protocol.Link;
 import io.pbft.protocol.NodeId;
 import io.pbft.protocol.Sealer;
-import io.pbft.protocol.Verified;
 import io.pbft.protocol.message.BatchFetch;
 import io.pbft.protocol.message.CheckpointCertificate;
-import io.pbft.protocol.message.Commit;
-import io.pbft.protocol.message.Message;
 import io.pbft.protocol.message.OutcomeCertificate;
-import io.pbft.protocol.message.Outline;
-import io.pbft.protocol.message.Proposal;
 import io.pbft.protocol.message.Signed;
 import io.pbft.protocol.message.StateFetch;
 import io.pbft.protocol.message.StateNodes;
-import io.pbft.protocol.message.Vote;
 import io.pbft.protocol.message.client.ReadReply;
 import io.pbft.protocol.message.client.Request;
 import io.pbft.protocol.service.JarVersion;
@@ -36,7 +29,6 @@ import io.pbft.replica.core.ReplicaReport;
 import io.pbft.replica.core.Reservation;
 import io.pbft.replica.core.replicated.SystemEntry;
 import io.pbft.replica.journal.PromiseSealer;
-import io.pbft.replica.journal.ReservedVotes;
 import io.pbft.replica.limits.CallWork;
 import io.pbft.replica.outcome.DivergentBatch;
 import io.pbft.replica.service.MissingJarError;
@@ -45,16 +37,13 @@ import io.pbft.replica.transfer.StateServer;
 import io.pbft.replica.transfer.StateSync;
 import io.pbft.replica.transfer.TransferThrottle;
 import java.util.ArrayDeque;
-import java.util.ArrayList;
 import java.util.Deque;
 import java.util.List;
-import java.util.Map;
 import java.util.Optional;
 import java.util.OptionalLong;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.concurrent.Executor;
-import java.util.function.Supplier;
 import org.jetbrains.annotations.ApiStatus;
 
 /**
@@ -68,11 +57,6 @@ import org.jetbrains.annotations.ApiStatus;
  * <pre>
  * handle(input) -> inputs -> core.step -> effects -> executed -> inputs (Executed, own promise, ...) -> ...
  * </pre>
- *
- * <p><b>Promises.</b> A promise is signed and written to the journal with its evidence. Only when the journal reports
- * it durable does the driver send it and feed it back to the core (persist before send). There is no other path for
- * sending promises. PRE-PREPAREs and PREPAREs that a durable {@link Reservation} covers do not wait for the disk. After
- * a crash, the replica neither repeats those votes nor casts different ones in their place.
  *
  * <p><b>Halting.</b> A disk failure, a violated core invariant or an {@link Error} in the state machine halts the
  * driver. A halted driver ignores all input and sends nothing, and the replica must restart from its durable state. The
@@ -120,7 +104,7 @@ public final class ReplicaDriver {
     private final Config config;
     private final Core core;
     private final Dependencies dependencies;
-    private final PromiseSealer promiseSealer;
+    private final PromiseSender promises;
     private final ClientResponder responder;
     private final Sealer learnerSealer;
     private final ActiveSettings settings;
@@ -132,7 +116,6 @@ public final class ReplicaDriver {
     private final StateServer stateServer;
     private final StateRepair stateRepair;
     private final ObsoleteVoteFilter obsoleteVotes;
-    private final ReservedVotes reservedVotes;
 
     /** The sequence number of the current state. It is set by the first execution or query. */
     private volatile long executedSeq;
@@ -179,8 +162,7 @@ public final class ReplicaDriver {
         this.core = core;
         this.highestCommitSentSeq = core.highestCommitSentSeq();
         this.dependencies = dependencies;
-        this.promiseSealer =
-                new PromiseSealer(config.self(), dependencies.sealer().in(config.era()));
+        this.promises = new PromiseSender(this, config, found, dependencies);
         this.responder = new ClientResponder(config.self(), core, dependencies, this::isHalted);
         this.learnerSealer = dependencies.sealer().asLearner();
         this.settings = new ActiveSettings(
@@ -196,7 +178,6 @@ public final class ReplicaDriver {
         this.queryRunner = new OperationRunner(
                 queryMeter, dependencies.store(), settings, dependencies.listener()::onOperationFailed);
         this.readThrottle = new ReadThrottle(config.parameters(), readBytes);
-        this.reservedVotes = new ReservedVotes(found);
         this.obsoleteVotes = new ObsoleteVoteFilter(config.parameters().window());
         obsoleteVotes.onCheckpointStable(core.report().stableCheckpoint());
         obsoleteVotes.onView(core.report().view());
@@ -515,29 +496,8 @@ public final class ReplicaDriver {
         if (promise instanceof Promise.SendCommit commit) {
             highestCommitSentSeq = core.highestCommitSentSeq();
             obsoleteVotes.onPrepared(commit.commit());
-            dependencies.listener().onStageEntered(commit.commit().seq(), Stage.JOURNAL);
-            journalVote(promise, commit.commit());
-        } else if (promise instanceof Promise.SendPrePrepare propose) {
-            journalVote(promise, propose.prePrepare());
-        } else if (promise instanceof Promise.SendPrepare agree) {
-            journalVote(promise, agree.prepare());
-        } else {
-            sendWhenDurable(new PendingPromise(promise, Optional.empty()));
         }
-    }
-
-    private void journalVote(Promise promise, Vote vote) {
-        if (vote instanceof Commit || !reservedVotes.covers(vote)) {
-            sendWhenDurable(new PendingPromise(promise, reservedVotes.extensionFor(vote)));
-        } else {
-            PendingPromise bound = new PendingPromise(promise, Optional.empty());
-            dependencies.journal().appendWithoutSync(bound.get());
-            bound.run();
-        }
-    }
-
-    private void sendWhenDurable(PendingPromise bound) {
-        dependencies.journal().append(bound, bound);
+        promises.journalAndSend(promise);
     }
 
     /**
@@ -547,75 +507,7 @@ public final class ReplicaDriver {
      */
     public void releaseReservation() {
         if (!halted) {
-            reservedVotes
-                    .shutdownReservation()
-                    .ifPresent(left ->
-                            dependencies.journal().append(() -> List.of(ReservedVotes.journalEntry(left)), () -> {}));
-        }
-    }
-
-    /**
-     * A promise that is being journaled. The journal's thread signs it, and the driver's thread then sends it. A
-     * promise that does not wait for the disk is signed on the driver's thread.
-     */
-    private final class PendingPromise implements Supplier<List<JournalEntry>>, Runnable {
-        private final Promise promise;
-        private final Optional<Reservation> reservation;
-        private Optional<Verified<?>> message = Optional.empty();
-
-        PendingPromise(Promise promise, Optional<Reservation> reservation) {
-            this.promise = promise;
-            this.reservation = reservation;
-        }
-
-        @Override
-        public List<JournalEntry> get() {
-            PromiseSealer.SealedPromise sealed = promiseSealer.seal(promise);
-            message = sealed.message();
-            if (reservation.isEmpty()) {
-                return sealed.entries();
-            }
-            List<JournalEntry> entries = new ArrayList<>(sealed.entries());
-            entries.add(ReservedVotes.journalEntry(reservation.get()));
-            return entries;
-        }
-
-        @Override
-        public void run() {
-            if (halted || message.isEmpty()) {
-                return;
-            }
-            reservation.ifPresent(reservedVotes::markDurable);
-            Verified<?> retained = message.get();
-            try {
-                reportStage(promise);
-                broadcastPromise(promise, retained.message());
-            } catch (Throwable cause) {
-                halt(cause);
-            }
-            handle(new Input.Received(retained));
-        }
-    }
-
-    private void broadcastPromise(Promise promise, Message retained) {
-        if (promise instanceof Promise.SendPrePrepare propose
-                && !propose.heldByBackup().isEmpty()) {
-            Proposal proposal = (Proposal) retained;
-            Map<Integer, Outline> outlines = new TreeMap<>();
-            propose.heldByBackup().forEach((backup, held) -> outlines.put(backup, Outline.of(proposal, held)));
-            dependencies.outbox().propose(proposal, outlines);
-        } else {
-            dependencies.outbox().broadcast(retained);
-        }
-    }
-
-    private void reportStage(Promise promise) {
-        if (promise instanceof Promise.SendPrePrepare propose) {
-            dependencies.listener().onStageEntered(propose.prePrepare().seq(), Stage.PREPARE);
-        } else if (promise instanceof Promise.SendPrepare agree) {
-            dependencies.listener().onStageEntered(agree.prepare().seq(), Stage.PREPARE);
-        } else if (promise instanceof Promise.SendCommit commit) {
-            dependencies.listener().onStageEntered(commit.commit().seq(), Stage.COMMIT);
+            promises.releaseReservation();
         }
     }
 

@@ -1,8 +1,5 @@
 package io.pbft.replica;
 
-import io.pbft.protocol.service.TypedOperations;
-import io.pbft.protocol.service.Query;
-import io.pbft.replica.service.TypedService;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.pbft.checkpoint.store.MemoryStateStore;
@@ -17,7 +14,9 @@ import io.pbft.protocol.membership.AdminOperation;
 import io.pbft.protocol.membership.FeatureLevel;
 import io.pbft.protocol.membership.JarChange;
 import io.pbft.protocol.membership.ServiceChange;
+import io.pbft.protocol.service.Query;
 import io.pbft.protocol.service.Service;
+import io.pbft.protocol.service.TypedOperations;
 import io.pbft.replica.core.Effect;
 import io.pbft.replica.core.Input;
 import io.pbft.replica.core.ResultBudget;
@@ -26,6 +25,7 @@ import io.pbft.replica.limits.Worker;
 import io.pbft.replica.service.JarStore;
 import io.pbft.replica.service.PinnedJar;
 import io.pbft.replica.service.Services;
+import io.pbft.replica.service.TypedService;
 import java.util.Collections;
 import java.util.List;
 import java.util.Optional;
@@ -38,8 +38,9 @@ class BatchBudgetTest {
     private final PinnedJar jar = PinnedJar.of("work", 1, Worker::new);
     private final MemoryStateStore store = new MemoryStateStore(new MemoryStateStore.Disk());
     private final ActiveSettings settings = new ActiveSettings(store, Digest.ZERO);
-    private final StateMachine machine =
-            Services.of(new KvStateMachine()).with("copies", new Copies().create()).withJars(JarStore.of().add(jar));
+    private final StateMachine machine = Services.of(new KvStateMachine())
+            .with("copies", new Copies().create())
+            .withJars(JarStore.of().add(jar));
     private final OperationRunner runner = new OperationRunner(machine, store, settings, failure -> {});
     private long seq;
 

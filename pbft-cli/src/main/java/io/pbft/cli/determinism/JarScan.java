@@ -1,14 +1,13 @@
 package io.pbft.cli.determinism;
 
-import java.io.UncheckedIOException;
-import java.util.Optional;
-import io.pbft.replica.limits.AgreedCode;
 import io.pbft.cli.text.TerminalText;
+import io.pbft.replica.limits.AgreedCode;
 import io.pbft.replica.service.PinnedJar;
 import io.pbft.replica.service.ServiceProvider;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.PrintWriter;
+import java.io.UncheckedIOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
 import java.util.ArrayDeque;
@@ -16,6 +15,7 @@ import java.util.ArrayList;
 import java.util.Deque;
 import java.util.HashSet;
 import java.util.List;
+import java.util.Optional;
 import java.util.Set;
 import java.util.SortedMap;
 import java.util.TreeMap;
@@ -56,7 +56,11 @@ public final class JarScan {
                     .forEach(line ->
                             pending.add(line.replaceAll("^\uFEFF|#.*", "").strip()));
             if (pinned) {
-                byClass.put("~", pending.stream().flatMap(provider -> budgetWarning(jar, provider).stream()).toList());
+                byClass.put(
+                        "~",
+                        pending.stream()
+                                .flatMap(provider -> budgetWarning(jar, provider).stream())
+                                .toList());
             }
             Set<String> seen = new HashSet<>();
             while (!pending.isEmpty()) {
@@ -95,9 +99,10 @@ public final class JarScan {
                 throw new UncheckedIOException(e);
             }
         });
-        return code.obstacle().map(reason -> "the batch budget cannot count this jar's computation, because " + reason
-                + ". If a client can make it compute for long, that client can delay all others."
-                + " See docs/reference/batch-budget.md#counted-code");
+        return code.obstacle()
+                .map(reason -> "the batch budget cannot count this jar's computation, because " + reason
+                        + ". If a client can make it compute for long, that client can delay all others."
+                        + " See docs/reference/batch-budget.md#counted-code");
     }
 
     /** Prints the warnings, for a command that makes a cluster run the jar. */

@@ -53,26 +53,36 @@ class AgreedCodeTest {
     Path directory;
 
     private Path build(String members, String body) throws IOException {
-        Path source = Files.writeString(directory.resolve("Sums.java"), SOURCE.replace("MEMBERS", members).replace("BODY", body));
-        assertThat(ToolProvider.getSystemJavaCompiler().run(null, null, null, "--release=17", "-proc:none", source.toString())).isZero();
+        Path source = Files.writeString(
+                directory.resolve("Sums.java"),
+                SOURCE.replace("MEMBERS", members).replace("BODY", body));
+        assertThat(ToolProvider.getSystemJavaCompiler()
+                        .run(null, null, null, "--release=17", "-proc:none", source.toString()))
+                .isZero();
         Path jar = directory.resolve("sums.jar");
         try (Stream<Path> files = Files.list(directory);
                 FileSystem zip = FileSystems.newFileSystem(jar, Map.of("create", true))) {
-            for (Path file : files.filter(any -> any.toString().endsWith(".class")).toList()) {
+            for (Path file :
+                    files.filter(any -> any.toString().endsWith(".class")).toList()) {
                 Files.copy(file, zip.getPath(file.getFileName().toString()));
             }
-            Files.writeString(Files.createDirectories(zip.getPath("META-INF/services")).resolve(ServiceProvider.class.getName()), "Sums");
+            Files.writeString(
+                    Files.createDirectories(zip.getPath("META-INF/services")).resolve(ServiceProvider.class.getName()),
+                    "Sums");
             Files.writeString(zip.getPath("META-INF/MANIFEST.MF"), "Pbft-Service: sums\nPbft-Service-Version: 1\n");
         }
         return jar;
     }
 
     private static int callsPerTurn(Path jar, int level) throws IOException {
-        StateMachine machine = new LimitedMachine(PinnedJar.read(jar).newProvider().create(), JarRules.atLevel(level, WorkLimits.DEFAULT));
+        StateMachine machine = new LimitedMachine(
+                PinnedJar.read(jar).newProvider().create(), JarRules.atLevel(level, WorkLimits.DEFAULT));
         WorkBudget budget = new WorkBudget(() -> 1, Long.MAX_VALUE);
         int calls = 0;
         while (calls < ALL_CALLS && budget.tryBegin(0)) {
-            machine.query(Operation.of(Bytes.utf8("{\"type\":\"Sum\"}")), new MemoryStateStore(new MemoryStateStore.Disk()).state());
+            machine.query(
+                    Operation.of(Bytes.utf8("{\"type\":\"Sum\"}")),
+                    new MemoryStateStore(new MemoryStateStore.Disk()).state());
             budget.end(0);
             calls++;
         }
@@ -80,12 +90,14 @@ class AgreedCodeTest {
     }
 
     @ParameterizedTest
-    @ValueSource(strings = {
-        "switch (Side.valueOf(\"BUY\")) { case BUY -> work(0); default -> {} }",
-        "NAMES.stream().sorted(Comparator.comparing(String::length)).map(Sums::work).toList()",
-        "NAMES.stream().flatMap(Stream::of).collect(Collectors.toMap(n -> n, Sums::work, Math::max, TreeMap::new))",
-        "IntStream.range(0, 2_000).forEach(i -> view.get(io.pbft.crypto.Bytes.utf8(\"key\")))",
-        "byte[] buffer = new byte[3_000_000]"})
+    @ValueSource(
+            strings = {
+                "switch (Side.valueOf(\"BUY\")) { case BUY -> work(0); default -> {} }",
+                "NAMES.stream().sorted(Comparator.comparing(String::length)).map(Sums::work).toList()",
+                "NAMES.stream().flatMap(Stream::of).collect(Collectors.toMap(n -> n, Sums::work, Math::max, TreeMap::new))",
+                "IntStream.range(0, 2_000).forEach(i -> view.get(io.pbft.crypto.Bytes.utf8(\"key\")))",
+                "byte[] buffer = new byte[3_000_000]"
+            })
     void computationEndsATurnFromLevelFive(String body) throws IOException {
         Path jar = build("", body);
         assertThat(JarScan.warnings(jar)).isEmpty();

@@ -253,7 +253,7 @@ class JarLoadingTest {
                                 "app.Main: the class picocli.CommandLine is missing",
                                 "app.Main.hidden: ClassLoader.getSystemResource cannot find a pinned jar",
                                 "app.Main.observe: CodeSource.getLocation cannot find a pinned jar",
-"the batch budget cannot count"),
+                                "the batch budget cannot count"),
                         (warning, start) -> assertThat(warning).startsWith(start));
     }
 }

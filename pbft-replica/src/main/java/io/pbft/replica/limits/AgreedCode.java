@@ -75,8 +75,8 @@ public final class AgreedCode {
     private final Set<String> retained = new TreeSet<>();
 
     /** The names of the methods that libraries call an unspecified number of times. The jar's comparators join them. */
-    private final Set<String> uncounted = new TreeSet<>(List.of(
-            "equals", "hashCode", "toString", "compare", "compareTo", "values", "getMessage", "getCause"));
+    private final Set<String> uncounted = new TreeSet<>(
+            List.of("equals", "hashCode", "toString", "compare", "compareTo", "values", "getMessage", "getCause"));
 
     private boolean flattens;
     private boolean stopsEarly;
@@ -168,7 +168,8 @@ public final class AgreedCode {
                 excludeComparator(lambda, location);
             }
             // A handler, or a lambda of a constant, outlives the call together with the values that it captures.
-            if (location.endsWith("<clinit>") || lambda.bsmArgs[2].toString().matches("\\(.*Lio/pbft/replica/.*\\).*")) {
+            if (location.endsWith("<clinit>")
+                    || lambda.bsmArgs[2].toString().matches("\\(.*Lio/pbft/replica/.*\\).*")) {
                 Stream.of(Type.getArgumentTypes(lambda.desc))
                         .forEach(captured -> requireImmutable(captured, "a lambda in " + location));
             }
@@ -184,7 +185,10 @@ public final class AgreedCode {
         boolean isAllowed = classes.containsKey(owner)
                 ? !method.startsWith("hashCode(")
                 : ALLOWED.matcher(member).lookingAt() && !VARIES.matcher(member).lookingAt();
-        require(isAllowed, location, " uses " + member.substring(0, member.indexOf('(')).replace(".<init>", ""));
+        require(
+                isAllowed,
+                location,
+                " uses " + member.substring(0, member.indexOf('(')).replace(".<init>", ""));
         flattens |= FLATTENS.matcher(member).lookingAt();
         stopsEarly |= STOPS_EARLY.matcher(member).lookingAt();
         require(!flattens || !stopsEarly, location, " may stop early in a stream with flatMap");
@@ -194,7 +198,8 @@ public final class AgreedCode {
         if (node instanceof InvokeDynamicInsnNode lambda
                 && isLambda(lambda)
                 && lambda.bsmArgs[1] instanceof Handle target
-                && (target.getTag() != Opcodes.H_INVOKEINTERFACE || target.getOwner().equals("java/util/Map$Entry"))) {
+                && (target.getTag() != Opcodes.H_INVOKEINTERFACE
+                        || target.getOwner().equals("java/util/Map$Entry"))) {
             uncounted.add(target.getName());
         } else {
             require(false, location, " builds a comparator from something other than one lambda");
@@ -220,7 +225,8 @@ public final class AgreedCode {
 
     /** Checks a type whose instances outlive a call. For a class of the jar, this includes its subclasses and superclasses. */
     private void requireImmutable(Type value, String subject) {
-        if (value.getSort() < Type.ARRAY || IMMUTABLE.matcher(value.getInternalName()).matches()) {
+        if (value.getSort() < Type.ARRAY
+                || IMMUTABLE.matcher(value.getInternalName()).matches()) {
             return;
         }
         ClassNode type = classes.get(value.getInternalName());

@@ -91,7 +91,8 @@ public final class Instrumenter {
      *
      * @param isInJar tests whether the class with a binary name is loaded from the jar
      */
-    public static byte[] instrument(byte[] classFile, ClassLoader loader, Predicate<String> isInJar, AgreedCode agreed) {
+    public static byte[] instrument(
+            byte[] classFile, ClassLoader loader, Predicate<String> isInJar, AgreedCode agreed) {
         MeteredFrame.class.getModule().addExports(MeteredFrame.class.getPackageName(), loader.getUnnamedModule());
         Map<String, Integer> overflows = new HashMap<>();
         while (!overflows.containsValue(3)) {
@@ -100,7 +101,8 @@ public final class Instrumenter {
                     for (MethodNode method : type.methods) {
                         int count = overflows.getOrDefault(method.name + method.desc, 0);
                         if (method.instructions.size() > 0 && count < 2) {
-                            new Instrumenter(method, isInJar).insertProbes(count == 0, agreed.includes(type.name, method.name));
+                            new Instrumenter(method, isInJar)
+                                    .insertProbes(count == 0, agreed.includes(type.name, method.name));
                         }
                     }
                 });

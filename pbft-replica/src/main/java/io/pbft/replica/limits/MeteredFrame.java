@@ -65,7 +65,8 @@ public final class MeteredFrame {
         int extra = meter.callee == JAR ? 0 : CALLBACK_COST;
         boolean startsVariable = !meter.isVariable && (isCallback || kind % AGREED == VARIABLE);
         int base = startsVariable ? Math.max(0, meter.depth - VARIABLE_DEPTH) : meter.depth;
-        MeteredFrame frame = new MeteredFrame(meter, base + size + extra, meter.isVariable || startsVariable, kind >= AGREED);
+        MeteredFrame frame =
+                new MeteredFrame(meter, base + size + extra, meter.isVariable || startsVariable, kind >= AGREED);
         meter.reach(frame.depth);
         meter.charge(steps + extra, frame.isVariable, frame.isAgreed);
         call(0, JAR, frame);

@@ -209,7 +209,8 @@ public final class WorkMeter {
             enclosing.peak = enclosing.peak.max(peak);
             if (isLimited()) {
                 enclosing.peak = enclosing.peak.max(new Usage(largestCount(), deepest));
-                CallWork.ofThisThread().addMetered(totalSteps() - stepsBefore, isRevised ? agreedSteps : 0, exceeded != null);
+                CallWork.ofThisThread()
+                        .addMetered(totalSteps() - stepsBefore, isRevised ? agreedSteps : 0, exceeded != null);
             }
         }
     }

@@ -1,11 +1,11 @@
 package io.pbft.replica.service;
 
-import org.jspecify.annotations.Nullable;
-import java.io.UncheckedIOException;
 import io.pbft.replica.limits.AgreedCode;
 import io.pbft.replica.limits.Instrumenter;
 import java.io.IOException;
 import java.io.InputStream;
+import java.io.UncheckedIOException;
+import org.jspecify.annotations.Nullable;
 
 /** Loads a test's class path again with the instrumentation of a pinned jar, so that the test needs no jar file. */
 final class ClassPathLoader extends ClassLoader {

@@ -74,7 +74,8 @@ final class JarClassLoader extends ClassLoader {
         this.content = limited ? new JarContent(entries) : null;
         this.entries = content == null ? entries : content.entries();
         this.domain = limited ? new ProtectionDomain(JarContent.codeSource(), null, this, null) : null;
-        this.agreedCode = new AgreedCode(provider, name -> limited && isInJar(name) ? this.entries.get(entryName(name)) : null);
+        this.agreedCode =
+                new AgreedCode(provider, name -> limited && isInJar(name) ? this.entries.get(entryName(name)) : null);
         // Otherwise a replica that runs with -ea would compute different results.
         clearAssertionStatus();
     }
@@ -124,7 +125,9 @@ final class JarClassLoader extends ClassLoader {
         }
         if (code != null) {
             describePackage(packageOf(name));
-            code = limited ? Instrumenter.instrument(code, this, this::isInJar, agreedCode) : NewApi.hideMembers(code, this);
+            code = limited
+                    ? Instrumenter.instrument(code, this, this::isInJar, agreedCode)
+                    : NewApi.hideMembers(code, this);
             return defineClass(name, code, 0, code.length, domain);
         } else if (!limited) {
             return getParent().loadClass(name);

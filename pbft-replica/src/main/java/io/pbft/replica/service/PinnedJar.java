@@ -83,10 +83,7 @@ public final class PinnedJar {
      * provider and its dependencies from the class path again, so they share no objects or static fields with the test.
      */
     public static PinnedJar ofClass(String service, int version, Class<? extends ServiceProvider> provider) {
-        return of(
-                service,
-                version,
-                () -> instantiate(provider.getName(), new ClassPathLoader(provider), true));
+        return of(service, version, () -> instantiate(provider.getName(), new ClassPathLoader(provider), true));
     }
 
     /** Returns whether the file is a readable jar whose manifest has one of the two attributes. */
@@ -128,7 +125,9 @@ public final class PinnedJar {
         requireSupportedClasses(entries);
         String provider = providerClass(entries);
         return new PinnedJar(
-                version, entries, limited -> instantiate(provider, new JarClassLoader(entries, provider, limited), limited));
+                version,
+                entries,
+                limited -> instantiate(provider, new JarClassLoader(entries, provider, limited), limited));
     }
 
     private static IOException tooLarge() {

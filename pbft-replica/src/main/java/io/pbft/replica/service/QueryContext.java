@@ -1,12 +1,12 @@
 package io.pbft.replica.service;
 
-import io.pbft.replica.limits.CallWork;
 import io.pbft.checkpoint.StateView;
 import io.pbft.crypto.Bytes;
 import io.pbft.protocol.ledger.FiredTimer;
 import io.pbft.protocol.service.BoundedEncoding;
 import io.pbft.protocol.service.Format;
 import io.pbft.replica.Operation;
+import io.pbft.replica.limits.CallWork;
 import io.pbft.replica.limits.WorkMeter;
 import java.time.Instant;
 import java.util.List;
@@ -29,7 +29,9 @@ public sealed class QueryContext implements StateView permits Transaction {
         if (isBounded) {
             return BoundedEncoding.encode(format, value, bytesMax);
         }
-        return CallWork.ofThisThread().hasBudget() ? BoundedEncoding.encodeForLayer(format, value) : format.encode(value);
+        return CallWork.ofThisThread().hasBudget()
+                ? BoundedEncoding.encodeForLayer(format, value)
+                : format.encode(value);
     }
 
     /**

@@ -26,7 +26,8 @@ class InstrumenterTest {
         }
 
         Class<?> define(byte[] classFile) {
-            byte[] code = Instrumenter.instrument(classFile, this, "Generated"::equals, new AgreedCode("Generated", name -> null));
+            byte[] code = Instrumenter.instrument(
+                    classFile, this, "Generated"::equals, new AgreedCode("Generated", name -> null));
             return defineClass("Generated", code, 0, code.length);
         }
     }
@@ -94,7 +95,8 @@ class InstrumenterTest {
     void versionThatAsmDoesNotKnowIsInstrumentedAndKept() {
         byte[] future = generate(Opcodes.V17, loop(1, 1));
         future[7] = 120;
-        byte[] result = Instrumenter.instrument(future, new Loader(), name -> false, new AgreedCode("Generated", name -> null));
+        byte[] result =
+                Instrumenter.instrument(future, new Loader(), name -> false, new AgreedCode("Generated", name -> null));
         assertThat(result).hasSizeGreaterThan(future.length);
         assertThat(result[7]).isEqualTo(future[7]);
     }

@@ -1,10 +1,10 @@
 package io.pbft.replica.server.runtime;
 
 import io.pbft.protocol.ledger.FiredTimer;
-import io.pbft.replica.limits.WorkBudget;
 import io.pbft.protocol.service.Rejection;
 import io.pbft.replica.OperationFailure;
 import io.pbft.replica.PlainText;
+import io.pbft.replica.limits.WorkBudget;
 import java.time.Duration;
 import java.util.HashSet;
 import java.util.Set;
@@ -66,9 +66,12 @@ final class FailureLog {
     /** Names a client that the batch budget could not stop. Such a turn takes so long that it cannot flood the log. */
     void logTurn(int client, long steps) {
         if (steps > LONG_TURN_STEPS) {
-            LOG.warn("replica {}: {} needed {} steps in one batch, which delayed all clients. Run pbft service try"
-                    + " to see whether the batch budget counts the service's code, or revoke the client",
-                    replica, client == FiredTimer.CLIENT ? "the timers" : "client " + client, steps);
+            LOG.warn(
+                    "replica {}: {} needed {} steps in one batch, which delayed all clients. Run pbft service try"
+                            + " to see whether the batch budget counts the service's code, or revoke the client",
+                    replica,
+                    client == FiredTimer.CLIENT ? "the timers" : "client " + client,
+                    steps);
         }
     }
 
