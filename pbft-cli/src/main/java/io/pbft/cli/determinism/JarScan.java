@@ -63,7 +63,11 @@ public final class JarScan {
                     .forEach(line ->
                             pending.add(line.replaceAll("^\uFEFF|#.*", "").strip()));
             if (pinned) {
-                byClass.put("~", pending.stream().flatMap(provider -> budgetWarning(jar, provider).stream()).toList());
+                byClass.put(
+                        "~",
+                        pending.stream()
+                                .flatMap(provider -> budgetWarning(jar, provider).stream())
+                                .toList());
             }
             Set<String> seen = new HashSet<>();
             while (!pending.isEmpty()) {
@@ -102,9 +106,10 @@ public final class JarScan {
                 throw new UncheckedIOException(e);
             }
         });
-        return code.obstacle().map(reason -> "the batch budget cannot count this jar's computation, because " + reason
-                + ". If a client can make it compute for long, that client can delay all others."
-                + " See docs/reference/batch-budget.md#counted-code");
+        return code.obstacle()
+                .map(reason -> "the batch budget cannot count this jar's computation, because " + reason
+                        + ". If a client can make it compute for long, that client can delay all others."
+                        + " See docs/reference/batch-budget.md#counted-code");
     }
 
     /** Prints the warnings, for a command that makes a cluster run the jar. */
