@@ -32,7 +32,7 @@ class TypeSchemaTest {
     interface Old {
         sealed interface Shape {}
 
-        record Dot() implements Shape {}
+        record Dot() implements Old.Shape {}
     }
 
     sealed interface Shape {}
