@@ -149,21 +149,21 @@ class TableChangesTest {
         start(5, LARGE);
         activate("% 7", "% 11");
         assertThat(query("b 4999")).isEqualTo("[4999=4999]");
-        writeAndCompare(random, 3, 11);
+        writeAndCompare(random, 9, 11);
         assertThat(progress().get(0).unavailableIndexes()).containsExactly("a");
         activate("% 7", "% 11");
-        writeAndCompare(random, 12, 11);
+        writeAndCompare(random, 14, 11);
         assertComplete(11);
 
         activate(converting("o.n() * 2"));
         model.replaceAll((id, n) -> n * 2);
-        writeAndCompare(random, 6, 7);
+        writeAndCompare(random, 14, 7);
         assertThat(progress().get(0).phase()).isEqualTo("converting");
         assertThat(tryActivate("/*table*/", ".withRowVersion(2)").failure().orElseThrow())
                 .hasMessageContaining("rows of version 1");
         activate(converting("o.n() * 6", "o.n() * 3"));
         model.replaceAll((id, n) -> n * 3);
-        writeAndCompare(random, 20, 7);
+        writeAndCompare(random, 24, 7);
         assertComplete(7);
         assertThat(count("_index")).isEqualTo(2 * model.size());
 

@@ -31,6 +31,9 @@ public final class TableChanges {
     /** An activation leaves the rest to the timer after this many steps that did not finish their table. */
     private static final int ACTIVATION_STEPS_MAX = 8;
 
+    private static final int SMALL_ROWS_MAX = 2_048;
+    private static final int SMALL_BYTES_MAX = 1 << 20;
+
     private final Tables listed;
     private final SortedMap<String, Table<?, ?>> tables = new TreeMap<>();
 
@@ -69,6 +72,7 @@ public final class TableChanges {
         listed.requireAllListed(state);
         tables.values().forEach(table -> start(state, table));
         Deque<String> waiting = new ArrayDeque<>(unfinished(state));
+        boolean hasLarge = waiting.removeIf(table -> !isSmall(state, table));
         long stepsMax = WorkMeter.dataSteps() + WorkMeter.operationStepsMax();
         int left = ACTIVATION_STEPS_MAX;
         while (left > 0 && !waiting.isEmpty() && WorkMeter.dataSteps() < stepsMax) {
@@ -78,9 +82,18 @@ public final class TableChanges {
                 left--;
             }
         }
-        if (!waiting.isEmpty()) {
+        if (hasLarge || !waiting.isEmpty()) {
             schedule(state, "");
         }
+    }
+
+    /** Steps for a table that the activation cannot finish would only lengthen its pause. */
+    private static boolean isSmall(StateView view, String table) {
+        Scan rows = new Scan(view, Layout.path(table), Bytes.EMPTY);
+        for (int count = 0, bytes = 0; count < SMALL_ROWS_MAX && bytes < SMALL_BYTES_MAX && rows.hasNext(); count++) {
+            bytes += rows.next().value().size();
+        }
+        return !rows.hasNext();
     }
 
     private static void start(State state, Table<?, ?> table) {
