@@ -55,8 +55,18 @@ public final class TerminalText {
 
     /** Whether standard output is a terminal. */
     public static boolean isTerminal() {
+        return isTerminal(1);
+    }
+
+    /** Whether standard input, output and error are all terminals, so that a user can answer a question. */
+    public static boolean isInteractive() {
+        return isTerminal(0) && isTerminal(1) && isTerminal(2);
+    }
+
+    private static boolean isTerminal(int fd) {
         try {
-            String target = Files.readSymbolicLink(Path.of("/proc/self/fd/1")).toString();
+            String target =
+                    Files.readSymbolicLink(Path.of("/proc/self/fd/" + fd)).toString();
             return target.startsWith("/dev/pts/") || target.startsWith("/dev/tty") || target.equals("/dev/console");
         } catch (IOException | UnsupportedOperationException e) {
             // Terminals are detected only on Linux. Elsewhere, the output is not escaped.
