@@ -6,6 +6,7 @@ import io.pbft.protocol.ledger.FiredTimer;
 import io.pbft.protocol.service.BoundedEncoding;
 import io.pbft.protocol.service.Format;
 import io.pbft.replica.Operation;
+import io.pbft.replica.limits.CallWork;
 import io.pbft.replica.limits.WorkMeter;
 import java.time.Instant;
 import java.util.List;
@@ -25,7 +26,12 @@ public sealed class QueryContext implements StateView permits Transaction {
     }
 
     final Bytes encode(Format<Object> format, Object value, int bytesMax) {
-        return isBounded ? BoundedEncoding.encode(format, value, bytesMax) : format.encode(value);
+        if (isBounded) {
+            return BoundedEncoding.encode(format, value, bytesMax);
+        }
+        return CallWork.ofThisThread().hasBudget()
+                ? BoundedEncoding.encodeForLayer(format, value)
+                : format.encode(value);
     }
 
     /**
