@@ -49,7 +49,6 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.TreeMap;
-import java.util.stream.Stream;
 
 /**
  * The history after the stable checkpoint, as the disk of a local replica has it. The replica may be running, stuck or stopped.
@@ -91,7 +90,9 @@ record LocalHistory(
                     + ". Select a different replica with --id");
         });
         CheckpointCertificate stable = BackupHeaders.stableCheckpoint(entries, cluster.era());
-        List<Checkpoint> signed = contents(entries, JournalEntry.Kind.CHECKPOINT, stable)
+        List<Checkpoint> signed = entries.stream()
+                .filter(entry -> entry.kind() == JournalEntry.Kind.CHECKPOINT && entry.seq() > stable.seq())
+                .map(JournalEntry::content)
                 .map(content ->
                         ((Signed<?>) Codec.decode(content)).as(Checkpoint.class).statement())
                 .sorted(Comparator.comparingLong(Checkpoint::seq))
@@ -104,21 +105,8 @@ record LocalHistory(
                 stable,
                 BackupJournal.preparedAfter(stable.seq(), cluster.era(), entries),
                 signed,
-                new OutcomeHistory(
-                        contents(entries, JournalEntry.Kind.OUTCOME, stable)
-                                .map(OutcomeRecord::of)
-                                .toList(),
-                        contents(entries, JournalEntry.Kind.CONFIRMED, stable)
-                                .map(Codec::decodeOutcomeCertificate)
-                                .toList()),
+                BackupJournal.outcomesAfter(stable.seq(), entries),
                 ExecutedBatches.read(folder));
-    }
-
-    private static Stream<Bytes> contents(
-            List<JournalEntry> entries, JournalEntry.Kind kind, CheckpointCertificate stable) {
-        return entries.stream()
-                .filter(entry -> entry.kind() == kind && entry.seq() > stable.seq())
-                .map(JournalEntry::content);
     }
 
     RepairStore repairs() {
