@@ -9,6 +9,7 @@ import io.pbft.cli.support.Exit;
 import io.pbft.cli.support.Failures;
 import io.pbft.cli.support.Json;
 import io.pbft.cli.support.ProgressReporter;
+import io.pbft.cli.support.RiskOptions;
 import io.pbft.cli.support.StandardOutput;
 import io.pbft.crypto.NativeProvider;
 import io.pbft.crypto.io.DurableFiles;
@@ -45,10 +46,9 @@ import picocli.CommandLine.Spec;
         },
         footer = {
             "Examples:",
-            "  pbft backup --dir D monday.backup",
-            "  pbft backup --dir D - | zstd > monday.backup.zst",
+            "  pbft backup --strict --dir D monday.backup",
+            "  pbft backup --strict --dir D - | zstd > monday.backup.zst",
             "  pbft verify --config D/cluster.json monday.backup",
-            "  pbft restore --dir NEW monday.backup          create a new cluster from it",
             "",
             "A backup contains all data but no private keys. FILE is never overwritten."
         })
@@ -60,6 +60,9 @@ public final class BackupCommand implements Callable<Integer> {
 
     @Mixin
     private ClusterDirOption dir;
+
+    @Mixin
+    private RiskOptions risks;
 
     @Option(
             names = "--id",
@@ -91,6 +94,7 @@ public final class BackupCommand implements Callable<Integer> {
                 BackupSource.open(clusterDir, cluster, id == null ? OptionalInt.empty() : OptionalInt.of(id), err);
         StateSnapshot state = source.state();
         try {
+            risks.confirm(source.risks());
             long earliest = BackupHeaders.earliestEra(source.header());
             if (earliest > 0) {
                 err.println("pbft: warning: replica " + source.replica() + " lacks the transition proof of era "
@@ -166,7 +170,7 @@ public final class BackupCommand implements Callable<Integer> {
             ObjectNode document = Json.object();
             document.put("file", file.toString());
             document.put("replica", source.replica());
-            document.put("upToDate", source.upToDate());
+            document.put("upToDate", source.risks().isEmpty());
             BackupCheck.addSummaryToJson(document, source.header(), passed);
             Json.print(out, document);
         } else {

@@ -12,18 +12,22 @@ import io.pbft.protocol.ClusterConfig;
 import io.pbft.protocol.Era;
 import io.pbft.protocol.message.CheckpointCertificate;
 import io.pbft.protocol.message.Signed;
+import io.pbft.protocol.repair.Repair;
 import io.pbft.replica.server.ReplicaFolder;
 import io.pbft.replica.server.ReplicaStatus;
 import io.pbft.replica.server.admin.AdminEndpoint;
 import io.pbft.replica.server.disk.BackupFile;
 import io.pbft.replica.server.disk.BackupHeaders;
+import io.pbft.replica.server.disk.BackupOrigin;
 import io.pbft.replica.server.disk.CertifiedCheckpoint;
 import io.pbft.replica.server.disk.CommitHorizon;
+import io.pbft.replica.server.disk.RejoinMarker;
 import io.pbft.replica.server.disk.RepairStore;
 import java.io.IOException;
 import java.io.PrintWriter;
 import java.nio.file.Files;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
 import java.util.Optional;
@@ -35,10 +39,10 @@ import java.util.concurrent.TimeoutException;
  * The local replica and the checkpoint from which a backup is taken.
  *
  * @param state the snapshot, which the caller must close
- * @param upToDate whether a quorum has confirmed that the checkpoint includes every write that was acknowledged before
+ * @param risks empty if a quorum has confirmed that the checkpoint includes every write that was acknowledged before
  *     the command started. Otherwise the header also has the journal
  */
-record BackupSource(int replica, BackupFile.Header header, StateSnapshot state, boolean upToDate) {
+record BackupSource(int replica, BackupFile.Header header, StateSnapshot state, List<String> risks) {
     private static final Duration TIMEOUT = Duration.ofSeconds(5);
 
     /** A cluster with light but continuous traffic can take a long time to reach its next checkpoint. */
@@ -56,7 +60,7 @@ record BackupSource(int replica, BackupFile.Header header, StateSnapshot state, 
      * Opens the state of one replica.
      *
      * @param chosen the replica; if empty, a running local replica, or else any replica whose directory is here
-     * @param err receives progress messages and warnings about missing writes
+     * @param err receives progress messages
      * @throws CliException if no backup can be taken on this machine
      */
     static BackupSource open(ClusterDirectory directory, ClusterConfig cluster, OptionalInt chosen, PrintWriter err) {
@@ -75,21 +79,10 @@ record BackupSource(int replica, BackupFile.Header header, StateSnapshot state, 
                 problem = "cannot show that it is up to date (" + e.getMessage() + ")";
             }
         }
-        BackupSource source = fromDisk(cluster, id, replicaFolder, port.isPresent(), err);
-        err.println("pbft: warning: replica " + id + " " + problem + ", so the backup has its last certified"
-                + " checkpoint and its journal, and may lack acknowledged writes. If the cluster is lost, back up"
-                + " every surviving replica, and combine the backups with --other-backup.");
-        // The dropped batches stay in the backup, because a cluster that continued without the repair acknowledged
-        // them.
-        new RepairStore(replicaFolder)
-                .findAccepted()
-                .filter(repair ->
-                        repair.resumeSeq() > source.header().checkpoint().seq())
-                .ifPresent(repair -> err.println("pbft: warning: the backup lacks the repair that replica " + id
-                        + " has accepted, so a restore neither suspends a service nor keeps a chosen state. To leave"
-                        + " out the batches that the repair drops, restore with --replay-until "
-                        + (repair.firstDroppedSeq() - 1) + ". If the cluster resumes, back up again."));
-        return source;
+        String risk = "Replica " + id + " " + problem + ", so the backup has only its last certified checkpoint and its"
+                + " journal, and may lack acknowledged writes. If the cluster is lost, back up every surviving replica,"
+                + " and combine the backups with --other-backup.";
+        return fromDisk(cluster, id, replicaFolder, port.isPresent(), risk);
     }
 
     private static int chooseReplica(ClusterDirectory directory, ClusterConfig cluster) {
@@ -184,7 +177,7 @@ record BackupSource(int replica, BackupFile.Header header, StateSnapshot state, 
         return TimeUnit.NANOSECONDS.toSeconds(System.nanoTime() - nanos);
     }
 
-    private static boolean endsEra(CheckpointCertificate stable, long era) {
+    static boolean endsEra(CheckpointCertificate stable, long era) {
         return stable.proof().stream()
                 .map(Signed::statement)
                 .anyMatch(vote -> vote.era() == era
@@ -204,7 +197,7 @@ record BackupSource(int replica, BackupFile.Header header, StateSnapshot state, 
         if (state.isPresent()) {
             BackupFile.Header head = BackupHeaders.of(replicaFolder, cluster, stable, state.get());
             if (BackupFile.isCertified(head)) {
-                return Optional.of(new BackupSource(id, head, state.get(), true));
+                return Optional.of(new BackupSource(id, head, state.get(), List.of()));
             }
             state.get().close();
         }
@@ -226,11 +219,24 @@ record BackupSource(int replica, BackupFile.Header header, StateSnapshot state, 
 
     /** Needs nothing from the replica's process, whose only thread may be in an endless loop. */
     private static BackupSource fromDisk(
-            ClusterConfig cluster, int id, ReplicaFolder replicaFolder, boolean running, PrintWriter err) {
+            ClusterConfig cluster, int id, ReplicaFolder replicaFolder, boolean running, String risk) {
         for (int attempt = 1; ; attempt++) {
             Era era = replicaFolder.newest(cluster).era();
+            List<String> risks = new ArrayList<>();
+            if (new RejoinMarker(replicaFolder).isSet()) {
+                risks.add("The journal may be incomplete, because the replica is rejoining.");
+            }
             List<JournalEntry> entries = SegmentJournal.readWithoutLock(
-                    replicaFolder.path(), loss -> err.println("pbft: warning: the journal may be incomplete: " + loss));
+                    replicaFolder.path(), loss -> risks.add("The journal may be incomplete: " + loss));
+            // The dropped batches stay in the backup, because the cluster may have continued without the repair.
+            Optional<Repair> repair = new RepairStore(replicaFolder).findAccepted();
+            BackupOrigin origin = new BackupOrigin(
+                    id,
+                    era.number(),
+                    risks.isEmpty(),
+                    repair.map(Repair::firstDroppedSeq).orElse(0L),
+                    repair.map(Repair::resumeSeq).orElse(0L));
+            risks.add(risk);
             CheckpointCertificate stable = BackupHeaders.stableCheckpoint(entries, era);
             if (stable.seq() == 0) {
                 throw CliException.failed(
@@ -241,8 +247,8 @@ record BackupSource(int replica, BackupFile.Header header, StateSnapshot state, 
             if (state.isPresent()) {
                 BackupFile.Header head = BackupHeaders.of(replicaFolder, cluster, stable, state.get());
                 if (!running || replicaFolder.newest(cluster).era().equals(era)) {
-                    head = BackupHeaders.withJournal(head, replicaFolder, era, state.get(), entries);
-                    return new BackupSource(id, head, state.get(), false);
+                    head = BackupHeaders.withJournal(head, replicaFolder, era, state.get(), entries, origin);
+                    return new BackupSource(id, head, state.get(), risks);
                 }
                 state.get().close();
             }

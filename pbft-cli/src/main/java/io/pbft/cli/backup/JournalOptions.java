@@ -50,9 +50,4 @@ public final class JournalOptions {
         copy.lastSeq = Optional.of(lastSeq.orElse(seq));
         return copy;
     }
-
-    /** Returns the number of backups, including the main backup. */
-    public int backupCount() {
-        return 1 + (int) otherBackups.stream().distinct().count();
-    }
 }

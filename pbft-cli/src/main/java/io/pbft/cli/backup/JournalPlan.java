@@ -40,7 +40,8 @@ public record JournalPlan(
         ClusterConfig era,
         List<BackupJournal> journals,
         List<PreparedBatch> executed,
-        List<PreparedBatch> omitted) {
+        List<PreparedBatch> omitted,
+        JournalCoverage coverage) {
     /**
      * Verifies the checkpoint and the journals.
      *
@@ -62,7 +63,8 @@ public record JournalPlan(
     /** Verifies only the journals, with the configurations in {@code trusted} or the era that follows one of them. */
     static JournalPlan of(BackupFile.Header header, List<ClusterConfig> trusted, JournalOptions options) {
         List<BackupJournal> journals = new ArrayList<>(List.of(header.journal()));
-        options.otherBackups.forEach(file -> journals.add(readOther(file, header)));
+        options.otherBackups.stream().distinct().forEach(file -> journals.add(readOther(file, header)));
+        JournalCoverage coverage = JournalCoverage.of(header, trusted, journals);
         long checkpoint = header.checkpoint().seq();
         journals.removeIf(journal -> new JournalOutcomes(List.of(journal), checkpoint).lastSeq() == 0
                 && journal.batches().stream()
@@ -73,7 +75,7 @@ public record JournalPlan(
                 .toList();
         JournalOutcomes outcomes = new JournalOutcomes(journals, checkpoint);
         if (all.isEmpty()) {
-            return new JournalPlan(header, header.cluster(), journals, List.of(), List.of());
+            return new JournalPlan(header, header.cluster(), journals, List.of(), List.of(), coverage);
         }
         long number = Era.of(all.get(0).certificate().view());
         ClusterConfig era = new KnownEras(header.cluster(), trusted, List.of())
@@ -112,7 +114,7 @@ public record JournalPlan(
             count = ordered.get(i).batch().isNull() ? count : i + 1;
         }
         return new JournalPlan(
-                header, era, journals, ordered.subList(0, count), ordered.subList(count, ordered.size()));
+                header, era, journals, ordered.subList(0, count), ordered.subList(count, ordered.size()), coverage);
     }
 
     private static InvalidBackupException notSigned(String subject, long seq) {

@@ -275,6 +275,9 @@ public final class JournalReplay {
                     + " the built-in services and the jars of --replay-service, use --replay-until with the last"
                     + " sequence number instead.");
         }
+        if (onBatch == null) {
+            warnings.addAll(plan.coverage().warnings(plan.lastSeq()));
+        }
         if (outcomes.lastSeq() > plan.lastSeq()) {
             warnings.add("The state ends at sequence number " + plan.lastSeq() + ", but a journal has outcomes up to "
                     + outcomes.lastSeq() + ", which may have been acknowledged.");

@@ -12,6 +12,7 @@ import io.pbft.cli.support.Exit;
 import io.pbft.cli.support.Failures;
 import io.pbft.cli.support.InputFile;
 import io.pbft.cli.support.Json;
+import io.pbft.cli.support.RiskOptions;
 import io.pbft.protocol.ClusterConfig;
 import io.pbft.protocol.governance.RecoveredBatches;
 import io.pbft.protocol.membership.ClusterIds;
@@ -19,8 +20,6 @@ import io.pbft.replica.core.replicated.SystemEntry;
 import io.pbft.replica.server.DurableFile;
 import io.pbft.replica.server.disk.BackupFile;
 import io.pbft.replica.server.disk.ClusterRestorer;
-import io.pbft.replica.server.doctor.CharterChecks;
-import io.pbft.replica.server.doctor.Finding;
 import java.io.BufferedInputStream;
 import java.io.IOException;
 import java.io.InputStream;
@@ -53,13 +52,14 @@ import picocli.CommandLine.Spec;
         },
         footer = {
             "Examples:",
-            "  pbft restore --dir NEW monday.backup",
-            "  zstd -dc monday.backup.zst | pbft restore --dir NEW -",
-            "  pbft restore --dir NEW monday.backup --config OLD/cluster.json --clients 3 \\",
+            "  zstd -dc monday.backup.zst | pbft restore --strict --keep-clients \\",
+            "      --dir NEW --config OLD/cluster.json -",
+            "  pbft restore --strict --keep-clients --dir NEW --config OLD/cluster.json \\",
+            "      0.backup --other-backup 1.backup --other-backup 2.backup \\",
             "      --replica a.example:7000 --replica b.example:7000 \\",
             "      --replica c.example:7000 --replica d.example:7000",
             "",
-            "For several machines, copy NEW/cluster.json and the matching NEW/replica-I directory to" + " each machine."
+            "For several machines, copy NEW/cluster.json and move NEW/replica-I to the machine of replica I."
         })
 public final class RestoreCommand implements Callable<Integer> {
     private static final int BUFFER_BYTES = 1 << 20;
@@ -81,6 +81,12 @@ public final class RestoreCommand implements Callable<Integer> {
 
     @Mixin
     private RestoredTimers timers;
+
+    @Mixin
+    private RestoredClients clients;
+
+    @Mixin
+    private RiskOptions risks;
 
     @Option(
             names = "--config",
@@ -117,18 +123,15 @@ public final class RestoreCommand implements Callable<Integer> {
             // The backup is read twice, so that nothing is created before all of it has been verified.
             try (FileChannel copy =
                     input.isRegularFile() ? FileChannel.open(file) : copyToTempFile(in, clusterDir.path())) {
-                ClusterConfig source = check(copy, known);
+                ClusterConfig source = check(copy, known, planned);
                 RestoreResult[] restored = new RestoreResult[1];
                 ClusterConfig cluster = clusterDir.create(
-                        planned.withDisabledServices(ClusterIds.disabledServices(source.clusterId())),
+                        clients.addTo(planned, source)
+                                .withDisabledServices(ClusterIds.disabledServices(source.clusterId())),
                         created -> restored[0] = restore(copy, clusterDir, created, known));
                 print(clusterDir, cluster, restored[0]);
-                restored[0]
-                        .backup()
-                        .warnings()
-                        .forEach(text -> spec.commandLine().getErr().println("pbft: warning: " + text));
                 if (source.charter().exists()) {
-                    reportDroppedCharter(clusterDir);
+                    DurableFile.createMarker(clusterDir.droppedCharterMarker());
                 }
                 if (source.parameters().hasLedger()) {
                     spec.commandLine()
@@ -149,29 +152,36 @@ public final class RestoreCommand implements Callable<Integer> {
         return Exit.OK;
     }
 
-    /** Verifies that the backup is intact and that this release can run its state, and returns its cluster. */
-    private ClusterConfig check(FileChannel backup, Optional<KnownEras> known) throws IOException {
+    /** Verifies the backup, has the operator confirm the risks of restoring it, and returns its cluster. */
+    private ClusterConfig check(FileChannel backup, Optional<KnownEras> known, ClusterDirectory.Layout planned)
+            throws IOException {
         List<StateView.Entry> system = new ArrayList<>();
         BackupCheck.VerifiedBackup verified = readAndVerify(backup, known, "checked", entry -> {
             timers.inspect(entry);
             // The other known entries need no check, and the cached replies among them can be large.
             if (entry.system()
                     && (SystemEntry.SETTINGS.matches(entry.key())
+                            || SystemEntry.REGISTRATION.matches(entry.key())
                             || SystemEntry.find(entry.key()).isEmpty())) {
                 system.add(new StateView.Entry(entry.key(), entry.value()));
             }
         });
         SystemEntry.requireKnown(system);
-        timers.checkDecision().ifPresent(text -> spec.commandLine().getErr().println("pbft: warning: " + text));
-        return verified.header().cluster();
-    }
-
-    private void reportDroppedCharter(ClusterDirectory clusterDir) {
-        DurableFile.createMarker(clusterDir.droppedCharterMarker());
-        Finding finding = CharterChecks.dropped(clusterDir.droppedCharterMarker());
-        spec.commandLine()
-                .getErr()
-                .println("pbft: warning: " + finding.what() + " " + finding.how() + " " + finding.todo());
+        system.forEach(entry -> clients.inspect(entry.key(), entry.value()));
+        ClusterConfig source = verified.header().cluster();
+        List<String> found = new ArrayList<>(verified.warnings());
+        if (known.isEmpty()) {
+            found.add("The backup could be forged, because it was verified only with the keys that it lists itself."
+                    + " Pass the old cluster.json as --config.");
+        }
+        if (source.charter().exists()) {
+            found.add("The cluster will be restored without its charter, so one administrator will control the data of"
+                    + " all organizations. To keep the charter, found a successor with 'pbft genesis build --backup'.");
+        }
+        clients.risk(source, planned).ifPresent(found::add);
+        timers.checkDecision(clients).ifPresent(found::add);
+        risks.confirm(found);
+        return source;
     }
 
     /** Returns a directory for temporary files on the target's disk, because /tmp is often small or in memory. */
@@ -227,6 +237,7 @@ public final class RestoreCommand implements Callable<Integer> {
                     replicas.addEntry(entry);
                 }
             });
+            clients.write(cluster, replicas::putSystemEntry);
             timers.finish(replicas.state());
             if (backup.totals().bytes() >= PROGRESS_MESSAGE_BYTES_MIN) {
                 spec.commandLine().getErr().println("copying the state to the other replicas");
@@ -260,6 +271,8 @@ public final class RestoreCommand implements Callable<Integer> {
         } else {
             out.println("Restored the backup to a new cluster of " + InitCommand.describeQuorum(cluster.quorum())
                     + " in " + clusterDir.path() + ". Start it with: pbft up --dir " + clusterDir.path());
+            out.println("Give each directory client-J only to the earlier holder of ID J. A gateway must keep its old"
+                    + " data directory and start once with --earlier-keys adopt, or retries will execute again.");
             if (!batches.executed().isEmpty()) {
                 out.println("It includes " + RecoveredBatches.describe(batches.executed()) + " from the journal.");
             }

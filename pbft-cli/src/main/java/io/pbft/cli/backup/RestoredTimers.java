@@ -12,7 +12,7 @@ import picocli.CommandLine.Option;
 
 /**
  * Applies the operator's decision on the clients' waiting timers in a restore. Such a timer acts for the holder of its client ID,
- * and a restore assigns all IDs again. Without a decision, all timers are kept, as existing scripts expect.
+ * and a restore may assign the IDs again. Without a decision, all timers are kept, as existing scripts expect.
  */
 final class RestoredTimers {
     @Option(
@@ -42,7 +42,11 @@ final class RestoredTimers {
     }
 
     /** Refuses an incomplete decision, and returns a warning if a necessary one is missing altogether. */
-    Optional<String> checkDecision() {
+    Optional<String> checkDecision(RestoredClients clients) {
+        if (clients.areKept && kept.isEmpty() && !cancelsOthers) {
+            others.retainAll(clients.revokedIds());
+            cancelsOthers = true;
+        }
         if (others.isEmpty() || cancelsOthers) {
             return Optional.empty();
         }
@@ -52,10 +56,8 @@ final class RestoredTimers {
                     + " that return to their earlier holders and were not revoked, and --cancel-timers to cancel the"
                     + " timers of all other clients. Nothing was created");
         }
-        return Optional.of("the waiting timers of the old clients " + others
-                + " will act for the new clients with the same IDs, as soon as the cluster runs. Unless all these IDs"
-                + " return to their earlier holders and were not revoked, do not start it. Restore again with"
-                + " --keep-timers-of and --cancel-timers.");
+        return Optional.of("The waiting timers of the old clients " + others + " will act for the new clients with the"
+                + " same IDs. Pass --keep-clients, or choose with --keep-timers-of and --cancel-timers.");
     }
 
     /** Returns the clients whose timers the restore leaves out. */

@@ -33,10 +33,14 @@ import java.util.function.BiFunction;
  * The result of deriving a successor's initial state from a backup of its predecessor.
  *
  * @param backupMillis the agreed time of the backup, after its journal
- * @param warnings the operations of the journals that failed or were left out
+ * @param warnings the ways in which the state may lack acknowledged writes
  */
 public record SuccessorState(
-        Predecessor predecessor, Inheritance inheritance, long backupMillis, List<String> warnings) {
+        Predecessor predecessor,
+        Inheritance inheritance,
+        long backupMillis,
+        JournalCoverage coverage,
+        List<String> warnings) {
     private static final String WORK_PREFIX = "pbft-successor-";
 
     /** The backup with the state, the options for the journals, and the stream for progress messages. */
@@ -185,6 +189,10 @@ public record SuccessorState(
                     + " not trust this genesis");
         }
         return new SuccessorState(
-                predecessor.apply(root, recovered), inheritance[0], Execution.agreedTimeMillis(old), replay.warnings());
+                predecessor.apply(root, recovered),
+                inheritance[0],
+                Execution.agreedTimeMillis(old),
+                plan.coverage(),
+                replay.warnings());
     }
 }

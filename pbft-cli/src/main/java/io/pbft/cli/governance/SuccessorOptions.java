@@ -1,12 +1,13 @@
 package io.pbft.cli.governance;
 
+import io.pbft.cli.backup.JournalCoverage;
 import io.pbft.cli.backup.JournalOptions;
 import io.pbft.cli.backup.SuccessorState;
 import io.pbft.cli.cluster.KnownEras;
 import io.pbft.cli.support.CliException;
 import io.pbft.cli.support.Failures;
 import io.pbft.protocol.ClusterConfig;
-import io.pbft.protocol.Quorum;
+import io.pbft.protocol.governance.Descriptor;
 import io.pbft.protocol.governance.EraConfig;
 import io.pbft.protocol.governance.Identities;
 import io.pbft.protocol.governance.Organization;
@@ -66,7 +67,18 @@ final class SuccessorOptions {
     Signable read(Path file, OrganizationDirectory own) {
         ClusterConfig genesis = Documents.genesis(file, TextBlock.read(file, TextBlock.Kind.GENESIS));
         requireSuccessor(genesis);
-        return Signable.of(genesis, own, review(genesis, derive(genesis)), Optional.empty());
+        SuccessorState state = derive(genesis);
+        ReviewText review = review(genesis, state);
+        JournalCoverage coverage = state.coverage();
+        own.findDescriptor()
+                .map(Descriptor::name)
+                .flatMap(state.inheritance().lastConfig().charter()::organization)
+                .map(Organization::replicas)
+                .filter(ids -> coverage.unnamed() == 0 && !coverage.replicas().containsAll(ids))
+                .ifPresent(ids -> review.warn("The backups lack a complete journal of your own replicas " + ids
+                        + ", so the genesis could conceal a write. If their disks still exist, back them up and add"
+                        + " the files with --other-backup."));
+        return Signable.of(genesis, own, review, Optional.empty());
     }
 
     static void requireSuccessor(ClusterConfig genesis) {
@@ -106,11 +118,8 @@ final class SuccessorOptions {
         text.warn("Everything after the backup is undone, including revocations and expulsions. Stop the old"
                 + " replicas for good, and approve only one successor.");
         state.warnings().forEach(text::warn);
-        int quorum = new Quorum(old.replicas().size()).quorum();
-        if (journal.backupCount() < quorum) {
-            text.warn("Only the backups of " + quorum + " replicas, taken after they stopped, are certain to hold every"
-                    + " acknowledged write, and you passed " + journal.backupCount() + ". Add the backup of every"
-                    + " other survivor with --other-backup.");
+        if (state.coverage().isUpToDate()) {
+            text.warn(state.coverage().describeMissingJournals());
         }
         for (String name : state.inheritance().leaving()) {
             text.warn(name + " is expelled, because no founder has its name and approval key. Its clients are"

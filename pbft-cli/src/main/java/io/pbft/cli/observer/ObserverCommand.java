@@ -27,6 +27,7 @@ import io.pbft.replica.ledger.files.LedgerFiles;
 import io.pbft.replica.ledger.replay.LedgerReplay;
 import io.pbft.replica.server.disk.BackupFile;
 import java.io.IOException;
+import java.net.InetAddress;
 import java.net.InetSocketAddress;
 import java.nio.channels.UnresolvedAddressException;
 import java.nio.file.Files;
@@ -119,6 +120,10 @@ public final class ObserverCommand implements Callable<Integer> {
         // The JDK's server writes headers and body separately, which would delay each small response by 40 ms.
         System.setProperty("sun.net.httpserver.nodelay", "true");
         InetSocketAddress address = HostPort.parse("--http", http, DEFAULT_PORT);
+        InetAddress host = new InetSocketAddress(address.getHostString(), 0).getAddress();
+        if (host != null && !host.isLoopbackAddress()) {
+            LOG.warn("Anyone who can connect to {} can read every operation. Use an authenticating proxy", http);
+        }
         ClusterConfig genesis = ClusterConfig.read(genesisFile, new Ed25519());
         ClusterConfig peers =
                 configFile.map(file -> ClusterConfig.read(file, new Ed25519())).orElse(genesis);

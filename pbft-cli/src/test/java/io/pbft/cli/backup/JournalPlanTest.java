@@ -22,6 +22,7 @@ import io.pbft.protocol.message.client.Request;
 import io.pbft.protocol.repair.OutcomeHistory;
 import io.pbft.replica.server.disk.BackupFile;
 import io.pbft.replica.server.disk.BackupJournal;
+import io.pbft.replica.server.disk.BackupOrigin;
 import java.io.DataOutputStream;
 import java.io.IOException;
 import java.io.PrintWriter;
@@ -120,6 +121,42 @@ class JournalPlanTest {
                 .hasMessageContainingAll("added administrators", "--replay-until 64");
     }
 
+    @Test
+    void journalsOfAnEarlierReleaseCountAsOneReplicaEach() throws IOException {
+        BackupFile.Header old = header(64, prepared(0, 65, batch(1)));
+
+        assertThat(plan(old, old).coverage().warnings(65)).hasSize(1);
+        assertThat(plan(old, old, old).coverage().warnings(65)).isEmpty();
+    }
+
+    @Test
+    void onlyMembersOfTheCheckpointsEraCount() throws IOException {
+        JournalPlan plan = plan(
+                from(new BackupOrigin(0, 0, true, 0, 0)),
+                from(new BackupOrigin(1, 1, true, 0, 0)),
+                from(new BackupOrigin(4, 0, true, 0, 0)));
+
+        assertThat(plan.coverage().replicas()).containsExactly(0);
+    }
+
+    @Test
+    void repairInAnyBackupIsReportedUnlessTheCheckpointIncludesIt() throws IOException {
+        JournalCoverage coverage = plan(
+                        from(new BackupOrigin(0, 0, true, 0, 0)),
+                        from(new BackupOrigin(1, 0, true, 40, 64)),
+                        from(new BackupOrigin(2, 0, true, 66, 128)))
+                .coverage();
+
+        assertThat(coverage.warnings(66)).singleElement().asString().contains("Replica 2", "--replay-until 65");
+        assertThat(coverage.warnings(65)).singleElement().asString().doesNotContain("--replay-until");
+    }
+
+    private BackupFile.Header from(BackupOrigin origin) {
+        BackupJournal journal = new BackupJournal(
+                List.of(), List.of(), List.of(), Optional.empty(), OutcomeHistory.EMPTY, Optional.of(origin));
+        return new BackupFile.Header(cluster, header(64).checkpoint(), 0, List.of(), journal);
+    }
+
     private JournalPlan plan(BackupFile.Header main, BackupFile.Header... others) throws IOException {
         List<Path> files = new ArrayList<>();
         for (BackupFile.Header other : others) {
@@ -142,7 +179,13 @@ class JournalPlanTest {
                 new CheckpointCertificate(seq, Digest.ZERO, List.of()),
                 0,
                 List.of(),
-                new BackupJournal(List.of(batches), services, List.of(), Optional.empty(), OutcomeHistory.EMPTY));
+                new BackupJournal(
+                        List.of(batches),
+                        services,
+                        List.of(),
+                        Optional.empty(),
+                        OutcomeHistory.EMPTY,
+                        Optional.empty()));
     }
 
     private Batch batch(long number) {

@@ -239,7 +239,9 @@ class SurvivorBackupTest {
         assertThat(ClusterFixture.run("verify", "--config", earlier, temp.resolve("last")))
                 .contains("is valid");
         Path restored = temp.resolve("restored");
-        ClusterFixture.run("restore", "--dir", restored, "--replay-service", jar, temp.resolve("last"));
+        CommandRun restore = CommandRun.of("restore", "--dir", restored, "--replay-service", jar, temp.resolve("last"));
+        assertThat(restore.exit()).isZero();
+        assertThat(restore.err()).contains("replica IDs: [3]");
         dir = restored;
         backUp(0, "restored.backup");
         assertThat(export("restored.backup").out()).contains("early", "acknowledged");

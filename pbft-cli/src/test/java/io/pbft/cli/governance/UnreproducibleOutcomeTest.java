@@ -116,7 +116,7 @@ class UnreproducibleOutcomeTest {
     void restoreAppliesCertifiedOutcomesWithoutTheJar() throws Exception {
         assertThat(restoredValue(stopped)).isEqualTo("confirmed");
         assertThat(restoredValue(stopped, "--replay-service", jar)).isEqualTo("confirmed");
-        assertThat(export(stopped).err()).doesNotContain("warning");
+        assertThat(export(stopped).err().lines()).allMatch(line -> line.contains("Only the backups of 3 replicas"));
         assertThat(verify(stopped)).contains("is valid", "certified outcome: 2");
         assertThat(export(stopped, "--changes").out())
                 .contains(Digest.of(Bytes.utf8("different")).toHex());
@@ -145,7 +145,6 @@ class UnreproducibleOutcomeTest {
         Path withoutOutcomes = withOutcomes(List.of(), List.of());
         Path withoutBatches = rewrite(List.of(), List.of("etcd"), outcomes());
 
-        assertThat(Files.readAllBytes(withoutOutcomes)["PBFTBKUP".length()]).isEqualTo((byte) 4);
         assertThat(export(withoutOutcomes).err()).contains("no certified outcome for 2 operations");
         assertThat(export(withoutBatches).err()).contains("outcomes up to " + lastSeq);
         assertThat(restoredValue(withoutOutcomes, "--other-backup", withoutBatches))
@@ -388,7 +387,8 @@ class UnreproducibleOutcomeTest {
         try (DataInputStream in = new DataInputStream(Files.newInputStream(stopped));
                 DataOutputStream out = new DataOutputStream(Files.newOutputStream(file))) {
             BackupFile.Header old = BackupFile.readHeader(in);
-            BackupJournal journal = new BackupJournal(batches, services, List.of(), Optional.empty(), outcomes);
+            BackupJournal journal = new BackupJournal(
+                    batches, services, List.of(), Optional.empty(), outcomes, old.journal().origin());
             BackupFile.writeHeader(
                     out,
                     new BackupFile.Header(

@@ -172,10 +172,12 @@ class TimerLedgerTest {
         Path restored = temp.resolve("restored");
         CommandRun undecided = restore(temp.resolve("undecided"), jar);
         assertThat(undecided.exit()).isZero();
-        assertThat(undecided.err()).contains("warning: the waiting timers of the old clients [0, 1]");
+        assertThat(undecided.err()).contains("Warning: The waiting timers of the old clients [0, 1]");
         assertThat(undecided.out()).doesNotContain("cancelled");
         assertThat(restore(restored, jar, "--keep-timers-of=1").err()).contains("the old clients [0] ");
         assertThat(restored).doesNotExist();
+        CommandRun kept = restore(temp.resolve("kept"), jar, "--keep-clients");
+        assertThat(kept.out() + kept.err()).contains("Restored").doesNotContain("timers of");
         assertThat(restore(temp.resolve("all"), jar, "--keep-timers-of=0,1").exit())
                 .isZero();
         assertThat(restore(restored, jar, "--keep-timers-of=1", "--cancel-timers")

@@ -223,7 +223,7 @@ class ReconfiguredClusterIT {
 
     @Test
     void backupOfAStoppedReplicaWarnsOfMissingWrites() {
-        assertThat(stoppedBackup.err()).contains("replica 3 is not running", "may lack acknowledged writes");
+        assertThat(stoppedBackup.err()).contains("Replica 3 is not running", "may lack acknowledged writes");
         assertThat(Json.parse(stoppedBackup.out()).get("upToDate").asBoolean()).isFalse();
     }
 

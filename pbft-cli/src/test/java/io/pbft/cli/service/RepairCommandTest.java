@@ -509,8 +509,9 @@ class RepairCommandTest {
         Path backup = temp.resolve("pending.backup");
         String advice = "--replay-until " + (at - 1);
 
-        assertThat(CommandRun.of("backup", "--dir", dir, "--id", id, backup).err())
-                .contains("lacks the repair", advice);
+        run("backup", "--dir", dir, "--id", id, backup);
+        assertThat(failure("restore", "--strict", "--dir", temp.resolve("new"), "--replay-until", 0, backup))
+                .contains("reports a pending repair");
 
         assertThat(failure("restore", "--dir", temp.resolve("new"), "--replay-service", jars, backup))
                 .contains("halts a replica", advice);

@@ -1,5 +1,6 @@
 package io.pbft.replica.server;
 
+import io.pbft.checkpoint.journal.SegmentJournal;
 import io.pbft.protocol.ClusterConfig;
 import io.pbft.protocol.ConfigException;
 import io.pbft.protocol.wire.Addresses;
@@ -10,6 +11,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Optional;
 import org.jetbrains.annotations.ApiStatus;
+import org.slf4j.LoggerFactory;
 
 /**
  * A replica's data directory, which is {@code replica-I} next to {@code cluster.json}.
@@ -128,12 +130,20 @@ public record ReplicaFolder(Path path) {
 
     /**
      * Marks the replica as never started, which allows it to start with an empty journal. Call this only when you
-     * create the directory with a new key for a new cluster. Marking a replica that has already run allows it to forget
-     * its votes, which is unsafe.
+     * create the directory with a new key for a new cluster. Marking a replica that has lost its journal allows it to
+     * contradict its votes. If the journal exists, the call logs a warning and has no effect.
      *
      * @throws io.pbft.checkpoint.StorageFailure if the marker cannot be written
      */
     public void markNew() {
+        if (SegmentJournal.exists(path)) {
+            LoggerFactory.getLogger(ReplicaFolder.class)
+                    .warn(
+                            "Ignoring markNew, because the replica in {} has already run. Remove this call, because"
+                                    + " after the loss of the disk it would let the replica contradict its votes",
+                            path);
+            return;
+        }
         DurableFile.createMarker(neverStartedMarker());
     }
 

@@ -580,6 +580,18 @@ class CorruptionTest {
         assertThatThrownBy(() -> start(false)).isInstanceOf(StorageFailure.class);
     }
 
+    @Test
+    void replicaThatHasRunCannotBeMarkedAsNew() throws IOException {
+        delete(trial);
+        ReplicaFolder folder = new ReplicaFolder(Files.createDirectories(trial));
+        folder.markNew();
+        start(false).stores().close();
+
+        folder.markNew();
+
+        assertThat(DirectoryMarkers.hasNeverStarted(folder)).isFalse();
+    }
+
     /** A replica that is killed during its first start has no promises yet. */
     @Test
     void firstStartRecoversFromPartiallyCreatedFiles() throws IOException {

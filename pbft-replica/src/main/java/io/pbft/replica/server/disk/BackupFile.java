@@ -37,7 +37,7 @@ import org.jspecify.annotations.Nullable;
  * signed.
  *
  * <pre>
- * "PBFTBKUP", version (1): 5 with outcomes, 4 with any other journal;
+ * "PBFTBKUP", version (1): 5 with a journal, 4 if that lacks its origin and outcomes;
  *     otherwise 1 without era transition proofs, 2 if they fit one page, or 3
  * size (4), cluster.json
  * size (4), the checkpoint certificate in wire format
@@ -57,7 +57,7 @@ public final class BackupFile {
     private static final byte VERSION_WITH_PROOF_PAGE = 2;
     private static final byte VERSION_WITH_HISTORY = 3;
     private static final byte VERSION_WITH_JOURNAL = 4;
-    private static final byte VERSION_WITH_OUTCOMES = 5;
+    private static final byte VERSION_WITH_ORIGIN = 5;
 
     private static final int END_MARKER = 0;
     private static final int APPLICATION_ENTRY = 1;
@@ -143,12 +143,12 @@ public final class BackupFile {
     public static void writeHeader(DataOutputStream out, Header head) throws IOException {
         Iterator<EraProofChain.ProofResponse> pages = head.eraProofPages().iterator();
         EraProofChain.ProofResponse first = pages.hasNext() ? pages.next() : null;
-        boolean hasOutcomes = head.journal().hasOutcomes();
-        boolean hasJournal = hasOutcomes || !head.journal().batches().isEmpty();
+        boolean hasOrigin = head.journal().origin().isPresent();
+        boolean hasJournal = hasOrigin || !head.journal().batches().isEmpty();
         boolean isPaged = hasJournal || pages.hasNext();
         byte version = first == null ? VERSION_PLAIN : isPaged ? VERSION_WITH_HISTORY : VERSION_WITH_PROOF_PAGE;
         out.write(MAGIC);
-        out.writeByte(hasOutcomes ? VERSION_WITH_OUTCOMES : hasJournal ? VERSION_WITH_JOURNAL : version);
+        out.writeByte(hasOrigin ? VERSION_WITH_ORIGIN : hasJournal ? VERSION_WITH_JOURNAL : version);
         put(out, head.cluster().toJson().getBytes(StandardCharsets.UTF_8));
         put(out, Codec.encode(head.checkpoint()));
         if (hasJournal) {
@@ -187,18 +187,18 @@ public final class BackupFile {
                 throw new InvalidBackupException("it is not a backup");
             }
             int version = in.readUnsignedByte();
-            if (version < VERSION_PLAIN || version > VERSION_WITH_OUTCOMES) {
+            if (version < VERSION_PLAIN || version > VERSION_WITH_ORIGIN) {
                 throw new InvalidBackupException(
                         "it has format " + version + ", and this version reads formats 1 to 5");
             }
             ClusterConfig cluster = ClusterConfig.parse("cluster.json in the backup", readSection(in), new Ed25519());
             CheckpointCertificate checkpoint = Codec.decodeCheckpointCertificate(Bytes.wrap(readSection(in)));
             BackupJournal journal = version >= VERSION_WITH_JOURNAL
-                    ? BackupJournal.read(in, version == VERSION_WITH_OUTCOMES)
+                    ? BackupJournal.read(in, version == VERSION_WITH_ORIGIN)
                     : BackupJournal.EMPTY;
             Iterable<EraProofChain.ProofResponse> history = switch (version) {
                 case VERSION_WITH_PROOF_PAGE -> readProofPage(in).stream().toList();
-                case VERSION_WITH_HISTORY, VERSION_WITH_JOURNAL, VERSION_WITH_OUTCOMES ->
+                case VERSION_WITH_HISTORY, VERSION_WITH_JOURNAL, VERSION_WITH_ORIGIN ->
                     EraHistory.singleUseIterable(() -> readProofPage(in));
                 default -> List.of();
             };

@@ -67,7 +67,12 @@ public final class BackupHeaders {
 
     /** Adds the batches of {@code era} that follow the checkpoint in the entries of the replica's journal. */
     public static BackupFile.Header withJournal(
-            BackupFile.Header head, ReplicaFolder folder, Era era, StateSnapshot state, List<JournalEntry> entries) {
+            BackupFile.Header head,
+            ReplicaFolder folder,
+            Era era,
+            StateSnapshot state,
+            List<JournalEntry> entries,
+            BackupOrigin origin) {
         Optional<EraProofChain.ProofResponse> transition = new ProofFiles(folder.path())
                 .read(era.number())
                 .filter(link -> head.cluster().era().number() < era.number())
@@ -78,7 +83,8 @@ public final class BackupHeaders {
                 List.copyOf(ServiceIdentity.read(folder).services().keySet()),
                 JarServices.recordedBuilds(folder).orElse(List.of()),
                 transition,
-                BackupJournal.outcomesAfter(head.checkpoint().seq(), entries));
+                BackupJournal.outcomesAfter(head.checkpoint().seq(), entries),
+                Optional.of(origin));
         return new BackupFile.Header(
                 head.cluster(), head.checkpoint(), head.entryCount(), head.eraProofPages(), journal);
     }

@@ -35,15 +35,17 @@ import java.util.TreeMap;
  * @param builds the jars that the replica ran, other than pinned ones
  * @param transition the proof of the batches' era, if the previous era signed the checkpoint
  * @param outcomes includes those without a certificate, because a different replica may have confirmed them
+ * @param origin empty if the backup is up to date, or from an earlier release
  */
 public record BackupJournal(
         List<PreparedBatch> batches,
         List<String> services,
         List<ServiceBuild> builds,
         Optional<EraProofChain.ProofResponse> transition,
-        OutcomeHistory outcomes) {
-    public static final BackupJournal EMPTY =
-            new BackupJournal(List.of(), List.of(), List.of(), Optional.empty(), OutcomeHistory.EMPTY);
+        OutcomeHistory outcomes,
+        Optional<BackupOrigin> origin) {
+    public static final BackupJournal EMPTY = new BackupJournal(
+            List.of(), List.of(), List.of(), Optional.empty(), OutcomeHistory.EMPTY, Optional.empty());
 
     /** Returns the prepared batch with the highest view for each sequence number of {@code era} above {@code seq}. */
     public static List<PreparedBatch> preparedAfter(long seq, Era era, List<JournalEntry> entries) {
@@ -85,10 +87,6 @@ public record BackupJournal(
         return new OutcomeHistory(records, certificates);
     }
 
-    boolean hasOutcomes() {
-        return !outcomes.equals(OutcomeHistory.EMPTY);
-    }
-
     void write(DataOutputStream out) throws IOException {
         out.writeUTF(String.join(",", services));
         out.writeUTF(ServiceBuild.format(builds));
@@ -102,21 +100,22 @@ public record BackupJournal(
             BackupFile.put(out, Codec.encode(prepared.certificate()));
             BackupFile.put(out, Codec.encode(prepared.batch()));
         }
-        if (hasOutcomes()) {
+        if (origin.isPresent()) {
             WireWriter section = new WireWriter();
             outcomes.put(section);
+            origin.get().put(section);
             byte[] bytes = section.toByteArray();
             BackupFile.put(out, bytes);
             out.write(Digest.of(bytes).toBytes().toByteArray());
         }
     }
 
-    static BackupJournal read(DataInputStream in, boolean hasOutcomes) throws IOException {
+    static BackupJournal read(DataInputStream in, boolean hasOrigin) throws IOException {
         String services = in.readUTF();
         Optional<List<ServiceBuild>> builds = ServiceBuild.parse(in.readUTF());
         Optional<EraProofChain.ProofResponse> transition = EraHistory.read(in);
         int count = in.readInt();
-        if (builds.isEmpty() || count < (hasOutcomes ? 0 : 1) || count > 2 * Limits.WINDOW_MAX) {
+        if (builds.isEmpty() || count < (hasOrigin ? 0 : 1) || count > 2 * Limits.WINDOW_MAX) {
             throw new BackupFile.InvalidBackupException("its journal is damaged");
         }
         List<PreparedBatch> batches = new ArrayList<>();
@@ -125,17 +124,22 @@ public record BackupJournal(
             batches.add(new PreparedBatch(certificate, Batch.read(new WireReader(BackupFile.readSection(in)))));
         }
         List<String> names = services.isEmpty() ? List.of() : List.of(services.split(","));
+        if (!hasOrigin) {
+            return new BackupJournal(batches, names, builds.get(), transition, OutcomeHistory.EMPTY, Optional.empty());
+        }
+        WireReader section = readCheckedSection(in);
+        OutcomeHistory outcomes = OutcomeHistory.read(section);
         return new BackupJournal(
-                batches, names, builds.get(), transition, hasOutcomes ? readOutcomes(in) : OutcomeHistory.EMPTY);
+                batches, names, builds.get(), transition, outcomes, Optional.of(BackupOrigin.read(section)));
     }
 
     /** The digest reveals corruption, which would otherwise look like an outcome without a certificate. */
-    private static OutcomeHistory readOutcomes(DataInputStream in) throws IOException {
+    private static WireReader readCheckedSection(DataInputStream in) throws IOException {
         // A single migration can exceed the size limit of the other sections.
         Bytes section = Bytes.wrap(in.readNBytes(Math.max(0, in.readInt())));
         if (!Digest.of(section).toBytes().equals(Bytes.wrap(in.readNBytes(Digest.SIZE)))) {
             throw new BackupFile.InvalidBackupException("the outcomes in its journal are corrupt");
         }
-        return OutcomeHistory.read(WireReader.ofViews(section));
+        return WireReader.ofViews(section);
     }
 }

@@ -96,6 +96,11 @@ public final class ClusterRestorer implements AutoCloseable {
         }
     }
 
+    /** Replaces one of the system entries that are created from scratch. */
+    public void putSystemEntry(Bytes key, Bytes value) {
+        copiedEntries.put(key, Optional.of(value));
+    }
+
     /** Returns the application's entries that have been copied so far, for a few changes before {@link #finish}. */
     public State state() {
         return store.state();

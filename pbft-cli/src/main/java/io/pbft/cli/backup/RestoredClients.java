@@ -1,0 +1,90 @@
+package io.pbft.cli.backup;
+
+import io.pbft.cli.cluster.ClusterDirectory.Layout;
+import io.pbft.cli.support.CliException;
+import io.pbft.crypto.Bytes;
+import io.pbft.protocol.ClusterConfig;
+import io.pbft.protocol.Limits;
+import io.pbft.protocol.NodeId;
+import io.pbft.protocol.Rights;
+import io.pbft.protocol.membership.Registration;
+import io.pbft.protocol.wire.WireReader;
+import io.pbft.protocol.wire.WireWriter;
+import io.pbft.replica.core.GenesisRegistry;
+import io.pbft.replica.core.replicated.SystemEntry;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.TreeMap;
+import java.util.function.BiConsumer;
+import picocli.CommandLine.Option;
+
+/** Prevents a restore from giving an old client's ID, and the data that services store for it, to a different client. */
+final class RestoredClients {
+    @Option(
+            names = "--keep-clients",
+            description = "Create a new key for each old client, and keep its ID, name, permissions and timers. Revoked"
+                    + " clients stay revoked, and lose their timers. By default, the IDs are assigned again.")
+    boolean areKept;
+
+    /** The old clients, by the keys of their system entries. */
+    private final Map<Bytes, Registration> registered = new TreeMap<>();
+
+    /** Receives each verified system entry of the backup, before the other methods are called. */
+    void inspect(Bytes key, Bytes value) {
+        if (SystemEntry.REGISTRATION.matches(key)) {
+            Registration old = Registration.read(new WireReader(value));
+            if (!old.isAdministrator()) {
+                registered.put(key, old);
+            }
+        }
+    }
+
+    /** IDs are consecutive. A cluster without administrators lists its clients only in its configuration. */
+    private int oldCount(ClusterConfig source) {
+        return registered.isEmpty() ? source.clients().size() : registered.size();
+    }
+
+    List<Integer> revokedIds() {
+        return registered.values().stream()
+                .filter(old -> !old.active())
+                .map(Registration::id)
+                .toList();
+    }
+
+    /** Returns a warning if an old ID would be free, or would have more permissions than before. */
+    Optional<String> risk(ClusterConfig source, Layout planned) {
+        boolean isSame = planned.clientCount() >= oldCount(source)
+                && registered.values().stream()
+                        .allMatch(old -> old.active() && old.rights().equals(Rights.ALL));
+        return areKept || isSame
+                ? Optional.empty()
+                : Optional.of("The client IDs below " + oldCount(source) + " will be assigned again, without their"
+                        + " restrictions and revocations. Their new holders will own any data that a service stores for"
+                        + " these IDs. Pass --keep-clients.");
+    }
+
+    Layout addTo(Layout planned, ClusterConfig source) {
+        int count = Math.max(planned.clientCount(), areKept ? oldCount(source) : 0);
+        CliException.checkRange("the number of clients for --keep-clients", count, 1, Limits.CLIENTS_MAX);
+        return new Layout(planned.replicaAddresses(), count, planned.disabledServices(), planned.ledger());
+    }
+
+    /** Passes the system entries of the kept clients, with their keys in the new cluster, to {@code sink}. */
+    void write(ClusterConfig cluster, BiConsumer<Bytes, Bytes> sink) {
+        if (areKept) {
+            registered.forEach((key, old) -> {
+                WireWriter value = new WireWriter();
+                new Registration(
+                                old.id(),
+                                cluster.key(NodeId.client(old.id())),
+                                old.name(),
+                                old.rights(),
+                                old.active(),
+                                GenesisRegistry.FIRST_CONFIGURATION_NUMBER)
+                        .put(value);
+                sink.accept(key, value.toBytes());
+            });
+        }
+    }
+}

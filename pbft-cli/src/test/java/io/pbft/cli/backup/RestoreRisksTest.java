@@ -1,0 +1,151 @@
+package io.pbft.cli.backup;
+
+import static io.pbft.cli.ClusterFixture.run;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.pbft.cli.ClusterFixture;
+import io.pbft.cli.CommandRun;
+import io.pbft.cli.PbftProcess;
+import io.pbft.cli.cluster.ClusterDirectory;
+import io.pbft.cli.run.BuiltInServices;
+import io.pbft.cli.support.Json;
+import io.pbft.protocol.ClusterConfig;
+import io.pbft.replica.server.NewCluster;
+import io.pbft.replica.server.ReplicaFolder;
+import io.pbft.replica.server.ReplicaServer;
+import io.pbft.replica.server.disk.RejoinMarker;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.List;
+import java.util.stream.Stream;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.api.io.TempDir;
+
+/** Restores a cluster in which client 1 is restricted, client 2 is revoked, and replica 3 missed the last write. */
+@Tag("slow")
+@Timeout(PbftProcess.TIMEOUT_SECONDS)
+class RestoreRisksTest {
+    private static final List<ReplicaServer> RUNNING = new ArrayList<>();
+
+    @TempDir
+    private static Path old;
+
+    @TempDir
+    private Path restored;
+
+    @BeforeAll
+    static void loseACluster() {
+        NewCluster.local(4).in(old);
+        try {
+            start(old);
+            run("client", "add", "--dir", old, "--name", "shop", "--prefix", "shop/");
+            run("client", "add", "--dir", old, "--name", "former");
+            run("client", "revoke", "--dir", old, 2);
+            run("backup", "--strict", "--dir", old, "--id", 3, old.resolve("live"));
+            RUNNING.remove(3).close();
+            run("put", "--dir", old, "late", "acknowledged");
+        } finally {
+            RUNNING.forEach(ReplicaServer::close);
+            RUNNING.clear();
+        }
+        for (int id = 0; id < 4; id++) {
+            run("backup", "--dir", old, "--id", id, old.resolve("stopped-" + id));
+        }
+    }
+
+    @AfterEach
+    void stop() {
+        RUNNING.forEach(ReplicaServer::close);
+        RUNNING.clear();
+    }
+
+    @Test
+    void strictBackupOfAStoppedReplicaWritesNothing() {
+        assertRefused(CommandRun.of("backup", "--strict", "--dir", old, restored.resolve("stale")), "may lack");
+        assertRefused(CommandRun.of("backup", "--strict", "--dir", old, "-"), "may lack");
+    }
+
+    @Test
+    void restoreWithoutOptionsWarnsAndSucceeds() {
+        CommandRun restore = CommandRun.of("restore", "--dir", restored, old.resolve("stopped-3"));
+
+        assertThat(restore.exit()).isZero();
+        assertThat(restore.err()).contains("every acknowledged write", "could be forged", "--keep-clients");
+    }
+
+    @Test
+    void copiesAndRejoiningReplicasDoNotCountTowardsTheQuorum() throws IOException {
+        Files.copy(old.resolve("stopped-3"), old.resolve("copy"));
+        new RejoinMarker(ReplicaFolder.of(old, 2)).set();
+        run("backup", "--dir", old, "--id", 2, old.resolve("rejoining"));
+
+        assertRefused(restore("stopped-3"), "journals of 1 ");
+        assertRefused(restore("stopped-3", "copy", "live"), "journals of 1 ");
+        assertRefused(restore("rejoining", "stopped-3"), "journals of 1 ");
+    }
+
+    @Test
+    void strictRestoreNeedsTrustedKeysAndTheOldClients() {
+        Path backup = old.resolve("live");
+
+        assertRefused(CommandRun.of("restore", "--strict", "--dir", restored, "--keep-clients", backup), "forged");
+        assertRefused(
+                CommandRun.of("restore", "--strict", "--dir", restored, config(), "--clients=3", backup),
+                "--keep-clients");
+        assertThat(restore("live").exit()).isZero();
+    }
+
+    @Test
+    void quorumOfBackupsKeepsTheLastWriteAndTheClients() {
+        CommandRun restore = restore("stopped-0", "stopped-1", "stopped-3");
+        assertThat(restore.exit()).as(restore.err()).isZero();
+        start(restored);
+
+        assertThat(run("get", "--dir", restored, "late")).isEqualTo("acknowledged");
+        run("put", "--dir", restored, "--client", 1, "shop/a", "1");
+        assertThat(CommandRun.of("get", "--dir", restored, "--client", 1, "late")
+                        .exit())
+                .isEqualTo(1);
+        assertThat(run("config", "--dir", restored).lines())
+                .anyMatch(line -> line.contains("former") && line.contains("revoked"));
+        run("client", "add", "--dir", restored);
+        run("put", "--dir", restored, "--client", 3, "new", "1");
+    }
+
+    private void assertRefused(CommandRun command, String warning) {
+        assertThat(command.err()).contains(warning, "--accept-risks");
+        assertThat(command.exit()).isEqualTo(1);
+        assertThat(restored).isEmptyDirectory();
+    }
+
+    private CommandRun restore(String... names) {
+        List<Path> backups = Stream.of(names)
+                .map(old::resolve)
+                .sorted(Comparator.comparingLong(file -> -Json.parse(run("verify", "--json", file))
+                        .required("seq")
+                        .asLong()))
+                .toList();
+        List<Object> words = new ArrayList<>(List.of("restore", "--strict", "--keep-clients", config()));
+        words.addAll(List.of("--dir", restored, "--base-port", ClusterFixture.reserveFourPorts(), backups.get(0)));
+        backups.stream().skip(1).forEach(other -> words.add("--other-backup=" + other));
+        return CommandRun.of(words.toArray());
+    }
+
+    private static String config() {
+        return "--config=" + old.resolve("cluster.json");
+    }
+
+    private static void start(Path dir) {
+        ClusterConfig cluster = new ClusterDirectory(dir).readNewestConfig();
+        for (int id = 0; id < 4; id++) {
+            RUNNING.add(ReplicaServer.fromDirectory(dir, id, BuiltInServices.of(cluster)));
+        }
+    }
+}
