@@ -27,6 +27,8 @@ module io.pbft.replica {
     exports io.pbft.replica.core;
     exports io.pbft.replica.core.engine to
             io.pbft.simulator;
+    exports io.pbft.replica.core.execution to
+            io.pbft.cli;
     exports io.pbft.replica.core.monitor to
             io.pbft.simulator;
     exports io.pbft.replica.core.replicated to

@@ -5,12 +5,12 @@ import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import io.pbft.checkpoint.durable.LmdbStateStore;
 import io.pbft.checkpoint.journal.SegmentJournal;
+import io.pbft.cli.backup.ClusterRestorer;
 import io.pbft.cli.cluster.ClusterDirectory;
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Digest;
 import io.pbft.protocol.ClusterConfig;
 import io.pbft.protocol.ProtocolParameters;
-import io.pbft.replica.server.disk.ClusterRestorer;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;

@@ -8,7 +8,6 @@ import io.pbft.cli.support.CliException;
 import io.pbft.cli.support.Exit;
 import io.pbft.cli.support.Failures;
 import io.pbft.protocol.ClusterConfig;
-import io.pbft.replica.server.disk.ClusterRestorer;
 import io.pbft.zookeeper.snapshot.ImportException;
 import io.pbft.zookeeper.snapshot.ImportedTree;
 import io.pbft.zookeeper.snapshot.ZookeeperData;

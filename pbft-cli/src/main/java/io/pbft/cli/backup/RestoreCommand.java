@@ -19,7 +19,6 @@ import io.pbft.protocol.membership.ClusterIds;
 import io.pbft.replica.core.replicated.SystemEntry;
 import io.pbft.replica.server.DurableFile;
 import io.pbft.replica.server.disk.BackupFile;
-import io.pbft.replica.server.disk.ClusterRestorer;
 import java.io.BufferedInputStream;
 import java.io.IOException;
 import java.io.InputStream;

@@ -4,12 +4,12 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.pbft.cli.CommandRun;
 import io.pbft.cli.PbftProcess;
+import io.pbft.cli.backup.ClusterRestorer;
 import io.pbft.cli.cluster.ClusterDirectory;
 import io.pbft.cli.support.Exit;
 import io.pbft.client.PbftClient;
 import io.pbft.client.kv.KvClient;
 import io.pbft.crypto.Bytes;
-import io.pbft.replica.server.disk.ClusterRestorer;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;

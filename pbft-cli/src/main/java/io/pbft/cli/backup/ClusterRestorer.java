@@ -1,4 +1,4 @@
-package io.pbft.replica.server.disk;
+package io.pbft.cli.backup;
 
 import io.pbft.checkpoint.State;
 import io.pbft.checkpoint.StorageFailure;
@@ -53,7 +53,7 @@ import org.jspecify.annotations.Nullable;
  *
  * <p>Not thread-safe. Each instance is used once.
  */
-public final class ClusterRestorer implements AutoCloseable {
+final class ClusterRestorer implements AutoCloseable {
     /** The bytes written per intermediate checkpoint, which bounds the changes held in memory. */
     private static final long BYTES_PER_CHECKPOINT = 16L << 20;
 
@@ -69,7 +69,7 @@ public final class ClusterRestorer implements AutoCloseable {
     private long bytesSinceCheckpoint;
 
     /** Starts a restore into {@code directory}, whose replica directories must contain keys but no data. */
-    public ClusterRestorer(Path directory, ClusterConfig cluster) {
+    ClusterRestorer(Path directory, ClusterConfig cluster) {
         this.directory = directory;
         this.cluster = cluster;
         this.store = LmdbStateStore.open(replicaDirectory(0).path(), completions, completions::onFailure);
@@ -80,7 +80,7 @@ public final class ClusterRestorer implements AutoCloseable {
     }
 
     /** Copies an entry of the backup, or skips it if it belongs to the old cluster. */
-    public void addEntry(StateEntry entry) {
+    void addEntry(StateEntry entry) {
         if (!entry.system()) {
             store.state().put(entry.key(), entry.value());
             bytesSinceCheckpoint += entry.key().size() + entry.value().size();
@@ -97,12 +97,12 @@ public final class ClusterRestorer implements AutoCloseable {
     }
 
     /** Replaces one of the system entries that are created from scratch. */
-    public void putSystemEntry(Bytes key, Bytes value) {
+    void putSystemEntry(Bytes key, Bytes value) {
         copiedEntries.put(key, Optional.of(value));
     }
 
     /** Returns the application's entries that have been copied so far, for a few changes before {@link #finish}. */
-    public State state() {
+    State state() {
         return store.state();
     }
 
@@ -121,7 +121,7 @@ public final class ClusterRestorer implements AutoCloseable {
      * @param former the sequence number of the backup's checkpoint; the application never sees a lower one again
      * @return the sequence number at which the new cluster starts
      */
-    public long finish(long former) throws IOException {
+    long finish(long former) throws IOException {
         long interval = cluster.parameters().checkpointInterval();
         long unused = Predecessor.firstUnusedSeq(System.currentTimeMillis());
         long begins = (Math.max(Math.max(former, checkpointCount + 1), unused) + interval - 1) / interval * interval;
