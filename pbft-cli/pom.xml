@@ -13,6 +13,7 @@
   <properties>
     <module.name>io.pbft.cli</module.name>
     <forkCount>2</forkCount>
+    <fixtures.ledger>pbft-replica/src/fixtures/java</fixtures.ledger>
     <fixtures.assembler>services/guest/src/fixtures/java</fixtures.assembler>
     <maven.deploy.skip>true</maven.deploy.skip>
   </properties>

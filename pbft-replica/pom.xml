@@ -13,6 +13,7 @@
   <properties>
     <module.name>io.pbft.replica</module.name>
     <forkCount>2</forkCount>
+    <fixtures.ledger>pbft-replica/src/fixtures/java</fixtures.ledger>
     <fixtures.state>checkpoint/src/fixtures/java</fixtures.state>
     <test.jvm.compiler>${test.jvm.optimizing}</test.jvm.compiler>
   </properties>

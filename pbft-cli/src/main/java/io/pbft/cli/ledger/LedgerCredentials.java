@@ -3,7 +3,6 @@ package io.pbft.cli.ledger;
 import io.pbft.cli.support.CliException;
 import io.pbft.cli.support.Failures;
 import io.pbft.replica.ledger.location.HttpCredential;
-import io.pbft.replica.ledger.location.S3Credential;
 import java.io.File;
 import java.io.FileInputStream;
 import java.io.IOException;

@@ -7,7 +7,6 @@ import io.pbft.crypto.SignatureScheme;
 import io.pbft.protocol.ClusterConfig;
 import io.pbft.protocol.message.CheckpointCertificate;
 import io.pbft.replica.ledger.GenesisCheck;
-import io.pbft.replica.ledger.HeadAudit;
 import io.pbft.replica.ledger.LedgerException;
 import io.pbft.replica.ledger.LedgerReader;
 import io.pbft.replica.ledger.LedgerSource;

@@ -18,7 +18,6 @@ import io.pbft.replica.ledger.HeadFrames;
 import io.pbft.replica.ledger.LedgerException.Cause;
 import io.pbft.replica.ledger.LedgerException.Problem;
 import io.pbft.replica.ledger.LedgerReader;
-import io.pbft.replica.ledger.LedgerVerifier;
 import java.io.PrintWriter;
 import java.nio.file.Files;
 import java.nio.file.Path;

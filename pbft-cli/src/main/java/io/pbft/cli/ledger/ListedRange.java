@@ -8,7 +8,6 @@ import io.pbft.crypto.NativeProvider;
 import io.pbft.protocol.ClusterConfig;
 import io.pbft.protocol.ledger.LedgerEntry;
 import io.pbft.protocol.message.CheckpointCertificate;
-import io.pbft.replica.ledger.HeadAudit;
 import io.pbft.replica.ledger.HeadFrames;
 import io.pbft.replica.ledger.LedgerLayout;
 import io.pbft.replica.ledger.LedgerReader;

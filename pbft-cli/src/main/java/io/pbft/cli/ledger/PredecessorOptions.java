@@ -15,7 +15,6 @@ import io.pbft.protocol.governance.RecoveredBatches;
 import io.pbft.protocol.ledger.LedgerEntry;
 import io.pbft.protocol.ledger.LedgerHead;
 import io.pbft.replica.ledger.GenesisCheck;
-import io.pbft.replica.ledger.HeadAudit;
 import io.pbft.replica.ledger.HeadFrames;
 import io.pbft.replica.ledger.LedgerException;
 import io.pbft.replica.ledger.LedgerReader;

@@ -11,7 +11,6 @@ import io.pbft.protocol.ClusterConfig;
 import io.pbft.protocol.ConfigException;
 import io.pbft.replica.PlainText;
 import io.pbft.replica.ledger.LedgerLayout;
-import io.pbft.replica.ledger.LedgerPruner;
 import java.io.IOException;
 import java.io.PrintWriter;
 import java.nio.file.Files;

@@ -16,7 +16,6 @@ import io.pbft.protocol.ClusterConfig;
 import io.pbft.protocol.message.CheckpointCertificate;
 import io.pbft.protocol.repair.ApprovedRepair;
 import io.pbft.replica.ledger.GenesisCheck;
-import io.pbft.replica.ledger.HeadAudit;
 import io.pbft.replica.ledger.HeadFrames;
 import io.pbft.replica.ledger.IndexRecord;
 import io.pbft.replica.ledger.LedgerException;

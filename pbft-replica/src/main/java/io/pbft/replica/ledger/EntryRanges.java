@@ -34,7 +34,7 @@ public record EntryRanges(List<Range> ranges) {
     }
 
     /** Returns the first entry after all ranges. */
-    long end() {
+    public long end() {
         return ranges.isEmpty() ? 0 : ranges.get(ranges.size() - 1).to;
     }
 
@@ -44,7 +44,7 @@ public record EntryRanges(List<Range> ranges) {
                 .findFirst();
     }
 
-    EntryRanges with(long from, long to) {
+    public EntryRanges with(long from, long to) {
         if (from >= to) {
             return this;
         }
@@ -57,12 +57,12 @@ public record EntryRanges(List<Range> ranges) {
         return new EntryRanges(merged);
     }
 
-    EntryRanges without(long from, long to) {
+    public EntryRanges without(long from, long to) {
         return missingBelow(end()).with(from, to).missingBelow(end());
     }
 
     /** Returns the entries below {@code size} that are not in this set. */
-    EntryRanges missingBelow(long size) {
+    public EntryRanges missingBelow(long size) {
         List<Range> missing = new ArrayList<>();
         long next = 0;
         for (Range range : with(size, Long.MAX_VALUE).ranges) {

@@ -60,7 +60,7 @@ public final class GenesisCheck {
                 .map(other -> difference(genesis, other));
     }
 
-    static LedgerException laterEra(ClusterConfig genesis) {
+    public static LedgerException laterEra(ClusterConfig genesis) {
         return new LedgerException(
                         OPTION,
                         "the file describes era " + genesis.era().number()

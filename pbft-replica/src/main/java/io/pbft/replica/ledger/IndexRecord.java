@@ -29,7 +29,7 @@ public record IndexRecord(long index, LedgerEntry entry, long offset, int length
         out.u32(length);
     }
 
-    LedgerException invalidBody(String problem) {
+    public LedgerException invalidBody(String problem) {
         return new LedgerException(LedgerLayout.bodiesFile(index), offset, index, entry.seq(), problem);
     }
 }

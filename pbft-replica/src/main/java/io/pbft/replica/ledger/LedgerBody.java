@@ -85,7 +85,7 @@ public record LedgerBody(Batch batch, List<ReplyLeaf> leaves, Optional<ApprovedR
      *
      * @throws LedgerException if it does not match
      */
-    static LedgerBody decode(IndexRecord record, Bytes stored) {
+    public static LedgerBody decode(IndexRecord record, Bytes stored) {
         LedgerEntry entry = record.entry();
         if (stored.size() < record.length()) {
             throw record.invalidBody("the body is missing or truncated").because(LedgerException.Cause.MISSING);

@@ -21,7 +21,7 @@ public final class LedgerException extends RuntimeException {
     /** The place and the description of a fault. A number is -1 if it is unknown or does not apply. */
     public record Problem(Cause cause, String file, long offset, long entry, long seq, String description) {
         /** Returns this problem as one that also affects the entries up to {@code last}. */
-        Problem repeatedUntil(long last) {
+        public Problem repeatedUntil(long last) {
             return last == entry
                     ? this
                     : new Problem(
@@ -44,11 +44,11 @@ public final class LedgerException extends RuntimeException {
 
     private final transient Problem problem;
 
-    LedgerException(String file, long offset, long entry, long seq, String description) {
+    public LedgerException(String file, long offset, long entry, long seq, String description) {
         this(new Problem(Cause.ALTERED, file, offset, entry, seq, description));
     }
 
-    LedgerException(String file, String description) {
+    public LedgerException(String file, String description) {
         this(file, 0, -1, -1, description);
     }
 
@@ -57,12 +57,12 @@ public final class LedgerException extends RuntimeException {
         this.problem = problem;
     }
 
-    static LedgerException inIndex(long entry, long seq, String description) {
+    public static LedgerException inIndex(long entry, long seq, String description) {
         return new LedgerException(
                 LedgerLayout.indexFile(entry), LedgerLayout.recordOffset(entry), entry, seq, description);
     }
 
-    static LedgerException pruned(long from, long to) {
+    public static LedgerException pruned(long from, long to) {
         return new LedgerException(
                         LedgerLayout.bodiesFile(from),
                         0,
@@ -76,12 +76,12 @@ public final class LedgerException extends RuntimeException {
         return inIndex(entry, -1, "the record is missing or truncated").because(Cause.MISSING);
     }
 
-    LedgerException because(Cause cause) {
+    public LedgerException because(Cause cause) {
         return because(cause, "");
     }
 
     /** Returns this problem with a different cause, and with a further sentence unless that is empty. */
-    LedgerException because(Cause cause, String sentence) {
+    public LedgerException because(Cause cause, String sentence) {
         String description = problem.description + (sentence.isEmpty() ? "" : ". " + sentence);
         return new LedgerException(
                 new Problem(cause, problem.file, problem.offset, problem.entry, problem.seq, description));

@@ -48,15 +48,15 @@ public final class LedgerLayout {
         return numbered("index", segmentOf(entry));
     }
 
-    static String bodiesFile(long entry) {
+    public static String bodiesFile(long entry) {
         return numbered("bodies", segmentOf(entry));
     }
 
-    static String headsFile(long entry) {
+    public static String headsFile(long entry) {
         return numbered("heads", segmentOf(entry));
     }
 
-    static String eraFile(long era) {
+    public static String eraFile(long era) {
         return numbered("eras", era);
     }
 
@@ -65,7 +65,7 @@ public final class LedgerLayout {
     }
 
     /** Returns the offset of an entry's record in its index file. A tree of n leaves has 2n - bitCount(n) hashes. */
-    static long recordOffset(long entry) {
+    public static long recordOffset(long entry) {
         long before = entry % SEGMENT_ENTRIES;
         return before * RECORD_BYTES + (2 * before - Long.bitCount(before)) * Digest.SIZE;
     }

@@ -140,7 +140,7 @@ public final class LedgerReader {
     }
 
     /** Verifies the next few transition proofs, and passes each to {@code verified} with the era that it leads to. */
-    CompletableFuture<ClusterConfig> nextEras(
+    public CompletableFuture<ClusterConfig> nextEras(
             ClusterConfig known,
             SignatureScheme scheme,
             long untilEra,
@@ -215,7 +215,7 @@ public final class LedgerReader {
      * Returns whether the history of {@code newer} includes {@code older}. Besides the prefix, this depends on the next
      * entry, which is a batch that {@code older} omits unless it has a later sequence number.
      */
-    CompletableFuture<Boolean> continues(CheckpointCertificate older, CheckpointCertificate newer) {
+    public CompletableFuture<Boolean> continues(CheckpointCertificate older, CheckpointCertificate newer) {
         LedgerHead prefix = HeadFrames.tree(older);
         if (older.seq() == 0) {
             return CompletableFuture.completedFuture(true);
@@ -267,7 +267,7 @@ public final class LedgerReader {
         });
     }
 
-    CompletableFuture<Bytes> index(long from, long to) {
+    public CompletableFuture<Bytes> index(long from, long to) {
         if (from >= to || to > LedgerLayout.segmentEnd(from)) {
             throw new IllegalArgumentException("not a range within one segment: " + from + " to " + to);
         }
@@ -281,7 +281,7 @@ public final class LedgerReader {
      *
      * @param stored the records from entry {@code first} on
      */
-    static LedgerFrontier checkRecord(Bytes stored, long first, LedgerFrontier before, Consumer<IndexRecord> checked) {
+    public static LedgerFrontier checkRecord(Bytes stored, long first, LedgerFrontier before, Consumer<IndexRecord> checked) {
         long index = before.size();
         IndexRecord record = decodeRecord(stored, first, index);
         List<Digest> hashes = new ArrayList<>();
@@ -389,7 +389,7 @@ public final class LedgerReader {
     }
 
     /** Reads a range of any size with concurrent requests. The result ends with the first short response. */
-    CompletableFuture<Bytes> range(String file, long offset, int length) {
+    public CompletableFuture<Bytes> range(String file, long offset, int length) {
         List<CompletableFuture<Bytes>> reads = new ArrayList<>();
         for (int done = 0; done < length; done += LedgerSource.READ_BYTES_MAX) {
             int wanted = Math.min(LedgerSource.READ_BYTES_MAX, length - done);

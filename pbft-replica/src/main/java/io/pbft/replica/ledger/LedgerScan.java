@@ -26,7 +26,7 @@ public final class LedgerScan {
     private final Deque<Group> groups = new ArrayDeque<>();
 
     /** Creates a scan that passes groups of records with their unchecked bodies to {@code consumer}. */
-    LedgerScan(LedgerReader reader, BiConsumer<List<IndexRecord>, List<Bytes>> consumer) {
+    public LedgerScan(LedgerReader reader, BiConsumer<List<IndexRecord>, List<Bytes>> consumer) {
         this.reader = reader;
         this.consumer = consumer;
     }
@@ -124,7 +124,7 @@ public final class LedgerScan {
     }
 
     /** Adds records of one segment. */
-    void add(List<IndexRecord> records) {
+    public void add(List<IndexRecord> records) {
         for (int done = 0; done < records.size(); ) {
             List<IndexRecord> group = LedgerReader.firstGroup(records.subList(done, records.size()));
             groups.add(new Group(group, reader.storedBodies(group)));
@@ -133,7 +133,7 @@ public final class LedgerScan {
         }
     }
 
-    void finish() {
+    public void finish() {
         consumeAllBut(0);
     }
 

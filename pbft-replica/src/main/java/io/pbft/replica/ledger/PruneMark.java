@@ -18,7 +18,7 @@ public record PruneMark(long entries, long byOperator) {
     private static final int BYTES = 2 * Long.BYTES + Digest.SIZE;
 
     /** Returns empty if the file is corrupt or unreadable. */
-    static Optional<PruneMark> read(LedgerFiles files) {
+    public static Optional<PruneMark> read(LedgerFiles files) {
         try {
             Bytes file = files.read(LedgerLayout.PRUNED, 0, BYTES);
             long entries = file.size() < Long.BYTES ? 0 : file.getLong(0);
@@ -44,7 +44,7 @@ public record PruneMark(long entries, long byOperator) {
     }
 
     /** Derives the mark from the segments if the file is corrupt, so that the pruned bodies are not fetched again. */
-    static PruneMark readOrDerive(LedgerFiles files) {
+    public static PruneMark readOrDerive(LedgerFiles files) {
         return read(files).orElseGet(() -> {
             long entries = endOfIndexOnlySegments(files, 0);
             return new PruneMark(entries, entries);

@@ -66,13 +66,13 @@ public final class StoredHeads implements Iterator<StoredHead> {
         return head;
     }
 
-    StoredHead peek() {
+    public StoredHead peek() {
         boolean unused = hasNext();
         return decoded.element();
     }
 
     /** Describes the part of the file that has not been consumed, if there is one. */
-    Optional<LedgerException> remainder() {
+    public Optional<LedgerException> remainder() {
         boolean misplaced = hasNext();
         if (!misplaced && rest.isEmpty()) {
             return Optional.empty();

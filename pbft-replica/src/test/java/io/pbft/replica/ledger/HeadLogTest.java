@@ -2,9 +2,8 @@ package io.pbft.replica.ledger;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.pbft.protocol.message.CheckpointCertificate;
 import io.pbft.replica.ledger.files.MemoryLedgerFiles;
-import java.util.Optional;
+import io.pbft.replica.ledger.testing.SignedHistory;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
@@ -33,22 +32,6 @@ class HeadLogTest {
                 .hasSize(2 + 512)
                 .startsWith(history.heads.get(0), history.heads.get(1))
                 .endsWith(history.head());
-    }
-
-    @Test
-    void auditFromAHeadThatWasNotKeptIgnoresHeadsThatALiveCopyHasAddedSince() {
-        SignedHistory history = new SignedHistory().execute(1, "a");
-        for (int i = 0; i < 700; i++) {
-            history.checkpoint();
-        }
-        CheckpointCertificate audited = history.head();
-        history.execute(1, "b").checkpoint().write(files);
-        files.replace(LedgerLayout.HEAD, HeadFrames.encode(audited));
-
-        assertThat(new LedgerVerifier(LedgerSource.of(files), history.genesis, SignedHistory.SCHEME)
-                        .verify(Optional.empty(), (entries, total, bytes) -> {})
-                        .problems())
-                .isEmpty();
     }
 
     /** An auditor of release 0.4.0 expects every published head, so ordinary operation must omit none. */

@@ -6,6 +6,7 @@ import io.pbft.checkpoint.StorageFailure;
 import io.pbft.crypto.Bytes;
 import io.pbft.protocol.proof.EraProofChain.ProofResponse;
 import io.pbft.replica.ledger.files.MemoryLedgerFiles;
+import io.pbft.replica.ledger.testing.SignedHistory;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.List;

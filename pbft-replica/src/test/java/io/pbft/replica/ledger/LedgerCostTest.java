@@ -14,6 +14,7 @@ import io.pbft.replica.core.Config;
 import io.pbft.replica.core.Effect;
 import io.pbft.replica.ledger.files.LedgerFiles;
 import io.pbft.replica.ledger.files.MemoryLedgerFiles;
+import io.pbft.replica.ledger.testing.SignedHistory;
 import io.pbft.transport.FrameHandler;
 import io.pbft.transport.InboundConnection;
 import io.pbft.transport.Incident;

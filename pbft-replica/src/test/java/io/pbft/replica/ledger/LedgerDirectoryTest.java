@@ -8,6 +8,7 @@ import io.pbft.protocol.message.CheckpointCertificate;
 import io.pbft.replica.ledger.files.DiskLedgerFiles;
 import io.pbft.replica.ledger.files.LedgerFiles;
 import io.pbft.replica.ledger.files.MemoryLedgerFiles;
+import io.pbft.replica.ledger.testing.SignedHistory;
 import java.nio.file.Path;
 import java.util.Random;
 import java.util.concurrent.atomic.AtomicInteger;

@@ -6,6 +6,7 @@ import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Digest;
 import io.pbft.protocol.message.CheckpointCertificate;
 import io.pbft.replica.ledger.files.MemoryLedgerFiles;
+import io.pbft.replica.ledger.testing.SignedHistory;
 import java.io.IOException;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;

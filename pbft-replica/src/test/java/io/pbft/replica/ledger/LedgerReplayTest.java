@@ -11,6 +11,7 @@ import io.pbft.replica.ReplayDriver;
 import io.pbft.replica.kv.KvStateMachine;
 import io.pbft.replica.ledger.files.MemoryLedgerFiles;
 import io.pbft.replica.ledger.replay.LedgerReplay;
+import io.pbft.replica.ledger.testing.SignedHistory;
 import java.nio.file.Path;
 import java.util.ArrayDeque;
 import java.util.Deque;

@@ -7,6 +7,7 @@ import io.pbft.crypto.Bytes;
 import io.pbft.protocol.message.CheckpointCertificate;
 import io.pbft.replica.ledger.files.LedgerFiles;
 import io.pbft.replica.ledger.files.MemoryLedgerFiles;
+import io.pbft.replica.ledger.testing.SignedHistory;
 import java.util.ArrayList;
 import java.util.List;
 import org.junit.jupiter.api.Tag;

@@ -3,6 +3,7 @@ package io.pbft.replica.ledger;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.pbft.protocol.message.CheckpointCertificate;
+import io.pbft.replica.ledger.testing.SignedHistory;
 import java.util.ArrayList;
 import java.util.LinkedHashSet;
 import java.util.List;

@@ -15,6 +15,7 @@ import io.pbft.replica.core.Config;
 import io.pbft.replica.core.Effect;
 import io.pbft.replica.ledger.files.LedgerFiles;
 import io.pbft.replica.ledger.files.MemoryLedgerFiles;
+import io.pbft.replica.ledger.testing.SignedHistory;
 import java.util.ArrayDeque;
 import java.util.Deque;
 import java.util.HashSet;

@@ -1,9 +1,16 @@
-package io.pbft.replica.ledger;
+package io.pbft.cli.ledger;
 
 import io.pbft.checkpoint.io.Directories;
 import io.pbft.checkpoint.io.UninterruptibleFile;
 import io.pbft.crypto.io.DurableFiles;
 import io.pbft.protocol.ledger.LedgerHead;
+import io.pbft.replica.ledger.HeadFrames;
+import io.pbft.replica.ledger.LedgerException;
+import io.pbft.replica.ledger.LedgerLayout;
+import io.pbft.replica.ledger.LedgerReader;
+import io.pbft.replica.ledger.LedgerScan;
+import io.pbft.replica.ledger.LedgerSource;
+import io.pbft.replica.ledger.PruneMark;
 import io.pbft.replica.ledger.files.DiskLedgerFiles;
 import io.pbft.replica.ledger.files.LedgerFiles;
 import java.io.IOException;
@@ -23,14 +30,14 @@ import java.util.concurrent.atomic.AtomicLong;
  * pruned} before it looks for gaps. That file is written before the other copies are checked for the last time, so two
  * copies that prune at once and name each other cannot both succeed.
  */
-public final class LedgerPruner {
+final class LedgerPruner {
     private static final String SET_ASIDE = ".pruning";
 
     /** The number of entries that are now pruned, and the bytes that this run freed. */
-    public record Result(long prunedEntries, long freedBytes) {}
+    record Result(long prunedEntries, long freedBytes) {}
 
     /** Reports that nothing more was deleted, because another copy cannot be relied on. */
-    public static final class Refused extends Exception {
+    static final class Refused extends Exception {
         private static final long serialVersionUID = 1;
 
         Refused(String message) {
@@ -42,7 +49,7 @@ public final class LedgerPruner {
     private final LedgerFiles files;
     private final List<LedgerReader> copies;
 
-    public LedgerPruner(Path dir, List<LedgerSource> copies) {
+    LedgerPruner(Path dir, List<LedgerSource> copies) {
         if (copies.isEmpty()) {
             throw new IllegalArgumentException("pruning needs at least one other copy");
         }
@@ -56,7 +63,7 @@ public final class LedgerPruner {
      *
      * @throws LedgerException if the directory itself is not a valid ledger
      */
-    public Result prune(long beforeSeq, LedgerVerifier.Progress progress) throws IOException, Refused {
+    Result prune(long beforeSeq, LedgerVerifier.Progress progress) throws IOException, Refused {
         Path lockFile = dir.resolve("prune.lock");
         try (UninterruptibleFile lock =
                 UninterruptibleFile.open(lockFile, StandardOpenOption.CREATE, StandardOpenOption.WRITE)) {

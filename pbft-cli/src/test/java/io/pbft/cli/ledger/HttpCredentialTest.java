@@ -1,4 +1,4 @@
-package io.pbft.replica.ledger.location;
+package io.pbft.cli.ledger;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
@@ -7,6 +7,8 @@ import com.sun.net.httpserver.HttpExchange;
 import com.sun.net.httpserver.HttpServer;
 import io.pbft.crypto.Bytes;
 import io.pbft.replica.ledger.LedgerReader;
+import io.pbft.replica.ledger.location.HttpCredential;
+import io.pbft.replica.ledger.location.LedgerLocation;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;

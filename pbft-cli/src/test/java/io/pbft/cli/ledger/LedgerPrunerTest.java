@@ -1,13 +1,17 @@
-package io.pbft.replica.ledger;
+package io.pbft.cli.ledger;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.pbft.crypto.Bytes;
+import io.pbft.replica.ledger.LedgerException;
+import io.pbft.replica.ledger.LedgerLayout;
+import io.pbft.replica.ledger.LedgerSource;
 import io.pbft.replica.ledger.files.DiskLedgerFiles;
 import io.pbft.replica.ledger.files.LedgerFiles;
 import io.pbft.replica.ledger.files.MemoryLedgerFiles;
 import io.pbft.replica.ledger.location.LedgerLocation;
+import io.pbft.replica.ledger.testing.SignedHistory;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.file.Files;

@@ -1,4 +1,4 @@
-package io.pbft.replica.ledger;
+package io.pbft.cli.ledger;
 
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.PublicKey;
@@ -13,6 +13,17 @@ import io.pbft.protocol.message.Batch;
 import io.pbft.protocol.message.CheckpointCertificate;
 import io.pbft.protocol.message.Signed;
 import io.pbft.protocol.message.client.Request;
+import io.pbft.replica.ledger.EntryRanges;
+import io.pbft.replica.ledger.GenesisCheck;
+import io.pbft.replica.ledger.HeadFrames;
+import io.pbft.replica.ledger.IndexRecord;
+import io.pbft.replica.ledger.LedgerBody;
+import io.pbft.replica.ledger.LedgerException;
+import io.pbft.replica.ledger.LedgerLayout;
+import io.pbft.replica.ledger.LedgerReader;
+import io.pbft.replica.ledger.LedgerScan;
+import io.pbft.replica.ledger.LedgerSource;
+import io.pbft.replica.ledger.StoredHeads;
 import java.io.UncheckedIOException;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
@@ -34,9 +45,9 @@ import org.jspecify.annotations.Nullable;
  * Audits a copy against a genesis, in bounded memory. It rebuilds the tree entry by entry, so that it can report the
  * place of each fault, and checks the bodies on all CPUs. It does not execute operations. Blocking, and for one use only.
  */
-public final class LedgerVerifier {
+final class LedgerVerifier {
     /** The number of problems after which the audit stops. */
-    public static final int PROBLEMS_MAX = 100;
+    static final int PROBLEMS_MAX = 100;
 
     /** A restored cluster starts far above this sequence number, which null requests alone never reach. */
     private static final long FIRST_SEQ_MAX = 1L << 32;
@@ -51,11 +62,11 @@ public final class LedgerVerifier {
      * @param era a verified configuration that is not later than {@code audited}, which spares the transitions before it
      * @param firstEntry the entry before which the auditor wants nothing checked
      */
-    public record Start(Optional<CheckpointCertificate> audited, Optional<ClusterConfig> era, long firstEntry) {
-        public static final Start BEGINNING = new Start(Optional.empty(), Optional.empty(), 0);
+    record Start(Optional<CheckpointCertificate> audited, Optional<ClusterConfig> era, long firstEntry) {
+        static final Start BEGINNING = new Start(Optional.empty(), Optional.empty(), 0);
 
         /** Returns the first entry that the audit must check. */
-        public long entry() {
+        long entry() {
             return Math.max(
                     firstEntry,
                     audited.map(head -> HeadFrames.tree(head).size()).orElse(0L));
@@ -71,7 +82,7 @@ public final class LedgerVerifier {
      * @param operations the number of operations in the bodies that were read
      * @param uncheckedRequests the number of requests whose signing key is neither in their batch nor in the genesis
      */
-    public record Report(
+    record Report(
             Optional<LedgerReader.VerifiedHead> head,
             Optional<LedgerEntry> lastEntry,
             EntryRanges checked,
@@ -80,14 +91,14 @@ public final class LedgerVerifier {
             long uncheckedRequests,
             List<LedgerException.Problem> problems) {
         /** Returns the other entries under the copy's head. */
-        public EntryRanges unchecked() {
+        EntryRanges unchecked() {
             return checked.missingBelow(head.map(newest -> newest.tree().size()).orElse(0L));
         }
     }
 
     /** Receives the number of entries and bytes verified so far, and the total number of entries. */
     @FunctionalInterface
-    public interface Progress {
+    interface Progress {
         void onProgress(long entries, long total, long bytes);
     }
 
@@ -119,14 +130,14 @@ public final class LedgerVerifier {
     /** The last head that omitted an entry. Only the first omission of each head is reported. */
     private long omittingSeq;
 
-    public LedgerVerifier(LedgerSource source, ClusterConfig genesis, SignatureScheme scheme) {
+    LedgerVerifier(LedgerSource source, ClusterConfig genesis, SignatureScheme scheme) {
         this.reader = new LedgerReader(source);
         this.genesis = genesis;
         this.scheme = scheme;
     }
 
     /** Verifies the whole copy, and that it extends {@code knownHead}. */
-    public Report verify(Optional<CheckpointCertificate> knownHead, Progress progress) {
+    Report verify(Optional<CheckpointCertificate> knownHead, Progress progress) {
         return verify(Start.BEGINNING, knownHead, progress, head -> {});
     }
 
@@ -135,7 +146,7 @@ public final class LedgerVerifier {
      *
      * @param onAudited receives heads from which a later audit can continue after an interruption
      */
-    public Report verify(
+    Report verify(
             Start start,
             Optional<CheckpointCertificate> knownHead,
             Progress progress,

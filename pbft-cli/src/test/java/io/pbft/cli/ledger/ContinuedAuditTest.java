@@ -1,16 +1,22 @@
-package io.pbft.replica.ledger;
+package io.pbft.cli.ledger;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.pbft.cli.ledger.LedgerVerifier.Report;
+import io.pbft.cli.ledger.LedgerVerifier.Start;
 import io.pbft.crypto.Bytes;
 import io.pbft.protocol.ClusterConfig;
 import io.pbft.protocol.message.CheckpointCertificate;
+import io.pbft.replica.ledger.EntryRanges;
+import io.pbft.replica.ledger.HeadFrames;
 import io.pbft.replica.ledger.LedgerException.Cause;
 import io.pbft.replica.ledger.LedgerException.Problem;
+import io.pbft.replica.ledger.LedgerLayout;
+import io.pbft.replica.ledger.LedgerReader;
 import io.pbft.replica.ledger.LedgerReader.VerifiedHead;
-import io.pbft.replica.ledger.LedgerVerifier.Report;
-import io.pbft.replica.ledger.LedgerVerifier.Start;
+import io.pbft.replica.ledger.LedgerSource;
 import io.pbft.replica.ledger.files.MemoryLedgerFiles;
+import io.pbft.replica.ledger.testing.SignedHistory;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.util.ArrayList;
@@ -37,6 +43,23 @@ class ContinuedAuditTest {
 
     private static Start after(CheckpointCertificate head) {
         return new Start(Optional.of(head), Optional.empty(), 0);
+    }
+
+    @Test
+    void auditFromAHeadThatWasNotKeptIgnoresHeadsThatALiveCopyHasAddedSince() {
+        MemoryLedgerFiles copy = new MemoryLedgerFiles();
+        SignedHistory idle = new SignedHistory().execute(1, "a");
+        for (int i = 0; i < 700; i++) {
+            idle.checkpoint();
+        }
+        CheckpointCertificate audited = idle.head();
+        idle.execute(1, "b").checkpoint().write(copy);
+        copy.replace(LedgerLayout.HEAD, HeadFrames.encode(audited));
+
+        assertThat(new LedgerVerifier(LedgerSource.of(copy), idle.genesis, SignedHistory.SCHEME)
+                        .verify(Optional.empty(), (entries, total, bytes) -> {})
+                        .problems())
+                .isEmpty();
     }
 
     @Test

@@ -1,9 +1,10 @@
-package io.pbft.replica.ledger.location;
+package io.pbft.cli.ledger;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Digest;
+import io.pbft.replica.ledger.location.HttpCredential;
 import java.net.URI;
 import java.net.URLEncoder;
 import java.security.GeneralSecurityException;
@@ -16,7 +17,7 @@ import javax.crypto.Mac;
 import javax.crypto.spec.SecretKeySpec;
 
 /** Signs requests for an S3 bucket with AWS Signature Version 4. The session token is empty for a permanent key. */
-public record S3Credential(String region, String keyId, String secretKey, String sessionToken)
+record S3Credential(String region, String keyId, String secretKey, String sessionToken)
         implements HttpCredential {
     @Override
     public List<String> secrets() {

@@ -1,4 +1,4 @@
-package io.pbft.replica.ledger;
+package io.pbft.cli.ledger;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
@@ -12,7 +12,16 @@ import io.pbft.protocol.ledger.LedgerHead;
 import io.pbft.protocol.message.CheckpointCertificate;
 import io.pbft.protocol.message.Signed;
 import io.pbft.protocol.message.client.Request;
+import io.pbft.replica.ledger.HeadFrames;
+import io.pbft.replica.ledger.IndexRecord;
+import io.pbft.replica.ledger.LedgerBody;
+import io.pbft.replica.ledger.LedgerException;
+import io.pbft.replica.ledger.LedgerLayout;
+import io.pbft.replica.ledger.LedgerReader;
+import io.pbft.replica.ledger.LedgerScan;
+import io.pbft.replica.ledger.LedgerSource;
 import io.pbft.replica.ledger.files.MemoryLedgerFiles;
+import io.pbft.replica.ledger.testing.SignedHistory;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;

@@ -1,11 +1,17 @@
-package io.pbft.replica.ledger;
+package io.pbft.cli.ledger;
 
 import io.pbft.crypto.SignatureScheme;
 import io.pbft.protocol.ClusterConfig;
 import io.pbft.protocol.ledger.LedgerFrontier;
 import io.pbft.protocol.ledger.LedgerHead;
 import io.pbft.protocol.message.CheckpointCertificate;
+import io.pbft.replica.ledger.EntryRanges;
+import io.pbft.replica.ledger.HeadFrames;
+import io.pbft.replica.ledger.LedgerException;
 import io.pbft.replica.ledger.LedgerException.Cause;
+import io.pbft.replica.ledger.LedgerLayout;
+import io.pbft.replica.ledger.LedgerReader;
+import io.pbft.replica.ledger.StoredHeads;
 import java.util.ArrayDeque;
 import java.util.Deque;
 import java.util.Optional;
@@ -15,7 +21,7 @@ import java.util.function.Consumer;
  * Compares the tree that {@link LedgerVerifier} rebuilds with every signed root: the stored heads, the era boundaries
  * and the newest head. The heads locate a forgery whose hashes were all recomputed.
  */
-public final class HeadAudit {
+final class HeadAudit {
     /** The name of the auditor's head in a problem. */
     static final String KNOWN_HEAD = "--head";
 
@@ -61,7 +67,7 @@ public final class HeadAudit {
      *
      * @throws LedgerException if it does not
      */
-    public static void checkExtends(
+    static void checkExtends(
             LedgerReader reader,
             ClusterConfig genesis,
             SignatureScheme scheme,
@@ -146,7 +152,7 @@ public final class HeadAudit {
     }
 
     /** Returns the sequence number after which the ledger starts, which is 0 unless it was enabled in a later era. */
-    public static long ledgerStart(
+    static long ledgerStart(
             LedgerReader reader, ClusterConfig genesis, SignatureScheme scheme, CheckpointCertificate head) {
         ClusterConfig first = genesis;
         while (!first.parameters().hasLedger() && first.era().number() < HeadFrames.era(head)) {
