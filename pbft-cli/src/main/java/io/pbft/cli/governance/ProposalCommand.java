@@ -115,6 +115,12 @@ public final class ProposalCommand extends CommandGroup {
                         "Files with approvals of FILE to verify. An approval in place of FILE is shown unverified.")
         private @Nullable List<Path> approvalFiles;
 
+        @Option(
+                names = "--jar",
+                paramLabel = "JAR",
+                description = "Check that FILE names this jar, and warn about risky code without running it.")
+        private List<Path> jars = List.of();
+
         @Override
         public Integer call() {
             PrintWriter out = spec.commandLine().getOut();
@@ -126,12 +132,13 @@ public final class ProposalCommand extends CommandGroup {
                 } else {
                     Signable.decode(file, TextBlock.only(file, blocks), own())
                             .review()
+                            .scanJars(jars)
                             .print(out);
                 }
                 return Exit.OK;
             }
             Signable signable = read();
-            signable.review().print(out);
+            signable.review().scanJars(jars).print(out);
             if (approvalFiles != null) {
                 ApprovalReview.printVerified(approvalFiles, file, signable, out);
             }

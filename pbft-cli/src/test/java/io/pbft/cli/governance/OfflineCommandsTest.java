@@ -9,6 +9,8 @@ import io.pbft.cli.ClusterFixture;
 import io.pbft.cli.CommandRun;
 import io.pbft.cli.cluster.ClusterDirectory;
 import io.pbft.cli.cluster.UnassignedKeyStore;
+import io.pbft.cli.service.CostlyShop;
+import io.pbft.cli.service.TestJars;
 import io.pbft.cli.support.Json;
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Digest;
@@ -25,6 +27,7 @@ import io.pbft.protocol.governance.Grant;
 import io.pbft.protocol.governance.Proposal;
 import io.pbft.protocol.service.JarVersion;
 import io.pbft.protocol.service.WorkLimits;
+import io.pbft.replica.service.PinnedJar;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.PrintWriter;
@@ -555,6 +558,15 @@ class OfflineCommandsTest {
                 .contains(key + " will act for acme");
         assertThat(review(new Action.UpdateClient(7, reader, new ClientRecord(KEY, "", "birch", reader.rights()))))
                 .contains("its data pass from acme to birch");
+    }
+
+    @Test
+    void reviewPointsOutAnUnversionedMigration(@TempDir Path temp) throws Exception {
+        Path jar = TestJars.withNestedClasses(temp, CostlyShop.class, "shop", 2);
+        JarVersion version = PinnedJar.read(jar).version();
+        Path change = mail(proposal(Duration.ofDays(1), new Action.ChangeJar(version, Digest.ZERO)));
+        assertThat(orgs.run("acme", "proposal show", change, "--jar", jar)).contains("overrides migrate");
+        assertThat(orgs.fail("acme", "proposal show", genesis, "--jar", jar)).contains("names no jar");
     }
 
     @Test

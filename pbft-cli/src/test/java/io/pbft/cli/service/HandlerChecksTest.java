@@ -16,6 +16,8 @@ import io.pbft.protocol.service.TypedOperations;
 import io.pbft.replica.server.NewCluster;
 import io.pbft.replica.server.ReplicaServer;
 import io.pbft.replica.service.JarStore;
+import io.pbft.replica.service.PinnedJar;
+import io.pbft.simulator.junit.SimulatedCluster;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -65,6 +67,13 @@ class HandlerChecksTest {
     @Test
     void simulationRunsTypedMigrationsAndConversions() throws IOException {
         run(0, "sim", "--service", jar(FillingService.class, 1), "--service", jar(ConvertingService.class, 2), "--json");
+    }
+
+    @Test
+    void simulationFollowsTheRulesOfLevel4() throws IOException {
+        SimulatedCluster.ofJars(
+                        PinnedJar.read(jar(FillingService.class, 1)), PinnedJar.read(jar(FillingService.class, 2)))
+                .replay("--feature-level 4 --ops 8");
     }
 
     @Test

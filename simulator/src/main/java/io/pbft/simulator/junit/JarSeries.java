@@ -1,12 +1,18 @@
 package io.pbft.simulator.junit;
 
+import io.pbft.checkpoint.State;
 import io.pbft.crypto.Bytes;
+import io.pbft.protocol.membership.Feature;
 import io.pbft.protocol.membership.JarRules;
 import io.pbft.protocol.service.JarVersion;
 import io.pbft.protocol.service.WorkLimits;
+import io.pbft.replica.Operation;
 import io.pbft.replica.StateMachine;
 import io.pbft.replica.kv.KvStateMachine;
 import io.pbft.replica.limits.LimitedMachine;
+import io.pbft.replica.limits.MeteredState;
+import io.pbft.replica.limits.WorkMeter;
+import io.pbft.replica.schema.ServiceSchema;
 import io.pbft.replica.service.Activation;
 import io.pbft.replica.service.PinnedJar;
 import io.pbft.replica.service.ServiceProvider;
@@ -20,6 +26,7 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.SplittableRandom;
 import java.util.TreeMap;
+import java.util.function.Consumer;
 import java.util.function.Function;
 import java.util.stream.Stream;
 
@@ -29,6 +36,9 @@ final class JarSeries {
 
     /** For each version, providers from separate class loaders. They are created on first use and serve all runs. */
     private final Map<Integer, List<ServiceProvider>> providers = new TreeMap<>();
+
+    /** The rules of the jars in the current run. */
+    private JarRules rules = JarRules.newest(WorkLimits.DEFAULT);
 
     JarSeries(List<PinnedJar> given) {
         given.forEach(jar -> jars.put(jar.version().version(), jar));
@@ -43,6 +53,10 @@ final class JarSeries {
                             .map(JarVersion::describe)
                             .toList());
         }
+    }
+
+    JarRules rules() {
+        return rules;
     }
 
     List<PinnedJar> jars() {
@@ -68,10 +82,26 @@ final class JarSeries {
 
     /** Runs a provider without the mechanism that selects jars, so that the checks do not depend on that mechanism. */
     StateMachine referenceMachine(ServiceProvider provider) {
-        JarRules rules = JarRules.newest(WorkLimits.DEFAULT);
         StateMachine machine =
                 Activation.withTableChanges(new LimitedMachine(provider.create(), rules), provider, rules);
         return Services.of(new KvStateMachine()).with(service(), machine);
+    }
+
+    /** Upgrades the keys of the service to a version, as its activation does. */
+    Bytes migrate(ServiceProvider provider, int version, Operation context, State state) {
+        ServiceSchema before = Activation.schemaOf(providers(version - 1).get(0));
+        Consumer<State> migration = own -> {
+            if (rules.has(Feature.JAR_LEVELS)) {
+                Activation.run(provider, version, Optional.of(before), context.withPayload(Bytes.EMPTY), own);
+            } else {
+                provider.migrate(MeteredState.of(own));
+                provider.tables().migrate(MeteredState.of(own));
+            }
+        };
+        return WorkMeter.runMigration(rules, () -> {
+            Services.migration(service(), migration).accept(state);
+            return Bytes.EMPTY;
+        });
     }
 
     /** Returns the providers of all versions for which {@code sample} finds one. */
@@ -83,10 +113,11 @@ final class JarSeries {
     }
 
     /**
-     * Adds the activation of the last version, unless the options schedule one. Unless they also schedule installations,
+     * Prepares a run. Adds the activation of the last version, unless the options schedule one. Unless they also schedule installations,
      * one replica receives the jars after the activation is submitted, and its peers at different times before it.
      */
     SimOptions withRollout(SimOptions options) {
+        rules = JarRules.atLevel(Math.max(JarRules.FIRST_LEVEL, options.featureLevel()), WorkLimits.DEFAULT);
         boolean isScheduled = options.faults().stream()
                 .anyMatch(
                         fault -> fault.kind() == NodeFault.Kind.ACTIVATE_VERSION && fault.targetId() > firstVersion());

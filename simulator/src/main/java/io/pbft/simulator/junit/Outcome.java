@@ -5,18 +5,11 @@ import io.pbft.checkpoint.StateView;
 import io.pbft.crypto.Bytes;
 import io.pbft.protocol.Limits;
 import io.pbft.protocol.MachineErrors;
-import io.pbft.protocol.membership.JarRules;
 import io.pbft.protocol.service.Service;
-import io.pbft.protocol.service.WorkLimits;
 import io.pbft.replica.Operation;
 import io.pbft.replica.StateMachine;
 import io.pbft.replica.VersionedService;
 import io.pbft.replica.limits.LimitExceededException;
-import io.pbft.replica.limits.WorkMeter;
-import io.pbft.replica.schema.ServiceSchema;
-import io.pbft.replica.service.Activation;
-import io.pbft.replica.service.ServiceProvider;
-import io.pbft.replica.service.Services;
 import io.pbft.replica.timer.StateWithTimers;
 import io.pbft.replica.timer.TimerSchedule;
 import io.pbft.simulator.world.ValueText;
@@ -25,7 +18,6 @@ import java.util.Objects;
 import java.util.Optional;
 import java.util.SortedMap;
 import java.util.TreeMap;
-import java.util.function.Consumer;
 import java.util.function.Function;
 import java.util.stream.Stream;
 
@@ -83,20 +75,6 @@ record Outcome(
             int active = VersionedService.find(machine, service).activation().activate(from, to, overlay);
             return Bytes.utf8(Integer.toString(active));
         });
-    }
-
-    /** Runs the migration of a pinned jar on the keys of its service. */
-    static Outcome ofMigration(
-            ServiceProvider provider, int version, ServiceSchema before, Operation operation, State state) {
-        Operation context = operation.withPayload(Bytes.EMPTY);
-        Consumer<State> migration = own -> Activation.run(provider, version, Optional.of(before), context, own);
-        return of(
-                operation,
-                state,
-                overlay -> WorkMeter.runMigration(JarRules.newest(WorkLimits.DEFAULT), () -> {
-                    Services.migration(provider.name(), migration).accept(overlay);
-                    return Bytes.EMPTY;
-                }));
     }
 
     /** Includes the entries of timers, so that a change of a timer is buffered and compared like any other write. */

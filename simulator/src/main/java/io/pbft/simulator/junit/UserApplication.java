@@ -7,6 +7,7 @@ import io.pbft.protocol.Administrators;
 import io.pbft.protocol.Limits;
 import io.pbft.protocol.ledger.FiredTimer;
 import io.pbft.protocol.membership.AdminOperation;
+import io.pbft.protocol.membership.Feature;
 import io.pbft.protocol.membership.ServiceChange;
 import io.pbft.protocol.service.JarVersion;
 import io.pbft.replica.Operation;
@@ -15,8 +16,6 @@ import io.pbft.replica.VersionedService;
 import io.pbft.replica.core.Effect;
 import io.pbft.replica.core.Input;
 import io.pbft.replica.core.ResultBudget;
-import io.pbft.replica.schema.ServiceSchema;
-import io.pbft.replica.service.Activation;
 import io.pbft.replica.service.PinnedServices;
 import io.pbft.replica.service.ServiceProvider;
 import io.pbft.replica.timer.DueTimers;
@@ -391,13 +390,12 @@ final class UserApplication implements Application {
             if (next.version() != agreedVersion() + 1) {
                 return;
             }
-            Operation operation = context.withPayload(activationOperation(next.service(), agreedVersion(), next.version())
-                    .payload());
+            Operation operation = activationOperation(next.service(), agreedVersion(), next.version())
+                    .withSeq(seq);
             JarSeries jars = settings.jars().orElseThrow();
             List<ServiceProvider> providers = jars.providers(next.version());
-            ServiceSchema before = Activation.schemaOf(jars.providers(agreedVersion()).get(0));
-            Function<ServiceProvider, Outcome> migrate =
-                    provider -> Outcome.ofMigration(provider, next.version(), before, operation, state);
+            Function<ServiceProvider, Outcome> migrate = provider ->
+                    Outcome.of(operation, state, overlay -> jars.migrate(provider, next.version(), context, overlay));
             try {
                 Outcome outcome = migrate.apply(providers.get(0));
                 Outcome trial = inUnusualLocale(() -> migrate.apply(providers.get(0)));
@@ -406,7 +404,7 @@ final class UserApplication implements Application {
                 outcome.failure().ifPresent(failure -> divergences.reportFailedActivation(operation, failure));
                 if (outcome.failure().isEmpty()) {
                     outcome.applyWritesTo(state);
-                    FailedTimers.retry(wholeState, name -> true);
+                    FailedTimers.retry(wholeState, name -> jars.rules().has(Feature.JAR_LEVELS));
                     rollout.orElseThrow().onReplayedActivation(seq);
                     machine = newInstance(agreedVersion());
                     copies = reloadedCopies();

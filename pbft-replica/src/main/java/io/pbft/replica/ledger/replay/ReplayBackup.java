@@ -33,6 +33,9 @@ import java.util.function.Consumer;
 public final class ReplayBackup {
     private static final long BYTES_PER_CHECKPOINT = 32L << 20;
 
+    /** An estimate of the heap that a buffered entry needs in addition to its bytes, which dominates for small rows. */
+    private static final int ENTRY_OVERHEAD_BYTES = 512;
+
     public static final BiConsumer<State, Map<Bytes, Optional<Bytes>>> NO_EDIT = (state, system) -> {};
 
     /** Supplies the entries of a state, and fails unless it has verified them all. */
@@ -115,7 +118,8 @@ public final class ReplayBackup {
             return;
         }
         store.state().put(entry.key(), entry.value());
-        bytesSinceCheckpoint += entry.key().size() + entry.value().size();
+        bytesSinceCheckpoint +=
+                ENTRY_OVERHEAD_BYTES + entry.key().size() + entry.value().size();
         if (bytesSinceCheckpoint >= BYTES_PER_CHECKPOINT && store.durableSeq() + 1 < backupSeq) {
             takeCheckpoint(store.durableSeq() + 1, Map.of());
         }
