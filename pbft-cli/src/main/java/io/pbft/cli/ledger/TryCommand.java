@@ -43,7 +43,7 @@ import picocli.CommandLine.Spec;
         description = {
             "Try a jar and its migration on a backup or a ledger, without contacting the cluster.",
             "Exits with 1 if the activation fails, is too slow or is not deterministic, if a sample breaks or exceeds"
-                    + " a limit, or if"
+                    + " a limit, if a row or timer is unreadable, or if"
                     + " the jars do not reproduce the ledger. The jar's code runs with your privileges."
         },
         footer = {

@@ -5,7 +5,6 @@ import io.pbft.checkpoint.StateView;
 import io.pbft.crypto.Bytes;
 import io.pbft.protocol.Limits;
 import io.pbft.protocol.MachineErrors;
-import io.pbft.protocol.service.Service;
 import io.pbft.replica.Operation;
 import io.pbft.replica.StateMachine;
 import io.pbft.replica.VersionedService;
@@ -13,6 +12,7 @@ import io.pbft.replica.limits.LimitExceededException;
 import io.pbft.replica.timer.StateWithTimers;
 import io.pbft.replica.timer.TimerSchedule;
 import io.pbft.simulator.world.ValueText;
+import java.util.Arrays;
 import java.util.List;
 import java.util.Objects;
 import java.util.Optional;
@@ -177,7 +177,7 @@ record Outcome(
                 .min(Bytes::compareTo)
                 .orElse(null);
         if (key == null) {
-            return "emitted " + ValueText.atDifference(eventText(), other.eventText());
+            return describeEvent(other.events);
         }
         Bytes otherValue = other.writes.getOrDefault(key, Optional.empty()).orElse(Bytes.EMPTY);
         String action = writes.getOrDefault(key, Optional.empty())
@@ -186,10 +186,13 @@ record Outcome(
         return action + " the key " + ValueText.of(key);
     }
 
-    private Bytes eventText() {
-        return events.stream()
-                .map(event -> Service.withoutPrefix(event.key()).concat(Bytes.utf8(": ")).concat(event.value()))
-                .reduce((earlier, later) -> earlier.concat(Bytes.utf8(", ")).concat(later))
-                .orElse(Bytes.EMPTY);
+    private String describeEvent(List<StateView.Entry> others) {
+        int index = Arrays.mismatch(events.toArray(), others.toArray());
+        if (index == events.size()) {
+            return "emitted no further event";
+        }
+        Bytes otherBody = index < others.size() ? others.get(index).value() : Bytes.EMPTY;
+        return "emitted " + ValueText.of(events.get(index).key()) + ": "
+                + ValueText.atDifference(events.get(index).value(), otherBody);
     }
 }
