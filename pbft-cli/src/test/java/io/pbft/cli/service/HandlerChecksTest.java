@@ -66,7 +66,8 @@ class HandlerChecksTest {
 
     @Test
     void simulationRunsTypedMigrationsAndConversions() throws IOException {
-        run(0, "sim", "--service", jar(FillingService.class, 1), "--service", jar(ConvertingService.class, 2), "--json");
+        Path first = jar(FillingService.class, 1);
+        run(0, "sim", "--service", first, "--service", jar(ConvertingService.class, 2), "--json");
     }
 
     @Test
