@@ -252,7 +252,7 @@ public final class InMemoryState implements State {
     }
 
     /**
-     * Replaces a typed service with its next version, as the activation of a pinned jar does. It runs that version's migration, and
+     * Replaces a typed service with its next version, as the activation of a pinned jar does. It runs the migration, and
      * compares the types of the rows and timers. If it throws, the state is unchanged. Advance the time to finish the
      * indexes of large tables.
      *

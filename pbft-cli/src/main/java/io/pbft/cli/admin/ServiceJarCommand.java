@@ -5,6 +5,7 @@ import io.pbft.cli.governance.ProposeOptions;
 import io.pbft.cli.service.ServiceFiles;
 import io.pbft.cli.service.ServiceListing;
 import io.pbft.cli.service.WorkLimitOptions;
+import io.pbft.cli.support.CliException;
 import io.pbft.cli.support.Exit;
 import io.pbft.cli.support.Json;
 import io.pbft.client.admin.AdminClient;
@@ -14,6 +15,7 @@ import io.pbft.protocol.membership.Feature;
 import io.pbft.protocol.membership.ServiceReport;
 import io.pbft.protocol.service.JarVersion;
 import io.pbft.protocol.service.WorkLimits;
+import io.pbft.replica.limits.NewApi;
 import io.pbft.replica.service.PinnedJar;
 import java.io.PrintWriter;
 import java.nio.file.Path;
@@ -92,6 +94,17 @@ abstract class ServiceJarCommand implements Callable<Integer> {
                         + " Needs feature level 5.")
         private boolean unconfirmed;
 
+        private static Action.ChangeJar requireApi(PinnedJar jar, int level, Action.ChangeJar change) {
+            for (NewApi api : NewApi.hiddenAt(level)) {
+                jar.firstUseOfNewApi(api).ifPresent(use -> {
+                    throw CliException.failed("cannot activate the jar, because " + use + " needs feature level "
+                            + api.level() + ". Upgrade all replicas, and run 'pbft upgrade activate --service"
+                            + " pbft-features=" + api.level() + "' first");
+                });
+            }
+            return change;
+        }
+
         @Override
         public Integer call() {
             PinnedJar pinned = ServiceFiles.readPinned(file);
@@ -107,8 +120,8 @@ abstract class ServiceJarCommand implements Callable<Integer> {
             }
             if (limits.isPresent()) {
                 return run(
-                        admin -> admin.jarActivation(jar, limits.get()),
-                        changes -> changes.activation(jar, limits.get()));
+                        admin -> requireApi(pinned, admin.featureLevel(), admin.jarActivation(jar, limits.get())),
+                        changes -> requireApi(pinned, changes.featureLevel(), changes.activation(jar, limits.get())));
             }
             return run(
                     admin -> warnOfOldRules(admin.featureLevel(), admin.jarActivation(jar)),

@@ -106,6 +106,9 @@ class ChangeServiceGuideTest {
             escrows.call(new Hold("a", 5, Instant.parse("2100-01-01T00:00:00Z")));
 
             Path second = build(2, sources.get(1), CURRENT);
+            assertThat(CommandRun.of("service", "activate", "--dir", dir, second)
+                            .err())
+                    .contains("Escrows.onMigration needs feature level 5");
             // This is the result on a replica of release 0.6.0, which lacks onMigration.
             try (AdminClient admin = AdminClient.fromDirectory(dir)) {
                 JarVersion early = PinnedJar.read(second).version();

@@ -12,8 +12,8 @@ import java.util.Map;
 import java.util.Optional;
 
 /**
- * Describes the data of a service. Each activation from feature level 5 on replaces it. No history is needed, because an activation
- * succeeds only if its types can read everything that is stored.
+ * Describes the data of a service. Each activation from feature level 5 on replaces it. No history is needed, because an
+ * activation succeeds only if its types can read everything that is stored.
  *
  * @param migration the version of the latest migration, or 0
  * @param tables the types of the rows, by table and row version

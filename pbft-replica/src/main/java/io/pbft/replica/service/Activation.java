@@ -25,8 +25,8 @@ import java.util.TreeMap;
 import org.jetbrains.annotations.ApiStatus;
 
 /**
- * Internal. Migrates and checks the data of a service for its next version, from feature level 5 on. The messages become replicated
- * results, so they must not change.
+ * Internal. Migrates and checks the data of a service for its next version, from feature level 5 on. The messages become
+ * replicated results, so they must not change.
  */
 @ApiStatus.Internal
 @SuppressWarnings("exports")

@@ -20,8 +20,8 @@ import java.util.stream.Stream;
 import org.jetbrains.annotations.ApiStatus;
 
 /**
- * Internal. Describes the values that {@link Format#exactJson} writes for a type. Schemas and messages are replicated, so they must
- * never change. The OpenAPI schema cannot serve, because it follows the needs of code generators and omits the types of keys.
+ * Internal. Describes the values that {@link Format#exactJson} writes for a type. Schemas and messages are replicated, so they
+ * must never change. The OpenAPI schema cannot serve, because it changes with code generators and omits the types of keys.
  *
  * @param types the root, followed by the types that it contains
  */
