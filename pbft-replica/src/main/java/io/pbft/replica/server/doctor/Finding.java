@@ -89,7 +89,7 @@ public record Finding(String code, boolean blocks, String what, String how, Stri
             this.summaryTemplate = summaryTemplate;
         }
 
-        /** Returns the sentence with the placeholders I (a node, service or organization), J (several replicas) and V (a view). */
+        /** Returns the sentence with the placeholders I (a name or ID), J (several replicas) and V (a view). */
         String summaryTemplate() {
             return summaryTemplate;
         }
