@@ -20,6 +20,7 @@ module io.pbft.checkpoint {
             io.pbft.cli,
             io.pbft.replica;
     exports io.pbft.checkpoint.io to
+            io.pbft.cli,
             io.pbft.replica;
     exports io.pbft.checkpoint.journal;
     exports io.pbft.checkpoint.store;

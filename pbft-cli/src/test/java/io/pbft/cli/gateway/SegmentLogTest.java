@@ -2,8 +2,10 @@ package io.pbft.cli.gateway;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import io.pbft.checkpoint.StorageFailure;
+import io.pbft.cli.process.FailingDisk;
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Digest;
 import java.io.IOException;
@@ -15,6 +17,7 @@ import java.util.Arrays;
 import java.util.List;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.stream.Stream;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -36,6 +39,28 @@ class SegmentLogTest {
     private List<Path> files() throws IOException {
         try (Stream<Path> files = Files.list(dir)) {
             return files.sorted().toList();
+        }
+    }
+
+    @Test
+    @Tag("slow")
+    void recordsAfterAFailedSyncAndARestartReachTheDisk() throws IOException {
+        try (FailingDisk disk = new FailingDisk(dir)) {
+            assumeTrue(disk.mount(), "this user cannot create and mount an ext4 file system");
+            dir = disk.path();
+            try (SegmentLog log = open()) {
+                disk.fail();
+                log.append(Bytes.utf8("x".repeat(10_000)));
+                assertThatThrownBy(() -> log.sync().join()).hasCauseInstanceOf(StorageFailure.class);
+            }
+            disk.repair();
+            try (SegmentLog log = open()) {
+                log.append(Bytes.utf8("later"));
+                log.sync().join();
+            }
+            disk.dropCache();
+            open().close();
+            assertThat(loaded).containsExactly("later");
         }
     }
 
