@@ -75,7 +75,7 @@ final class SuccessorOptions {
                 .flatMap(state.inheritance().lastConfig().charter()::organization)
                 .map(Organization::replicas)
                 .filter(ids -> coverage.unnamed() == 0 && !coverage.replicas().containsAll(ids))
-                .ifPresent(ids -> review.warn("The backups lack a complete journal of your own replicas " + ids
+                .ifPresent(ids -> review.warn("The backups lack a complete journal of your replicas " + ids
                         + ", so the genesis could conceal a write. If their disks still exist, back them up and add"
                         + " the files with --other-backup."));
         return Signable.of(genesis, own, review, Optional.empty());

@@ -357,7 +357,7 @@ class SuccessorTest {
         Path draft = orgs.mail(orgs.run("acme1", "genesis build --threshold 3", sources(), descriptors));
 
         assertThat(orgs.run("birch1", "proposal show", draft, sources()))
-                .contains("Only the backups of 3 replicas", "your own replicas");
+                .contains("Only the backups of 3 replicas", "your replicas");
         assertThat(orgs.fail("birch1", "genesis approve", draft, all))
                 .contains("the journals do not match the genesis");
     }

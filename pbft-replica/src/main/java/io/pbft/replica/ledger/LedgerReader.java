@@ -281,7 +281,8 @@ public final class LedgerReader {
      *
      * @param stored the records from entry {@code first} on
      */
-    public static LedgerFrontier checkRecord(Bytes stored, long first, LedgerFrontier before, Consumer<IndexRecord> checked) {
+    public static LedgerFrontier checkRecord(
+            Bytes stored, long first, LedgerFrontier before, Consumer<IndexRecord> checked) {
         long index = before.size();
         IndexRecord record = decodeRecord(stored, first, index);
         List<Digest> hashes = new ArrayList<>();
