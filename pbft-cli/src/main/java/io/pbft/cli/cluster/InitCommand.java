@@ -7,12 +7,16 @@ import io.pbft.cli.support.CliException;
 import io.pbft.cli.support.Exit;
 import io.pbft.cli.support.Failures;
 import io.pbft.cli.support.Json;
+import io.pbft.cli.support.RiskOptions;
 import io.pbft.crypto.PublicKey;
 import io.pbft.protocol.ClusterConfig;
 import io.pbft.protocol.Quorum;
+import java.net.InetSocketAddress;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.Callable;
+import java.util.stream.Stream;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Model.CommandSpec;
@@ -25,15 +29,16 @@ import picocli.CommandLine.Spec;
         description = {"Create the keys and configuration of a new cluster.", "Existing files are never overwritten."},
         footer = {
             "Examples:",
-            "  pbft init --dir my-cluster",
-            "  pbft init --dir my-cluster --replicas 7 --clients 3 --base-port 9000",
-            "  pbft init --dir my-cluster --services kv,etcd",
-            "  pbft init --dir my-cluster --compose --image pbft:1",
-            "  pbft init --dir my-cluster --kubernetes bank --image example.com/pbft:1",
+            "  pbft init --dir D --strict --services kv,etcd",
+            "  pbft init --dir D --strict --services kv --replicas 7 --base-port 9000",
+            "  pbft init --dir D --strict --services kv --compose --image pbft:1",
+            "  pbft init --dir D --strict --services kv --kubernetes bank --image pbft:1",
             "",
-            "  pbft init --dir my-cluster \\",
-            "      --replica a.example:7000 --replica b.example:7000 \\",
-            "      --replica c.example:7000 --replica d.example:7000",
+            "  pbft init --dir D --strict --services kv \\",
+            "      --replica a.example:7000 --public-key KEY_A \\",
+            "      --replica b.example:7000 --public-key KEY_B \\",
+            "      --replica c.example:7000 --public-key KEY_C \\",
+            "      --replica d.example:7000 --public-key KEY_D",
             "",
             "By default, replicas listen on --host, on consecutive ports from --base-port. Use"
                     + " --replica to set each address.",
@@ -69,6 +74,9 @@ public final class InitCommand implements Callable<Integer> {
     @Mixin
     private ContainerOptions containers;
 
+    @Mixin
+    private RiskOptions risks;
+
     @Option(names = "--json", description = "Print one JSON document.")
     private boolean json;
 
@@ -80,6 +88,7 @@ public final class InitCommand implements Callable<Integer> {
         Optional<Deployment> deployment = containers.deployment();
         int replicas = planned.replicaAddresses().size();
         requireOneKeyPerReplica(replicas);
+        risks.confirm(risksOf(planned));
         ClusterConfig config = deployment
                 .map(target -> DeploymentFiles.create(directory, target, planned))
                 .orElseGet(() -> directory.create(planned, replicaKeys, created -> {}));
@@ -102,6 +111,20 @@ public final class InitCommand implements Callable<Integer> {
                     .println("Created a cluster of " + describeQuorum(quorum) + " in " + directory.path() + next);
         }
         return Exit.OK;
+    }
+
+    private List<String> risksOf(ClusterDirectory.Layout planned) {
+        List<String> found = new ArrayList<>();
+        if (!spec.commandLine().getParseResult().hasMatchedOption("--services")) {
+            found.add("The default services include the experimental guest service, with which client 0 can run"
+                    + " programs on every replica. Name the services that you need, for example with --services kv.");
+        }
+        Stream<String> hosts = planned.replicaAddresses().stream().map(InetSocketAddress::getHostString);
+        if (replicaKeys.isEmpty() && hosts.distinct().count() > 1) {
+            found.add("This machine will have the keys of all replicas, so an intruder here would control the cluster."
+                    + " Run 'pbft key generate' on each replica's machine, and pass the results with --public-key.");
+        }
+        return found;
     }
 
     private void requireOneKeyPerReplica(int replicas) {

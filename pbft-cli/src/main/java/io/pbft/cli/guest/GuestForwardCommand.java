@@ -3,6 +3,7 @@ package io.pbft.cli.guest;
 import io.pbft.cli.support.CliException;
 import io.pbft.cli.support.Exit;
 import io.pbft.cli.support.HostPort;
+import io.pbft.cli.support.RiskOptions;
 import io.pbft.cli.support.ShutdownSignal;
 import io.pbft.crypto.NativeProvider;
 import io.pbft.guest.front.Forwarder;
@@ -14,6 +15,7 @@ import java.net.InetSocketAddress;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
@@ -27,8 +29,8 @@ import picocli.CommandLine.Parameters;
         },
         footer = {
             "Examples:",
-            "  pbft guest forward --dir D cache 6379",
-            "  pbft guest forward --dir D web 80 --listen 127.0.0.1:8080"
+            "  pbft guest forward --dir D --strict cache 6379",
+            "  pbft guest forward --dir D --strict web 80 --listen 127.0.0.1:8080"
         })
 final class GuestForwardCommand extends GuestClientCommand {
     @Parameters(index = "0", paramLabel = "NAME", description = "The guest's name.")
@@ -45,6 +47,9 @@ final class GuestForwardCommand extends GuestClientCommand {
                     + " encrypted nor authenticated.")
     private String listen;
 
+    @Mixin
+    private RiskOptions risks;
+
     @Override
     public Integer call() throws Exception {
         NativeProvider.register();
@@ -54,6 +59,7 @@ final class GuestForwardCommand extends GuestClientCommand {
         if (address.isUnresolved()) {
             throw CliException.usage("--listen: cannot resolve the host " + listenAddress.getHostString());
         }
+        risks.confirmListening(listenAddress, "connect to the guest as a local client");
         // The client that checks the guest is closed first, because replicas send each reply to all of a client's
         // connections.
         super.call();

@@ -8,6 +8,7 @@ import io.pbft.cli.support.CliException;
 import io.pbft.cli.support.Exit;
 import io.pbft.cli.support.HostPort;
 import io.pbft.cli.support.LogSetup;
+import io.pbft.cli.support.RiskOptions;
 import io.pbft.cli.support.ShutdownSignal;
 import io.pbft.crypto.NativeProvider;
 import io.pbft.protocol.ClusterConfig;
@@ -86,6 +87,9 @@ public final class ReplicaCommand implements Callable<Integer> {
     @Mixin
     private ServiceOptions serviceOptions;
 
+    @Mixin
+    private RiskOptions risks;
+
     @Option(
             names = "--listen",
             paramLabel = "HOST[:PORT]",
@@ -153,6 +157,10 @@ public final class ReplicaCommand implements Callable<Integer> {
 
     @Override
     public Integer call() throws Exception {
+        if (rejoin && supervised) {
+            risks.confirm(List.of("With --rejoin in a service definition, every restart counts as a lost disk, and a"
+                    + " restart of more than f replicas stops the cluster. Pass --rejoin once, without --supervised."));
+        }
         NativeProvider.register();
         HeapTrimmer.start();
         ClusterDirectory directory = dir.clusterDirectory();

@@ -5,6 +5,7 @@ import io.pbft.cli.cluster.TrustOption;
 import io.pbft.cli.support.CliException;
 import io.pbft.cli.support.Exit;
 import io.pbft.cli.support.HostPort;
+import io.pbft.cli.support.RiskOptions;
 import io.pbft.cli.support.ShutdownSignal;
 import io.pbft.client.ClientConfig;
 import io.pbft.crypto.NativeProvider;
@@ -32,8 +33,8 @@ import picocli.CommandLine.Spec;
         },
         footer = {
             "Examples:",
-            "  pbft zookeeper --dir my-cluster",
-            "  pbft zookeeper --dir my-cluster --client 3 --listen 127.0.0.1:2182",
+            "  pbft zookeeper --dir my-cluster --strict",
+            "  pbft zookeeper --dir my-cluster --strict --client 3 --listen 127.0.0.1:2182",
             "",
             "Then: zkCli.sh -server 127.0.0.1:2181"
         })
@@ -48,6 +49,9 @@ public final class ZookeeperCommand implements Callable<Integer> {
 
     @Mixin
     private TrustOption trust;
+
+    @Mixin
+    private RiskOptions risks;
 
     @Option(
             names = "--listen",
@@ -65,6 +69,7 @@ public final class ZookeeperCommand implements Callable<Integer> {
         if (address.isUnresolved()) {
             throw CliException.usage("--listen: cannot resolve the host " + listenAddress.getHostString());
         }
+        risks.confirmListening(listenAddress, "change every node that has an open ACL");
         ClientConfig config = trust.applyTo(identity.config());
         CompletableFuture<Integer> end = new CompletableFuture<>();
         return ShutdownSignal.runWithStopHook(

@@ -1,9 +1,13 @@
 package io.pbft.cli.support;
 
 import io.pbft.cli.text.TerminalText;
-import java.io.Console;
+import io.pbft.protocol.wire.Addresses;
 import java.io.PrintWriter;
+import java.net.InetAddress;
+import java.net.InetSocketAddress;
+import java.nio.charset.StandardCharsets;
 import java.util.List;
+import java.util.Scanner;
 import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Spec;
@@ -42,20 +46,37 @@ public final class RiskOptions {
 
     /** Works like {@link #confirm}, for a risk that the command has already printed. */
     public void confirmPrinted() {
-        if (!accepted && (strict || isDeclined())) {
+        if (!accepted && (strict || (mayAsk() && !isConfirmedByUser()))) {
             throw CliException.failed("stopped because of the warning above. Nothing was changed. Remove its cause, or"
                     + " add --accept-risks");
         }
     }
 
-    @SuppressWarnings("SystemConsoleNull") // Java 17 has no Console.isTerminal.
-    private boolean isDeclined() {
-        boolean dryRun = spec.commandLine().getParseResult().matchedOptionValue("--dry-run", false);
-        Console console = !dryRun && TerminalText.isInteractive() ? System.console() : null;
-        if (console == null) {
-            return false;
+    /** Works like {@link #confirm}, but repeats the risks of a printed review only if they can stop the command. */
+    public void confirmReviewed(List<String> risks) {
+        if (!risks.isEmpty() && !accepted && (strict || mayAsk())) {
+            spec.commandLine().getErr().println("\nThese warnings of the review need a decision:");
+            confirm(risks);
         }
-        String answer = console.readLine("Continue? [y/N] ");
-        return answer == null || !answer.strip().matches("(?i)y|yes");
+    }
+
+    /** Confirms a server without authentication, unless only this machine can reach it. */
+    public void confirmListening(InetSocketAddress address, String access) {
+        InetAddress host = new InetSocketAddress(address.getHostString(), 0).getAddress();
+        if (host != null && !host.isLoopbackAddress()) {
+            confirm(List.of("Anyone who can reach " + Addresses.format(address) + " can " + access
+                    + " without authentication. Listen on 127.0.0.1, or restrict the port with a firewall."));
+        }
+    }
+
+    private boolean mayAsk() {
+        return TerminalText.isInteractive()
+                && !spec.commandLine().getParseResult().matchedOptionValue("--dry-run", false);
+    }
+
+    private boolean isConfirmedByUser() {
+        spec.commandLine().getErr().append("Continue? [y/N] ").flush();
+        Scanner terminal = new Scanner(System.in, StandardCharsets.UTF_8);
+        return terminal.hasNextLine() && terminal.nextLine().strip().matches("(?i)y|yes");
     }
 }

@@ -58,9 +58,16 @@ public final class TerminalText {
         return isTerminal(1);
     }
 
-    /** Whether standard input, output and error are all terminals, so that a user can answer a question. */
+    /** Whether a user can answer a question. A background job cannot, because reading its terminal would stop it. */
     public static boolean isInteractive() {
-        return isTerminal(0) && isTerminal(1) && isTerminal(2);
+        try {
+            // After the program's name, field 2 is its process group, and field 5 is the terminal's foreground group.
+            String stat = Files.readString(Path.of("/proc/self/stat"));
+            String[] fields = stat.substring(stat.lastIndexOf(')') + 2).split(" ", -1);
+            return isTerminal(0) && isTerminal(2) && fields[2].equals(fields[5]);
+        } catch (IOException e) {
+            return false;
+        }
     }
 
     private static boolean isTerminal(int fd) {

@@ -154,7 +154,7 @@ public final class FairnessCommand implements Callable<Integer> {
         Path jar = directory.resolve("sums.jar");
         SumService.writeJar(jar);
         int port = Ports.reserveConsecutive(4).get(0);
-        run("init", "--ledger", "--clients", attacks.size() + 2, "--base-port", port);
+        run("init", "--services=kv", "--ledger", "--clients", attacks.size() + 2, "--base-port", port);
         for (int id = 0; id < 4; id++) {
             Path log = directory.resolve("replica-" + id + ".log");
             Path cluster = directory.resolve("cluster");
