@@ -75,7 +75,7 @@ final class SuccessorOptions {
                 .flatMap(state.inheritance().lastConfig().charter()::organization)
                 .map(Organization::replicas)
                 .filter(ids -> coverage.unnamed() == 0 && !coverage.replicas().containsAll(ids))
-                .ifPresent(ids -> review.warn("The backups lack a complete journal of your replicas " + ids
+                .ifPresent(ids -> review.risk("The backups lack a complete journal of your replicas " + ids
                         + ", so the genesis could conceal a write. If their disks still exist, back them up and add"
                         + " the files with --other-backup."));
         return Signable.of(genesis, own, review, Optional.empty());
@@ -117,12 +117,12 @@ final class SuccessorOptions {
         }
         text.warn("Everything after the backup is undone, including revocations and expulsions. Stop the old"
                 + " replicas for good, and approve only one successor.");
-        state.warnings().forEach(text::warn);
+        state.warnings().forEach(text::risk);
         if (state.coverage().isUpToDate()) {
-            text.warn(state.coverage().describeMissingJournals());
+            text.risk(state.coverage().describeMissingJournals());
         }
         for (String name : state.inheritance().leaving()) {
-            text.warn(name + " is expelled, because no founder has its name and approval key. Its clients are"
+            text.risk(name + " is expelled, because no founder has its name and approval key. Its clients are"
                     + " revoked, and a new organization of that name inherits nothing without a vote.");
         }
         Identities identities = state.inheritance().identities();
@@ -137,7 +137,7 @@ final class SuccessorOptions {
             text.warn("Proactive recovery is disabled until a proposal enables it with new recovery keys.");
         }
         if (built.plus(CLOCK_SKEW_MAX).isBefore(taken)) {
-            text.warn("The genesis is dated before its backup, so the successor may reuse sequence numbers and etcd"
+            text.risk("The genesis is dated before its backup, so the successor may reuse sequence numbers and etcd"
                     + " revisions. Check the builder's clock.");
         }
         KnownEras.read(oldGenesis.orElseThrow()).configs().stream()
@@ -145,7 +145,7 @@ final class SuccessorOptions {
                         > state.predecessor().checkpoint().seq())
                 .max(Comparator.comparingLong(known -> known.era().number()))
                 .ifPresent(known ->
-                        text.warn("The backup predates era " + known.era().number() + ", whose charter is "
+                        text.risk("The backup predates era " + known.era().number() + ", whose charter is "
                                 + known.charter().threshold() + " of " + ReviewText.names(known.charter())
                                 + ". Retired replica keys could have forged it. Use a later backup if there is one."));
         return text;

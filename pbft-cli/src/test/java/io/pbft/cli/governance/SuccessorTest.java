@@ -358,6 +358,8 @@ class SuccessorTest {
 
         assertThat(orgs.run("birch1", "proposal show", draft, sources()))
                 .contains("Only the backups of 3 replicas", "your replicas");
+        assertThat(orgs.fail("birch1", "genesis approve --strict", draft, sources()))
+                .contains("your replicas", "--accept-risks");
         assertThat(orgs.fail("birch1", "genesis approve", draft, all))
                 .contains("the journals do not match the genesis");
     }
