@@ -1,12 +1,13 @@
 package io.pbft.cli.governance;
 
+import io.pbft.cli.backup.JournalCoverage;
 import io.pbft.cli.backup.JournalOptions;
 import io.pbft.cli.backup.SuccessorState;
 import io.pbft.cli.cluster.KnownEras;
 import io.pbft.cli.support.CliException;
 import io.pbft.cli.support.Failures;
 import io.pbft.protocol.ClusterConfig;
-import io.pbft.protocol.Quorum;
+import io.pbft.protocol.governance.Descriptor;
 import io.pbft.protocol.governance.EraConfig;
 import io.pbft.protocol.governance.Identities;
 import io.pbft.protocol.governance.Organization;
@@ -66,7 +67,18 @@ final class SuccessorOptions {
     Signable read(Path file, OrganizationDirectory own) {
         ClusterConfig genesis = Documents.genesis(file, TextBlock.read(file, TextBlock.Kind.GENESIS));
         requireSuccessor(genesis);
-        return Signable.of(genesis, own, review(genesis, derive(genesis)), Optional.empty());
+        SuccessorState state = derive(genesis);
+        ReviewText review = review(genesis, state);
+        JournalCoverage coverage = state.coverage();
+        own.findDescriptor()
+                .map(Descriptor::name)
+                .flatMap(state.inheritance().lastConfig().charter()::organization)
+                .map(Organization::replicas)
+                .filter(ids -> coverage.unnamed() == 0 && !coverage.replicas().containsAll(ids))
+                .ifPresent(ids -> review.risk("The backups lack a complete journal of your replicas " + ids
+                        + ", so the genesis could conceal a write. If their disks still exist, back them up and add"
+                        + " the files with --other-backup."));
+        return Signable.of(genesis, own, review, Optional.empty());
     }
 
     static void requireSuccessor(ClusterConfig genesis) {
@@ -105,15 +117,12 @@ final class SuccessorOptions {
         }
         text.warn("Everything after the backup is undone, including revocations and expulsions. Stop the old"
                 + " replicas for good, and approve only one successor.");
-        state.warnings().forEach(text::warn);
-        int quorum = new Quorum(old.replicas().size()).quorum();
-        if (journal.backupCount() < quorum) {
-            text.warn("Only the backups of " + quorum + " replicas, taken after they stopped, are certain to hold every"
-                    + " acknowledged write, and you passed " + journal.backupCount() + ". Add the backup of every"
-                    + " other survivor with --other-backup.");
+        state.warnings().forEach(text::risk);
+        if (state.coverage().isUpToDate()) {
+            text.risk(state.coverage().describeMissingJournals());
         }
         for (String name : state.inheritance().leaving()) {
-            text.warn(name + " is expelled, because no founder has its name and approval key. Its clients are"
+            text.risk(name + " is expelled, because no founder has its name and approval key. Its clients are"
                     + " revoked, and a new organization of that name inherits nothing without a vote.");
         }
         Identities identities = state.inheritance().identities();
@@ -128,7 +137,7 @@ final class SuccessorOptions {
             text.warn("Proactive recovery is disabled until a proposal enables it with new recovery keys.");
         }
         if (built.plus(CLOCK_SKEW_MAX).isBefore(taken)) {
-            text.warn("The genesis is dated before its backup, so the successor may reuse sequence numbers and etcd"
+            text.risk("The genesis is dated before its backup, so the successor may reuse sequence numbers and etcd"
                     + " revisions. Check the builder's clock.");
         }
         KnownEras.read(oldGenesis.orElseThrow()).configs().stream()
@@ -136,7 +145,7 @@ final class SuccessorOptions {
                         > state.predecessor().checkpoint().seq())
                 .max(Comparator.comparingLong(known -> known.era().number()))
                 .ifPresent(known ->
-                        text.warn("The backup predates era " + known.era().number() + ", whose charter is "
+                        text.risk("The backup predates era " + known.era().number() + ", whose charter is "
                                 + known.charter().threshold() + " of " + ReviewText.names(known.charter())
                                 + ". Retired replica keys could have forged it. Use a later backup if there is one."));
         return text;

@@ -5,27 +5,19 @@ import io.pbft.checkpoint.StateView;
 import io.pbft.crypto.Bytes;
 import io.pbft.protocol.Limits;
 import io.pbft.protocol.MachineErrors;
-import io.pbft.protocol.membership.JarRules;
-import io.pbft.protocol.service.Service;
-import io.pbft.protocol.service.WorkLimits;
 import io.pbft.replica.Operation;
 import io.pbft.replica.StateMachine;
 import io.pbft.replica.VersionedService;
 import io.pbft.replica.limits.LimitExceededException;
-import io.pbft.replica.limits.WorkMeter;
-import io.pbft.replica.schema.ServiceSchema;
-import io.pbft.replica.service.Activation;
-import io.pbft.replica.service.ServiceProvider;
-import io.pbft.replica.service.Services;
 import io.pbft.replica.timer.StateWithTimers;
 import io.pbft.replica.timer.TimerSchedule;
 import io.pbft.simulator.world.ValueText;
+import java.util.Arrays;
 import java.util.List;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.SortedMap;
 import java.util.TreeMap;
-import java.util.function.Consumer;
 import java.util.function.Function;
 import java.util.stream.Stream;
 
@@ -83,20 +75,6 @@ record Outcome(
             int active = VersionedService.find(machine, service).activation().activate(from, to, overlay);
             return Bytes.utf8(Integer.toString(active));
         });
-    }
-
-    /** Runs the migration of a pinned jar on the keys of its service. */
-    static Outcome ofMigration(
-            ServiceProvider provider, int version, ServiceSchema before, Operation operation, State state) {
-        Operation context = operation.withPayload(Bytes.EMPTY);
-        Consumer<State> migration = own -> Activation.run(provider, version, Optional.of(before), context, own);
-        return of(
-                operation,
-                state,
-                overlay -> WorkMeter.runMigration(JarRules.newest(WorkLimits.DEFAULT), () -> {
-                    Services.migration(provider.name(), migration).accept(overlay);
-                    return Bytes.EMPTY;
-                }));
     }
 
     /** Includes the entries of timers, so that a change of a timer is buffered and compared like any other write. */
@@ -199,7 +177,7 @@ record Outcome(
                 .min(Bytes::compareTo)
                 .orElse(null);
         if (key == null) {
-            return "emitted " + ValueText.atDifference(eventText(), other.eventText());
+            return describeEvent(other.events);
         }
         Bytes otherValue = other.writes.getOrDefault(key, Optional.empty()).orElse(Bytes.EMPTY);
         String action = writes.getOrDefault(key, Optional.empty())
@@ -208,10 +186,13 @@ record Outcome(
         return action + " the key " + ValueText.of(key);
     }
 
-    private Bytes eventText() {
-        return events.stream()
-                .map(event -> Service.withoutPrefix(event.key()).concat(Bytes.utf8(": ")).concat(event.value()))
-                .reduce((earlier, later) -> earlier.concat(Bytes.utf8(", ")).concat(later))
-                .orElse(Bytes.EMPTY);
+    private String describeEvent(List<StateView.Entry> others) {
+        int index = Arrays.mismatch(events.toArray(), others.toArray());
+        if (index == events.size()) {
+            return "emitted no further event";
+        }
+        Bytes otherBody = index < others.size() ? others.get(index).value() : Bytes.EMPTY;
+        return "emitted " + ValueText.of(events.get(index).key()) + ": "
+                + ValueText.atDifference(events.get(index).value(), otherBody);
     }
 }

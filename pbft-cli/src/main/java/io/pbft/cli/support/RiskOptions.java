@@ -1,0 +1,82 @@
+package io.pbft.cli.support;
+
+import io.pbft.cli.text.TerminalText;
+import io.pbft.protocol.wire.Addresses;
+import java.io.PrintWriter;
+import java.net.InetAddress;
+import java.net.InetSocketAddress;
+import java.nio.charset.StandardCharsets;
+import java.util.List;
+import java.util.Scanner;
+import picocli.CommandLine.Model.CommandSpec;
+import picocli.CommandLine.Option;
+import picocli.CommandLine.Spec;
+
+/**
+ * Decides whether a command continues although it could lose data, stop the cluster or widen access. Without a terminal
+ * the default is only a warning, because scripts for earlier releases must keep working.
+ */
+public final class RiskOptions {
+    @Spec(Spec.Target.MIXEE)
+    private CommandSpec spec;
+
+    @Option(
+            names = "--strict",
+            description = "Exit with 1 if the command finds a risk to data, availability or access control (default:"
+                    + " warn, and ask on a terminal).")
+    private boolean strict;
+
+    @Option(names = "--accept-risks", description = "Continue after such a warning, even with --strict.")
+    private boolean accepted;
+
+    /**
+     * Prints each risk as a warning, and returns if the command may continue. Call this before changing anything.
+     *
+     * @param risks complete sentences that state the consequence and how to avoid it
+     * @throws CliException with {@code --strict}, or if the user declines
+     */
+    public void confirm(List<String> risks) {
+        PrintWriter err = spec.commandLine().getErr();
+        risks.forEach(risk -> err.println("Warning: " + TerminalText.escapeLine(risk)));
+        err.flush();
+        if (!risks.isEmpty()) {
+            confirmPrinted();
+        }
+    }
+
+    /** Works like {@link #confirm}, for a risk that the command has already printed. */
+    public void confirmPrinted() {
+        if (!accepted && (strict || (mayAsk() && !isConfirmedByUser()))) {
+            throw CliException.failed("stopped because of the warning above. Nothing was changed. Remove its cause, or"
+                    + " add --accept-risks");
+        }
+    }
+
+    /** Works like {@link #confirm}, but repeats the risks of a printed review only if they can stop the command. */
+    public void confirmReviewed(List<String> risks) {
+        if (!risks.isEmpty() && !accepted && (strict || mayAsk())) {
+            spec.commandLine().getErr().println("\nThese warnings of the review need a decision:");
+            confirm(risks);
+        }
+    }
+
+    /** Confirms a server without authentication, unless only this machine can reach it. */
+    public void confirmListening(InetSocketAddress address, String access) {
+        InetAddress host = new InetSocketAddress(address.getHostString(), 0).getAddress();
+        if (host != null && !host.isLoopbackAddress()) {
+            confirm(List.of("Anyone who can reach " + Addresses.format(address) + " can " + access
+                    + " without authentication. Listen on 127.0.0.1, or restrict the port with a firewall."));
+        }
+    }
+
+    private boolean mayAsk() {
+        return TerminalText.isInteractive()
+                && !spec.commandLine().getParseResult().matchedOptionValue("--dry-run", false);
+    }
+
+    private boolean isConfirmedByUser() {
+        spec.commandLine().getErr().append("Continue? [y/N] ").flush();
+        Scanner terminal = new Scanner(System.in, StandardCharsets.UTF_8);
+        return terminal.hasNextLine() && terminal.nextLine().strip().matches("(?i)y|yes");
+    }
+}
