@@ -10,6 +10,7 @@ import io.pbft.protocol.ClusterSettings;
 import io.pbft.protocol.Link;
 import io.pbft.protocol.NodeId;
 import io.pbft.protocol.Sealer;
+import io.pbft.protocol.membership.JarRules;
 import io.pbft.protocol.message.BatchFetch;
 import io.pbft.protocol.message.CheckpointCertificate;
 import io.pbft.protocol.message.OutcomeCertificate;
@@ -39,9 +40,9 @@ import io.pbft.replica.transfer.TransferThrottle;
 import java.util.ArrayDeque;
 import java.util.Deque;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 import java.util.OptionalLong;
-import java.util.Set;
 import java.util.TreeMap;
 import java.util.concurrent.Executor;
 import org.jetbrains.annotations.ApiStatus;
@@ -286,9 +287,9 @@ public final class ReplicaDriver {
         return settings.jars();
     }
 
-    /** Returns the services with work limits as of the last executed operation. Thread-safe. */
-    public Set<String> limitedServices() {
-        return settings.rules().keySet();
+    /** Returns the rules of the jars with work limits as of the last executed operation. Thread-safe. */
+    public Map<String, JarRules> jarRules() {
+        return settings.rules();
     }
 
     /** Returns the feature level as of the last executed operation. Thread-safe. */

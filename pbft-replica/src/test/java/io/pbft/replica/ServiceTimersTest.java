@@ -374,7 +374,7 @@ class ServiceTimersTest {
     private List<ServiceCondition> conditions() {
         ServiceReporter reporter = new ServiceReporter(JarServices.of(machine));
         reporter.readConditions(store, settings.jars());
-        return reporter.report(settings.jars(), Set.of(), 5).conditions();
+        return reporter.report(settings.jars(), Map.of(), 5).conditions();
     }
 
     @Test

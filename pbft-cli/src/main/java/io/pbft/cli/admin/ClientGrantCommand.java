@@ -22,7 +22,11 @@ import picocli.CommandLine.Parameters;
             "Let an organization add clients and rotate their keys without a vote.",
             "A new grant replaces the previous one, and revokes its clients that have wider permissions."
         },
-        footer = {"Example:", "  pbft client grant --dir D acme --service kv --quota 1GiB --propose FILE"})
+        footer = {
+            "Example:",
+            "  pbft client grant --dir D --strict acme --service kv --prefix a/ \\",
+            "      --quota 1GiB --propose FILE"
+        })
 final class ClientGrantCommand implements Callable<Integer> {
     @Mixin
     ClusterDirOption dir;

@@ -9,6 +9,7 @@ import io.pbft.cli.governance.CharterReport;
 import io.pbft.cli.governance.GrantReport;
 import io.pbft.cli.governance.OrganizationDirectory;
 import io.pbft.cli.governance.ReservationReview;
+import io.pbft.cli.service.JarRisks;
 import io.pbft.cli.service.ServiceListing;
 import io.pbft.cli.support.CliException;
 import io.pbft.cli.support.Exit;
@@ -106,7 +107,9 @@ public final class ConfigCommand implements Callable<Integer> {
             pending.ifPresent(plan -> document.set("pending", toJson(plan, snapshot)));
             settings.ifPresent(current -> document.set("settings", SettingsReport.toJson(current)));
             quotas.ifPresent(all -> all.stream().map(SettingsReport::toJson).forEach(document.putArray("quotas")::add));
-            List<ServiceReport.Entry> services = configNumber == 0 ? new JarChanges(session).services() : List.of();
+            List<ServiceReport> reports = configNumber == 0 ? new JarChanges(session).reports() : List.of();
+            List<ServiceReport.Entry> services =
+                    ServiceReport.confirmed(reports, active.quorum().weak());
             if (configNumber == 0) {
                 ServiceListing.addTo(document.putArray("services"), services);
             }
@@ -122,7 +125,7 @@ public final class ConfigCommand implements Callable<Integer> {
                 reserved.ifPresent(current ->
                         document.set("identities", CharterReport.toJson(active.charter(), current.identities())));
             }
-            JsonNode saved = showsCharter ? saveForReviews(document, active, reserved, pending) : document;
+            JsonNode saved = showsCharter ? saveForReviews(document, active, reports, reserved, pending) : document;
             if (options.json()) {
                 Json.print(out, document);
             } else {
@@ -154,8 +157,12 @@ public final class ConfigCommand implements Callable<Integer> {
     }
 
     private JsonNode saveForReviews(
-            ObjectNode document, ClusterConfig active, Optional<Reservations> reserved, Optional<PendingPlan> pending) {
-        ObjectNode saved = document.deepCopy()
+            ObjectNode document,
+            ClusterConfig active,
+            List<ServiceReport> reports,
+            Optional<Reservations> reserved,
+            Optional<PendingPlan> pending) {
+        ObjectNode saved = JarRisks.save(reports, active.quorum(), document.deepCopy())
                 .put("savedAt", Instant.now().truncatedTo(ChronoUnit.SECONDS).toString());
         reserved.ifPresent(current -> ReservationReview.save(current, active.charter(), saved));
         new OrganizationDirectory(options.clusterDirectory()).saveLastConfig(saved);

@@ -65,7 +65,7 @@ public final class RecoveryPolicyCommand {
             },
             footer = {
                 "Example:",
-                "  pbft recover enable --dir D --period 24h \\",
+                "  pbft recover enable --dir D --strict --period 24h \\",
                 "      --agent 0=KEY --agent 1=KEY --agent 2=KEY --agent 3=KEY"
             })
     public static final class Enable implements Callable<Integer> {
@@ -119,8 +119,9 @@ public final class RecoveryPolicyCommand {
                 Reconfiguration change =
                         session.reconfiguration(spec.commandLine().getErr());
                 RecoveryPolicy policy = buildPolicy(change.currentConfig(), change.recoveryPolicy());
-                StallRisks.of(policy, change.currentConfig().replicas().size())
-                        .forEach(risk -> spec.commandLine().getErr().println("Warning: " + risk));
+                int replicas = change.currentConfig().replicas().size();
+                List<String> before = StallRisks.of(change.recoveryPolicy(), replicas);
+                proposal.risks().confirm(StallRisks.added(before, StallRisks.of(policy, replicas)));
                 // An earlier release cannot decode the change. Registered agents prove support.
                 if (!change.currentConfig().era().recovery().isEnabled()) {
                     requireFeatureOnAll(

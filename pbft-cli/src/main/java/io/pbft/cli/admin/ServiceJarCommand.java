@@ -2,6 +2,7 @@ package io.pbft.cli.admin;
 
 import io.pbft.cli.determinism.JarScan;
 import io.pbft.cli.governance.ProposeOptions;
+import io.pbft.cli.service.JarRisks;
 import io.pbft.cli.service.ServiceFiles;
 import io.pbft.cli.service.ServiceListing;
 import io.pbft.cli.service.WorkLimitOptions;
@@ -10,6 +11,7 @@ import io.pbft.cli.support.Exit;
 import io.pbft.cli.support.Json;
 import io.pbft.client.admin.AdminClient;
 import io.pbft.client.admin.internal.JarChanges;
+import io.pbft.protocol.Quorum;
 import io.pbft.protocol.governance.Action;
 import io.pbft.protocol.membership.Feature;
 import io.pbft.protocol.membership.ServiceReport;
@@ -39,7 +41,7 @@ abstract class ServiceJarCommand implements Callable<Integer> {
     private AdminOptions options;
 
     @Mixin
-    private ProposeOptions proposal;
+    ProposeOptions proposal;
 
     int run(Function<AdminClient, Action> proposed, Function<JarChanges, Action.ChangeJar> direct) {
         if (proposal.isRequested()) {
@@ -49,6 +51,8 @@ abstract class ServiceJarCommand implements Callable<Integer> {
         try (AdminSession session = options.connect()) {
             JarChanges changes = new JarChanges(session);
             Action.ChangeJar change = direct.apply(changes);
+            Quorum quorum = session.activeConfig(session.eraStatus()).quorum();
+            proposal.risks().confirm(JarRisks.of(change, JarRisks.save(changes.reports(), quorum, Json.object())));
             changes.apply(change, options.dryRun());
             result = ServiceReport.Entry.of(change.next());
         }
@@ -74,8 +78,8 @@ abstract class ServiceJarCommand implements Callable<Integer> {
             },
             footer = {
                 "Examples:",
-                "  pbft service activate --dir D bank-2.jar",
-                "  pbft service activate --dir D bank-2.jar --propose change.proposal"
+                "  pbft service activate --dir D --strict bank-2.jar",
+                "  pbft service activate --dir D --strict bank-2.jar --propose change.proposal"
             })
     static final class Activate extends ServiceJarCommand {
         @Parameters(
@@ -131,10 +135,10 @@ abstract class ServiceJarCommand implements Callable<Integer> {
         private Action.ChangeJar warnOfOldRules(int level, Action.ChangeJar change) {
             int needed = Feature.WORK_LIMITS.release().generation();
             if (level < needed) {
-                PrintWriter err = spec.commandLine().getErr();
-                err.println("Warning: below feature level " + needed + ", this version gets no work limits, and"
+                String risk = "below feature level " + needed + ", this version gets no work limits, and"
                         + " replicas ignore its Multi-Release attribute and any @Nullable that it does not bundle."
-                        + " See 'pbft upgrade activate'.");
+                        + " See 'pbft upgrade activate'.";
+                proposal.risks().confirm(List.of(risk));
             }
             return change;
         }

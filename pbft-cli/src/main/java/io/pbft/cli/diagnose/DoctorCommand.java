@@ -19,6 +19,7 @@ import io.pbft.replica.server.doctor.ClusterHealth;
 import io.pbft.replica.server.doctor.Diagnosis;
 import io.pbft.replica.server.doctor.Finding;
 import io.pbft.replica.server.doctor.PrimarySuggestion;
+import io.pbft.replica.server.doctor.StrictChecks;
 import io.pbft.replica.server.status.ProbeResult;
 import java.io.IOException;
 import java.io.PrintWriter;
@@ -47,7 +48,7 @@ import picocli.CommandLine.Spec;
         footer = {
             "Examples:",
             "  pbft doctor --dir D",
-            "  pbft doctor --dir D --json",
+            "  pbft doctor --dir D --json --strict",
             "",
             "Queries all replicas over the network with a key in D, and checks the directories of"
                     + " stopped local replicas. Does not modify the cluster."
@@ -63,6 +64,11 @@ public final class DoctorCommand implements Callable<Integer> {
 
     @Option(names = "--json", description = "Print one JSON document.")
     private boolean json;
+
+    @Option(
+            names = "--strict",
+            description = "Also count a rejoined replica's old key and the enabled guest service as findings.")
+    private boolean strict;
 
     @Override
     public Integer call() {
@@ -92,6 +98,14 @@ public final class DoctorCommand implements Callable<Integer> {
         }
         if (!cluster.charter().exists() && Files.exists(directory.droppedCharterMarker())) {
             findings.add(CharterChecks.dropped(directory.droppedCharterMarker()));
+        }
+        List<Finding> rejoined = StrictChecks.rejoinedReplicas(health.replicas());
+        if (strict) {
+            findings.addAll(rejoined);
+            StrictChecks.guestService(cluster.quorum(), health.replicas()).ifPresent(findings::add);
+        } else {
+            PrintWriter err = spec.commandLine().getErr();
+            rejoined.forEach(risk -> err.println("Warning: " + risk.what() + " " + risk.todo()));
         }
         Optional<PrimarySuggestion> suggestion = PrimarySuggestion.of(cluster, health.replicas());
         PrintWriter out = spec.commandLine().getOut();

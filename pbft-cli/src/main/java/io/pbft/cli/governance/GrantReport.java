@@ -74,6 +74,30 @@ public final class GrantReport {
                 "those with wider access, permanently" + uncovered(grant.organization(), grant::covers, lastConfig));
         text.warn(grant.organization() + " can add clients with this access and replace their keys without a vote.");
         text.warnIfRestricted(grant.rights());
+        if (!lastConfig.has("grants")) {
+            text.risk("The grant may replace a narrower one or revoke clients. To check, run 'pbft config' first.");
+        }
+        for (JsonNode present : lastConfig.path("grants")) {
+            if (present.path("organization").asText().equals(grant.organization())) {
+                compare(AccessReview.rights(present), grant, text);
+            }
+        }
+        List<String> revoked = uncoveredClients(grant.organization(), grant::covers, lastConfig);
+        if (!revoked.isEmpty()) {
+            text.risk("The new grant permanently revokes " + revoked + ", because it does not cover their access.");
+        }
+    }
+
+    private static void compare(Rights before, Grant grant, ReviewText text) {
+        List<Bytes> prefixes = grant.rights().prefixes();
+        if (prefixes.isEmpty() ? !before.prefixes().isEmpty() : !prefixes.stream().allMatch(before::cover)) {
+            text.risk("The new grant opens " + (prefixes.isEmpty() ? "all" : "more") + " keys to "
+                    + grant.organization() + ". To keep its present access, pass --prefix for each of "
+                    + before.prefixes().stream().map(ReviewText::quote).toList() + ".");
+        }
+        if (before.readOnly() && !grant.rights().readOnly()) {
+            text.risk("The new grant lets " + grant.organization() + " write. To prevent that, pass --read-only.");
+        }
     }
 
     static void reviewWithdrawal(String organization, JsonNode lastConfig, ReviewText text) {
@@ -86,6 +110,12 @@ public final class GrantReport {
     }
 
     private static String uncovered(String organization, Predicate<Rights> stays, JsonNode lastConfig) {
+        return lastConfig.has("grants")
+                ? ": " + uncoveredClients(organization, stays, lastConfig) + " at the last 'pbft config'"
+                : ". To list them, run 'pbft config' first";
+    }
+
+    private static List<String> uncoveredClients(String organization, Predicate<Rights> stays, JsonNode lastConfig) {
         List<String> nodes = new ArrayList<>();
         for (JsonNode grant : lastConfig.path("grants")) {
             if (grant.path("organization").asText().equals(organization)) {
@@ -97,8 +127,6 @@ public final class GrantReport {
                 nodes.remove(client.path("node").asText());
             }
         }
-        return lastConfig.has("grants")
-                ? ": " + nodes + " at the last 'pbft config'"
-                : ". To list them, run 'pbft config' first";
+        return nodes;
     }
 }

@@ -26,6 +26,7 @@ import io.pbft.protocol.governance.Organization;
 import io.pbft.protocol.governance.Proposal;
 import io.pbft.replica.server.DurableFile;
 import io.pbft.replica.server.doctor.Diagnosis;
+import io.pbft.replica.server.status.ProbeResult;
 import java.io.IOException;
 import java.io.PrintWriter;
 import java.nio.charset.StandardCharsets;
@@ -146,8 +147,11 @@ public record OrganizationDirectory(ClusterDirectory directory) {
                 cluster.charter().organization(expulsion.name()).ifPresent(owner -> leaving.addAll(owner.replicas()));
             }
         }
-        LedgerGapWarning.print(
-                cluster, leaving, active -> StatusCollector.probeOverNetwork(directory, active, PROBE_TIMEOUT), err);
+        LedgerGapWarning.print(cluster, leaving, this::probe, err);
+    }
+
+    List<ProbeResult> probe(ClusterConfig cluster) {
+        return StatusCollector.probeOverNetwork(directory, cluster, PROBE_TIMEOUT);
     }
 
     /** Returns the organization with the given name, or by default the owner of the operator key in this directory. */

@@ -6,6 +6,7 @@ import io.pbft.cli.support.CliException;
 import io.pbft.cli.support.CommandGroup;
 import io.pbft.cli.support.Exit;
 import io.pbft.cli.support.Json;
+import io.pbft.cli.support.RiskOptions;
 import io.pbft.client.ClientConfig;
 import io.pbft.client.admin.AdminClient;
 import io.pbft.client.admin.ProposalResult;
@@ -80,6 +81,9 @@ public final class ProposalCommand extends CommandGroup {
                 description = "Fail unless the proposal or genesis has this digest, from the first line of its review.")
         private Optional<String> digest = Optional.empty();
 
+        @Mixin
+        RiskOptions risks;
+
         @Override
         boolean isReviewedElsewhere() {
             return digest.isPresent();
@@ -153,7 +157,7 @@ public final class ProposalCommand extends CommandGroup {
                 "Works offline, and repeats the description on standard error. Read it first with 'pbft"
                         + " proposal show', because an approval cannot be withdrawn."
             },
-            footer = {"Example:", "  pbft proposal approve --dir D change.proposal > acme.approval"})
+            footer = {"Example:", "  pbft proposal approve --dir D --strict change.proposal > acme.approval"})
     static class Approve extends SigningCommand {
         @Mixin
         private ApprovalKeyOptions key;
@@ -172,9 +176,9 @@ public final class ProposalCommand extends CommandGroup {
             Path keyFile = isAdministered
                     ? adminKey.orElse(own().directory().adminDirectory(0).resolve(ClientConfig.KEY_FILE))
                     : own().approvalKeyFile();
-            signable.result()
-                    .apply(key.approve(signable, keyFile, spec.commandLine().getErr()))
-                    .print(spec);
+            Approval approval = key.approve(signable, keyFile, spec.commandLine().getErr());
+            risks.confirmReviewed(signable.review().risks());
+            signable.result().apply(approval).print(spec);
             return Exit.OK;
         }
     }
@@ -185,16 +189,17 @@ public final class ProposalCommand extends CommandGroup {
                 "Write the bytes that an external signer, such as a hardware module, must sign with plain Ed25519.",
                 "Works offline, and prints the description. Continue with 'pbft proposal attach'."
             },
-            footer = {"Example:", "  pbft proposal payload --dir D change.proposal change.payload"})
+            footer = {"Example:", "  pbft proposal payload --dir D --strict change.proposal change.payload"})
     static final class Payload extends SigningCommand {
         @Parameters(index = "1", paramLabel = "PAYLOAD", description = "The new file for the bytes.")
         private Path payloadFile;
 
         @Override
         public Integer call() {
-            TextBlock.writeNew(
-                    payloadFile,
-                    readReviewed().reviewedPayload(spec.commandLine().getOut()));
+            Signable signable = readReviewed();
+            byte[] payload = signable.reviewedPayload(spec.commandLine().getOut());
+            risks.confirmReviewed(signable.review().risks());
+            TextBlock.writeNew(payloadFile, payload);
             return Exit.OK;
         }
     }
@@ -202,7 +207,7 @@ public final class ProposalCommand extends CommandGroup {
     @Command(
             name = "attach",
             description = "Verify an external signer's signature, and print the approval or the signed descriptor.",
-            footer = {"Example:", "  pbft proposal attach --dir D change.proposal change.sig > acme.approval"})
+            footer = {"Example:", "  pbft proposal attach --dir D --strict change change.sig > acme.approval"})
     static final class Attach extends SigningCommand {
         @Parameters(
                 index = "1",
@@ -215,6 +220,7 @@ public final class ProposalCommand extends CommandGroup {
             Signature signature = Documents.signature(signatureFile);
             Signable signable = readReviewed();
             signable.reviewedPayload(spec.commandLine().getErr());
+            risks.confirmReviewed(signable.review().risks());
             signable.result().apply(signable.approvalWith(signature)).print(spec);
             return Exit.OK;
         }
@@ -226,7 +232,7 @@ public final class ProposalCommand extends CommandGroup {
                 "Submit a proposal with its approvals. Any organization may do this.",
                 "Waits until the change is active, unless it adds replicas. Prints the IDs of new clients."
             },
-            footer = {"Example:", "  pbft proposal submit --dir D change.proposal *.approval"})
+            footer = {"Example:", "  pbft proposal submit --dir D --strict change.proposal *.approval"})
     static final class Submit implements Callable<Integer> {
         @Spec
         private CommandSpec spec;
@@ -247,6 +253,9 @@ public final class ProposalCommand extends CommandGroup {
         @Option(names = "--json", description = "Print one JSON document.")
         private boolean json;
 
+        @Mixin
+        private RiskOptions risks;
+
         @Override
         public Integer call() {
             if (RepairReview.isRepair(file)) {
@@ -258,10 +267,11 @@ public final class ProposalCommand extends CommandGroup {
             OrganizationDirectory own = new OrganizationDirectory(dir.clusterDirectory());
             try (AdminClient admin = own.connect()) {
                 ClusterConfig cluster = admin.activeEra();
-                StallRisks.print(cluster, proposal, spec.commandLine().getErr());
+                risks.confirm(new OnlineReview(admin, cluster, own).submissionRisks(proposal));
                 own.warnOfLedgerGaps(cluster, proposal, spec.commandLine().getErr());
                 Optional<Proposal> cancelled = CancellationReview.warnOnline(
                         admin, proposal, spec.commandLine().getErr());
+                cancelled.ifPresent(any -> risks.confirmPrinted());
                 ProposalResult result = admin.submit(proposal, approvals);
                 if (proposal.kind() == Action.Kind.ERA) {
                     new AwaitedProposal(dir.clusterDirectory())

@@ -1,6 +1,7 @@
 package io.pbft.cli.governance;
 
 import com.fasterxml.jackson.databind.JsonNode;
+import io.pbft.cli.service.JarRisks;
 import io.pbft.cli.service.WorkLimitOptions;
 import io.pbft.cli.support.Failures;
 import io.pbft.crypto.Bytes;
@@ -74,6 +75,7 @@ final class ProposalReview {
         proposal.actions().forEach(review::describe);
         proposal.actions().forEach(new AccessReview(cluster, lastConfig, text)::describe);
         text.outcome(after);
+        StallRisks.added(StallRisks.of(before), StallRisks.of(after)).forEach(text::risk);
         if (proposal.kind() == Action.Kind.ERA) {
             CancellationReview.describe(proposal, lastConfig, text);
         }
@@ -294,7 +296,7 @@ final class ProposalReview {
         if (!activate.service().equals(FeatureLevel.SERVICE)) {
             text.warn("Unless the service is built in, this proposal does not name its code. A pinned jar would.");
         } else if (activate.toVersion() > FeatureLevel.NEWEST) {
-            text.warn("This release supports feature levels only up to " + FeatureLevel.NEWEST
+            text.risk("This release supports feature levels only up to " + FeatureLevel.NEWEST
                     + ". Do not approve unless the replicas run a release with level " + activate.toVersion()
                     + ", because the cluster would otherwise halt until such a release exists.");
         }
@@ -307,6 +309,7 @@ final class ProposalReview {
         } else {
             text.line("Activate " + change.next().describe());
             text.jar(change.next());
+            JarRisks.of(change, lastConfig).forEach(text::risk);
             change.limits().ifPresent(limits -> text.value("limits", limits.describe()));
             if (change.limits()
                     .filter(limits -> limits.steps() > WorkLimits.DEFAULT.steps())

@@ -1,11 +1,11 @@
 package io.pbft.cli.governance;
 
 import com.fasterxml.jackson.databind.JsonNode;
-import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.pbft.cli.cluster.ClusterDirectory;
 import io.pbft.cli.support.CliException;
 import io.pbft.cli.support.Exit;
 import io.pbft.cli.support.Json;
+import io.pbft.cli.support.RiskOptions;
 import io.pbft.client.ClientConfig;
 import io.pbft.client.admin.AdminClient;
 import io.pbft.client.admin.AdminException;
@@ -28,6 +28,7 @@ import java.util.List;
 import java.util.Optional;
 import java.util.function.Function;
 import java.util.function.Supplier;
+import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Spec;
@@ -56,6 +57,14 @@ public final class ProposeOptions {
             defaultValue = "14",
             description = "The proposal expires after this many days, at most 30 (${DEFAULT-VALUE}).")
     private int validDays;
+
+    @Mixin
+    private RiskOptions risks;
+
+    /** Returns the command's options for risks, which apply with and without a proposal. */
+    public RiskOptions risks() {
+        return risks;
+    }
 
     /**
      * Returns whether the command must call {@link #write} instead of changing the cluster.
@@ -139,12 +148,7 @@ public final class ProposeOptions {
         try (AdminClient admin = own().connect(own().directory().operatorKeyFile(), timeout)) {
             Proposal proposal = propose(admin, builder);
             ClusterConfig cluster = admin.activeEra();
-            ObjectNode known = own().lastConfig() instanceof ObjectNode saved ? saved : Json.object();
-            if (proposal.actions().stream()
-                    .anyMatch(action -> action instanceof Action.Admit || action instanceof Action.RestoreIdentity)) {
-                admin.reservations().ifPresent(current -> ReservationReview.save(current, cluster.charter(), known));
-            }
-            printReview(proposal, cluster, known);
+            printReview(proposal, cluster, new OnlineReview(admin, cluster, own()).currentConfig(proposal));
             CancellationReview.warnOnline(admin, proposal, spec.commandLine().getErr());
             own().warnOfLedgerGaps(cluster, proposal, spec.commandLine().getErr());
             return proposal;
@@ -152,12 +156,12 @@ public final class ProposeOptions {
     }
 
     private void printReview(Proposal proposal, ClusterConfig cluster, JsonNode lastConfig) {
-        Signable.of(proposal, cluster, own(), lastConfig)
-                .review()
-                .print(
-                        isSet("--json")
-                                ? spec.commandLine().getErr()
-                                : spec.commandLine().getOut());
+        ReviewText review = Signable.of(proposal, cluster, own(), lastConfig).review();
+        review.print(
+                isSet("--json")
+                        ? spec.commandLine().getErr()
+                        : spec.commandLine().getOut());
+        risks.confirmReviewed(review.risks());
     }
 
     private int save(Supplier<Proposal> source) {

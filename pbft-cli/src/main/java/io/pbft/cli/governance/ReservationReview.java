@@ -88,6 +88,12 @@ public record ReservationReview(ClusterConfig cluster, JsonNode lastConfig) {
         text.warn("Nothing proves that the present " + name + " is the earlier member with the identity "
                 + restore.identity()
                 + ", or that it was not expelled on purpose. Confirm both over a separate channel.");
+        for (JsonNode client : lastConfig.path("registered")) {
+            if (client.path("served").asBoolean() && client.path("owner").asText().equals(name)) {
+                text.risk(name + " already has clients, and anything that they have recorded for its present identity"
+                        + " loses its owner. Transfer it first.");
+            }
+        }
         identities()
                 .flatMap(all -> all.obstacle(cluster.charter(), restore))
                 .ifPresent(reason -> text.warn("As of the last 'pbft config', the proposal is invalid, because "

@@ -13,7 +13,6 @@ import io.pbft.protocol.governance.EraConfig;
 import io.pbft.protocol.governance.Identities;
 import io.pbft.protocol.governance.Organization;
 import io.pbft.protocol.service.JarVersion;
-import io.pbft.replica.server.doctor.CharterChecks;
 import java.io.PrintWriter;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -31,6 +30,7 @@ final class ReviewText {
     private final List<String> lines = new ArrayList<>();
     private final Set<String> warnings = new LinkedHashSet<>();
     private final List<JarVersion> jars = new ArrayList<>();
+    private final Set<String> risks = new LinkedHashSet<>();
     private String digestHex = "";
 
     /** Adds the line that identifies the reviewed content. */
@@ -76,6 +76,16 @@ final class ReviewText {
         warnings.add("Warning: " + text);
     }
 
+    /** Warns about a probable mistake, which unlike the usual consequences of an action needs a confirmation. */
+    void risk(String text) {
+        warn(text);
+        risks.add(escape(text));
+    }
+
+    List<String> risks() {
+        return List.copyOf(risks);
+    }
+
     /** Adds a jar's digest in the form of sha256sum, and warns about its power. */
     void jar(JarVersion jar) {
         jars.add(jar);
@@ -117,15 +127,7 @@ final class ReviewText {
         line("Result");
         value("approvals", charter.threshold() + " of " + count + ": " + names(charter));
         value("replicas", quorum.replicas() + ", of which f = " + quorum.faulty() + " may be faulty");
-        CharterChecks.of(charter, quorum).forEach(finding -> warn(finding.what() + " " + finding.how()));
         StallRisks.of(config).forEach(this::warn);
-        if (2 * charter.threshold() <= count) {
-            warn("The threshold is not a majority, so " + charter.threshold()
-                    + " of the organizations can expel the rest.");
-        }
-        if (charter.threshold() == count && count > 1) {
-            warn("Each organization has a veto. None can be expelled, and one lost approval key blocks all changes.");
-        }
     }
 
     void print(PrintWriter out) {

@@ -141,6 +141,7 @@ record Signable(
                     + FeatureLevel.NEWEST + " later.");
         }
         text.outcome(EraConfig.of(genesis));
+        StallRisks.of(EraConfig.of(genesis)).forEach(text::risk);
         return text;
     }
 

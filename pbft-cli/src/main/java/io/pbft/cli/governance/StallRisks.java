@@ -1,15 +1,13 @@
 package io.pbft.cli.governance;
 
-import io.pbft.protocol.ClusterConfig;
 import io.pbft.protocol.Limits;
 import io.pbft.protocol.ProtocolParameters;
 import io.pbft.protocol.Quorum;
 import io.pbft.protocol.governance.EraConfig;
 import io.pbft.protocol.governance.Organization;
-import io.pbft.protocol.governance.Proposal;
 import io.pbft.protocol.membership.ParameterValues;
 import io.pbft.protocol.membership.RecoveryPolicy;
-import java.io.PrintWriter;
+import io.pbft.replica.server.doctor.CharterChecks;
 import java.util.ArrayList;
 import java.util.List;
 
@@ -76,7 +74,7 @@ public final class StallRisks {
         return warnings;
     }
 
-    /** Returns the warnings about the parameters, the recovery schedule and the owners of the replicas. */
+    /** Returns the warnings about the parameters, the recovery schedule and the charter. */
     static List<String> of(EraConfig era) {
         List<String> warnings = new ArrayList<>(of(era.parameters()));
         Quorum quorum = new Quorum(era.replicas().size());
@@ -87,6 +85,17 @@ public final class StallRisks {
             }
         }
         warnings.addAll(of(era.recovery(), quorum.replicas()));
+        CharterChecks.of(era.charter(), quorum).forEach(finding -> warnings.add(finding.what() + " " + finding.how()));
+        int threshold = era.charter().threshold();
+        int count = era.charter().organizations().size();
+        if (2 * threshold <= count) {
+            warnings.add(
+                    "The threshold is not a majority, so " + threshold + " of the organizations can expel the rest.");
+        }
+        if (threshold == count && count > 1) {
+            warnings.add("Each organization has a veto. None can be expelled, and one lost approval key blocks all"
+                    + " changes.");
+        }
         return warnings;
     }
 
@@ -104,17 +113,8 @@ public final class StallRisks {
         return warnings;
     }
 
-    /** Prints the risks that a proposal adds. */
-    static void print(ClusterConfig cluster, Proposal proposal, PrintWriter err) {
-        EraConfig before = EraConfig.of(cluster);
-        List<String> warnings;
-        try {
-            warnings = new ArrayList<>(of(before.preview(proposal)));
-        } catch (IllegalArgumentException e) {
-            // The proposal starts no era, or its submission will report the error.
-            return;
-        }
-        warnings.removeAll(of(before));
-        warnings.forEach(warning -> err.println("Warning: " + warning));
+    /** Returns the warnings that a change adds, so that an accepted risk does not block unrelated changes. */
+    public static List<String> added(List<String> before, List<String> after) {
+        return after.stream().filter(risk -> !before.contains(risk)).toList();
     }
 }

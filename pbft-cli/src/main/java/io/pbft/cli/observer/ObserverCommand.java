@@ -8,6 +8,7 @@ import io.pbft.cli.support.CliException;
 import io.pbft.cli.support.Exit;
 import io.pbft.cli.support.Failures;
 import io.pbft.cli.support.HostPort;
+import io.pbft.cli.support.RiskOptions;
 import io.pbft.cli.support.ShutdownSignal;
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Ed25519;
@@ -27,7 +28,6 @@ import io.pbft.replica.ledger.files.LedgerFiles;
 import io.pbft.replica.ledger.replay.LedgerReplay;
 import io.pbft.replica.server.disk.BackupFile;
 import java.io.IOException;
-import java.net.InetAddress;
 import java.net.InetSocketAddress;
 import java.nio.channels.UnresolvedAddressException;
 import java.nio.file.Files;
@@ -56,9 +56,9 @@ import picocli.CommandLine.Option;
         },
         footer = {
             "Examples:",
-            "  pbft observer --data observer --genesis genesis.json \\",
+            "  pbft observer --data observer --strict --genesis genesis.json \\",
             "      --client 5 --key my-cluster/client-5/key.pem",
-            "  pbft observer --data mirror --genesis genesis.json \\",
+            "  pbft observer --data mirror --strict --genesis genesis.json \\",
             "      --from http://127.0.0.1:8080 --http 127.0.0.1:8081"
         })
 public final class ObserverCommand implements Callable<Integer> {
@@ -107,6 +107,9 @@ public final class ObserverCommand implements Callable<Integer> {
     private ReplayOptions replayOptions;
 
     @Mixin
+    private RiskOptions risks;
+
+    @Mixin
     private PredecessorOptions predecessor;
 
     @Override
@@ -120,10 +123,7 @@ public final class ObserverCommand implements Callable<Integer> {
         // The JDK's server writes headers and body separately, which would delay each small response by 40 ms.
         System.setProperty("sun.net.httpserver.nodelay", "true");
         InetSocketAddress address = HostPort.parse("--http", http, DEFAULT_PORT);
-        InetAddress host = new InetSocketAddress(address.getHostString(), 0).getAddress();
-        if (host != null && !host.isLoopbackAddress()) {
-            LOG.warn("Anyone who can connect to {} can read every operation. Use an authenticating proxy", http);
-        }
+        risks.confirmListening(address, "read every operation");
         ClusterConfig genesis = ClusterConfig.read(genesisFile, new Ed25519());
         ClusterConfig peers =
                 configFile.map(file -> ClusterConfig.read(file, new Ed25519())).orElse(genesis);

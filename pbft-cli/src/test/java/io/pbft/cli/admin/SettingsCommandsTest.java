@@ -3,6 +3,7 @@ package io.pbft.cli.admin;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.pbft.cli.ClusterFixture;
 import io.pbft.cli.CommandRun;
 import io.pbft.cli.Eventually;
 import io.pbft.cli.cluster.ClusterDirectory;
@@ -101,7 +102,9 @@ class SettingsCommandsTest {
         create("init", "--services", "kv,etcd");
         assertThat(succeed("config")).contains("state size limit: none", "disabled services: zookeeper, guest");
         assertThat(run("guest status").err()).contains("pbft service enable guest");
+        assertThat(run("doctor --strict").out()).doesNotContain("GUESTS_ENABLED");
         succeed("service enable", "guest");
+        assertThat(run("doctor --strict").out()).contains("GUESTS_ENABLED");
         assertThat(succeed("guest status")).contains("There are no guests");
         assertThat(succeed("service disable", "guest", "--dry-run")).contains("disabled services: zookeeper\n");
 
@@ -136,6 +139,27 @@ class SettingsCommandsTest {
             admin.setQuota(Integer.parseInt(id), 0);
             assertThat(admin.quotas()).isEmpty();
         }
+    }
+
+    @Test
+    @Tag("slow")
+    void doctorReportsARejoinedReplicaAcrossRestartsUntilItHasANewKey() {
+        create("init", "--services", "kv");
+        running.remove(3).close();
+        start(3, ServerOptions.DEFAULT.withRejoin(true));
+        Eventually.holds("the rejoin ends", () -> Files.notExists(dir.resolve("replica-3/journal/rejoining")));
+        running.remove(3).close();
+        start(3, ServerOptions.DEFAULT);
+        ClusterFixture.awaitEra(running.values(), 0);
+
+        CommandRun released = run("doctor");
+        assertThat(released.err()).contains("Warning: Replica 3 has rejoined");
+        assertThat(released.out()).doesNotContain("REJOINED_WITH_OLD_KEY");
+        assertThat(run("doctor --strict").out()).containsOnlyOnce("REJOINED_WITH_OLD_KEY");
+
+        succeed("key rotate", "replica-3");
+        ClusterFixture.awaitEra(running.values(), 1);
+        assertThat(run("doctor --strict").out()).doesNotContain("REJOINED_WITH_OLD_KEY");
     }
 
     @ParameterizedTest

@@ -133,6 +133,11 @@ class GrantCommandsTest {
         vote("client grant birch --service kv --prefix b/ --quota 1KiB");
         String wide = orgs.run("birch", "client add");
         String narrow = orgs.run("birch", "client add --prefix b/x");
+        String renewal = "client grant birch --service kv --quota 1KiB";
+        orgs.propose("delta", renewal + " --prefix b/ --strict");
+        assertThat(orgs.fail("delta", renewal + " --prefix b/x --strict --propose", orgs.newMail()))
+                .contains("permanently revokes [client-" + wide + "]");
+        assertStrictCommandsRefuse(renewal, "opens all keys to birch");
         assertThat(vote("client grant birch --service kv --prefix b/x --prefix z --quota 1KiB"))
                 .contains("[client-" + wide + "]");
         assertThat(orgs.run("birch", "config")).contains("clients [" + narrow + "]");
@@ -142,6 +147,29 @@ class GrantCommandsTest {
         assertThat(orgs.run("birch", "config"))
                 .doesNotContain("Grant of birch")
                 .containsPattern("client-" + narrow + " .*revoked");
+    }
+
+    @Test
+    void strictCommandsRefuseAChangeThatCanBlockItsOwnCorrection() throws Exception {
+        assertStrictCommandsRefuse("params set clockSkewMillis=30", "clockSkewMillis=30 is risky");
+        assertStrictCommandsRefuse("org threshold 4", "has a veto");
+    }
+
+    private static void assertStrictCommandsRefuse(String command, String risk) throws Exception {
+        Path unwritten = orgs.newMail();
+        assertThat(orgs.fail("acme", command + " --strict --propose", unwritten))
+                .contains(risk);
+        Path file = orgs.propose("acme", command);
+        orgs.run("birch", "config");
+        assertThat(orgs.run("birch", "proposal show", file)).contains(risk);
+        assertThat(orgs.fail("birch", "proposal approve --strict", file)).contains(risk);
+        assertThat(orgs.fail("birch", "proposal payload --strict", file, unwritten))
+                .contains(risk);
+        List<Path> approvals = orgs.approve("proposal", file, "acme", "birch");
+        assertThat(orgs.fail("acme", "proposal submit --strict", file, approvals))
+                .contains(risk);
+        assertThat(orgs.run("acme", "proposal status", file)).startsWith("open");
+        assertThat(unwritten).doesNotExist();
     }
 
     @Test

@@ -45,7 +45,9 @@ class ReplicaKeyProposalTest {
         assertThat(orgs.fail("acme", rotate + otherKey, "--propose", file))
                 .contains("replica 3 does not report this key as its next key");
         assertThat(file).doesNotExist();
-        assertThat(orgs.propose("acme", rotate + otherKey, "--force")).exists();
+        Path forced = orgs.propose("acme", rotate + otherKey, "--force");
+        assertThat(orgs.fail("acme", "proposal submit --strict", forced, orgs.approve("proposal", forced, FOUNDERS)))
+                .contains("Replica 3 does not report the new key");
         assertThat(orgs.propose("acme", rotate + orgs.run("delta", "key generate replica-3")))
                 .exists();
     }

@@ -66,7 +66,7 @@ class ReturningMemberTest {
                 .contains("no member has had the identity west.3");
         assertThat(orgs.run("acme", "proposal status", admission)).startsWith("executed");
 
-        Path restoration = orgs.propose("acme", "org restore-identity west");
+        Path restoration = orgs.propose("acme", "org restore-identity west --strict");
         assertThat(orgs.run("birch", "proposal show", restoration).replaceAll("\\s+", " "))
                 .contains(
                         "before west.2 after west hands over all assets", "records for west to all", "Nothing proves");
@@ -84,6 +84,10 @@ class ReturningMemberTest {
                         .replaceAll("\\s+", " "))
                 .contains("Do not rely on that")
                 .doesNotContain("would fail", "(unchanged)");
+
+        cluster.pass("client add --org west --public-key " + ClusterDirectory.placeholderKey());
+        assertThat(orgs.fail("acme", "org restore-identity west.2 --strict --propose", orgs.newMail()))
+                .contains("west already has clients");
     }
 
     private void assertAuditorReplaysTheRestoration() throws Exception {

@@ -135,6 +135,7 @@ class JarLifecycleTest {
         certify(a);
         running.remove(2).close();
         assertThat(call()).isEqualTo("two");
+        assertReviewWarnsOfAnOmittedOptOut(a);
         assertThat(submit(propose("service", "retire", "echo")).exit()).isZero();
         assertThat(call()).startsWith("the service echo was retired, or a repair has suspended it");
         assertThat(run("proposal", "status", "--dir", a, proposal)).startsWith("accepted");
@@ -283,6 +284,11 @@ class JarLifecycleTest {
         awaitCaughtUp(3);
     }
 
+    private void assertReviewWarnsOfAnOmittedOptOut(Path dir) throws IOException {
+        Path proposal = propose("service", "activate", TestJars.pinned(temp.resolve("third"), 3, "three"));
+        assertThat(run("proposal", "show", "--dir", dir, proposal)).contains("pass --no-confirm-outcomes");
+    }
+
     private void assertLearnerWaitsFor(Path jar, Path dir) throws IOException {
         Bytes secret = Digest.of(Bytes.utf8("learner")).toBytes();
         ReplicaInfo joining = new ReplicaInfo(
@@ -312,12 +318,16 @@ class JarLifecycleTest {
         for (int id = 0; id < 4; id++) {
             start(dir, id, jars(0));
         }
-        run("service", "activate", "--dir", dir, jar);
+        run("service", "activate", "--dir", dir, jar, "--strict", "--max-depth", 900);
         Eventually.holds(
                 "all replicas report the jar",
                 () -> running.values().stream()
                         .allMatch(replica -> replica.status().services().active().stream()
                                 .anyMatch(service -> service.name().equals("echo"))));
+        Path next = TestJars.pinned(jars(0), 2, "two");
+        assertThat(CommandRun.of("service", "activate", "--dir", dir, next, "--strict")
+                        .err())
+                .contains("pass --max-depth 900", "Nothing was changed");
         String pinned = CommandRun.of("upgrade", "activate", "--dir", dir, "--service", "echo=2")
                 .err();
         running.remove(3).close();

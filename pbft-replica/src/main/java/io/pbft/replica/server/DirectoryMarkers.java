@@ -67,6 +67,20 @@ public final class DirectoryMarkers {
         }
     }
 
+    /** Records the era in which the replica has finished a rejoin. */
+    public static void markRejoined(ReplicaFolder folder, long era) {
+        DurableFile.createMarker(rejoinedMarker(folder, era));
+    }
+
+    /** Returns whether a VIEW-CHANGE from a lost journal may be valid in this era. Any later era makes it obsolete. */
+    public static boolean hasRejoined(ReplicaFolder folder, long era) {
+        return Files.exists(rejoinedMarker(folder, era));
+    }
+
+    private static Path rejoinedMarker(ReplicaFolder folder, long era) {
+        return folder.path().resolve("rejoined-in-era-" + era);
+    }
+
     private static Path corruptStateMarker(ReplicaFolder folder) {
         return folder.path().resolve("state.damaged");
     }

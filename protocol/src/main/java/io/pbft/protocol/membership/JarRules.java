@@ -1,5 +1,6 @@
 package io.pbft.protocol.membership;
 
+import com.fasterxml.jackson.annotation.JsonIgnoreProperties;
 import io.pbft.protocol.service.WorkLimits;
 import io.pbft.protocol.wire.WireReader;
 import io.pbft.protocol.wire.WireWriter;
@@ -15,6 +16,7 @@ import org.jetbrains.annotations.ApiStatus;
  */
 @ApiStatus.Internal
 @SuppressWarnings("exports")
+@JsonIgnoreProperties(ignoreUnknown = true)
 public record JarRules(WorkLimits limits, int level, boolean confirmsOutcomes) {
     /** The level of an activation that recorded only limits. */
     public static final int FIRST_LEVEL = Feature.WORK_LIMITS.release().generation();

@@ -4,6 +4,7 @@ import com.fasterxml.jackson.annotation.JsonIgnoreProperties;
 import io.pbft.crypto.Digest;
 import io.pbft.protocol.service.JarVersion;
 import java.util.Collection;
+import java.util.Collections;
 import java.util.Comparator;
 import java.util.HashMap;
 import java.util.List;
@@ -21,6 +22,7 @@ import java.util.function.BinaryOperator;
  * @param hostsJars whether the replica's state machine can run pinned jars
  * @param withoutLimits the services whose active pinned jar has no work limits. Releases before 0.6.0 report none
  * @param conditions the suspensions, failed timers and table changes, from feature level 5 on
+ * @param rules the rules of each service whose pinned jar has work limits. Releases before 0.7.0 report none
  */
 @JsonIgnoreProperties(ignoreUnknown = true)
 public record ServiceReport(
@@ -28,7 +30,8 @@ public record ServiceReport(
         List<Entry> jars,
         boolean hostsJars,
         List<String> withoutLimits,
-        List<ServiceCondition> conditions) {
+        List<ServiceCondition> conditions,
+        Map<String, JarRules> rules) {
     /** The report of a release before 0.5.0. */
     public static final ServiceReport NONE = new ServiceReport(List.of(), List.of(), false);
 
@@ -80,11 +83,12 @@ public record ServiceReport(
         jars = List.copyOf(jars);
         withoutLimits = List.copyOf(Objects.requireNonNullElse(withoutLimits, List.of()));
         conditions = List.copyOf(Objects.requireNonNullElse(conditions, List.of()));
+        rules = Collections.unmodifiableMap(new TreeMap<>(Objects.requireNonNullElse(rules, Map.of())));
     }
 
-    /** Creates a report without conditions. */
+    /** Creates a report without conditions or rules. */
     public ServiceReport(List<Entry> active, List<Entry> jars, boolean hostsJars, List<String> withoutLimits) {
-        this(active, jars, hostsJars, withoutLimits, List.of());
+        this(active, jars, hostsJars, withoutLimits, List.of(), Map.of());
     }
 
     /** Creates a report that names no jar without work limits. */

@@ -35,9 +35,12 @@ public final class JarChanges {
 
     /** Returns the services that f + 1 replicas report alike, so that at least one of them is correct. */
     public List<Entry> services() {
-        return ServiceReport.confirmed(
-                summaries.values().stream().map(ReplicaSummary::serviceReport).toList(),
-                activeConfig.quorum().weak());
+        return ServiceReport.confirmed(reports(), activeConfig.quorum().weak());
+    }
+
+    /** Returns the unverified report of each replica that has responded. */
+    public List<ServiceReport> reports() {
+        return summaries.values().stream().map(ReplicaSummary::serviceReport).toList();
     }
 
     public int featureLevel() {

@@ -112,7 +112,7 @@ final class EraListener implements DriverListener {
         }
         if (note.event() == CoreEvent.STATUS_CHANGED
                 && context.driver().report().status() != ReplicaReport.Status.REJOINING) {
-            eraStorage.finishRejoin(journal);
+            eraStorage.finishRejoin(journal, context.cluster.era().number());
             if (context.driver().transferReport().isEmpty()) {
                 jarCheck.checkActiveVersions();
             }

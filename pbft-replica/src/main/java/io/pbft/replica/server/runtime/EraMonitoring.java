@@ -91,7 +91,7 @@ final class EraMonitoring {
                 context.ledger.map(VoterLedger::status),
                 context.services.report(
                         context.driver().jars(),
-                        context.driver().limitedServices(),
+                        context.driver().jarRules(),
                         context.driver().featureLevel()),
                 context.watchdog.stuckCall());
     }

@@ -105,10 +105,12 @@ final class EraStorage implements AutoCloseable {
     }
 
     /** Removes the rejoin mark, if there is one, now that the replica votes again. */
-    void finishRejoin(Journal journal) {
+    void finishRejoin(Journal journal, long era) {
         if (rejoinMarker.isSet()) {
             // Queue the removal behind the certificate of the checkpoint from which the replica votes.
             journal.append(List::of, () -> {
+                DirectoryMarkers.markRejoined(directory, era);
+                LOG.warn("replica {} votes again, but counts as faulty until 'pbft key rotate' replaces its key", id);
                 rejoinMarker.remove();
                 SegmentJournal.deleteOldQuarantines(directory.path());
             });

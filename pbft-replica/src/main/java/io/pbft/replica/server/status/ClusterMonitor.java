@@ -12,6 +12,7 @@ import io.pbft.protocol.proof.EraProofChain;
 import io.pbft.protocol.wire.Addresses;
 import io.pbft.replica.core.ExecutionParameters;
 import io.pbft.replica.outcome.DivergentBatch;
+import io.pbft.replica.server.DirectoryMarkers;
 import io.pbft.replica.server.EraStore;
 import io.pbft.replica.server.ReplicaFolder;
 import io.pbft.replica.server.ReplicaStatus;
@@ -360,7 +361,8 @@ public final class ClusterMonitor implements AutoCloseable {
                 settings.get(),
                 roundTrips,
                 copyOnWrite,
-                highestCommit.get().orElse(null));
+                highestCommit.get().orElse(null),
+                DirectoryMarkers.hasRejoined(new ReplicaFolder(directory), status.era()));
     }
 
     private String notReadyReason(ReplicaStatus status) {

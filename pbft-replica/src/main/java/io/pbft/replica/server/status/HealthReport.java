@@ -24,6 +24,7 @@ import org.jspecify.annotations.Nullable;
  * @param roundTripMillis the round trip that TCP measured to each peer, or 0 if the platform does not report it
  * @param copyOnWrite the type of the file system if it copies the state file on write, or an empty string
  * @param highestCommit an upper bound for the sequence numbers of all its COMMITs, or null if it has none
+ * @param rejoined whether it has rejoined in this era
  */
 @JsonIgnoreProperties(ignoreUnknown = true)
 public record HealthReport(
@@ -41,7 +42,8 @@ public record HealthReport(
         SettingsStatus settings,
         Map<Integer, Integer> roundTripMillis,
         String copyOnWrite,
-        @Nullable Long highestCommit) {
+        @Nullable Long highestCommit,
+        boolean rejoined) {
     /** Supplies defaults for the fields that older builds omit. */
     public HealthReport {
         // Release 0.2.0 reports the number 0.1.0. The real 0.1.0 sends no such status, so the number is unambiguous.
@@ -88,7 +90,8 @@ public record HealthReport(
                 settings,
                 roundTripMillis,
                 "",
-                null);
+                null,
+                false);
     }
 
     /** Creates the status of a replica without a next key. */

@@ -22,7 +22,6 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
-import java.util.Set;
 import java.util.TreeMap;
 import java.util.stream.Stream;
 import org.slf4j.Logger;
@@ -120,8 +119,8 @@ public final class ServiceReporter {
                 service.name(), version, builtIn ? ServiceReport.BUILT_IN : ServiceReport.RELEASES, digest.orElse(""));
     }
 
-    /** Reports the services, with the pinned jars, the services with work limits and the feature level of the state. */
-    public ServiceReport report(List<JarVersion> pinned, Set<String> limited, int featureLevel) {
+    /** Reports the services, with the pinned jars, their rules and the feature level of the state. */
+    public ServiceReport report(List<JarVersion> pinned, Map<String, JarRules> rules, int featureLevel) {
         Map<String, Entry> active = new TreeMap<>();
         if (featureLevel > FeatureLevel.BASE) {
             active.put(FeatureLevel.SERVICE, new Entry(FeatureLevel.SERVICE, featureLevel, ServiceReport.BUILT_IN, ""));
@@ -136,10 +135,15 @@ public final class ServiceReporter {
                 .map(Entry::of)
                 .toList();
         List<String> withoutLimits = pinned.stream()
-                .filter(jar -> !jar.isRetired() && !limited.contains(jar.service()))
+                .filter(jar -> !jar.isRetired() && !rules.containsKey(jar.service()))
                 .map(JarVersion::service)
                 .toList();
         return new ServiceReport(
-                List.copyOf(active.values()), jars, machine.pinnedServices().isPresent(), withoutLimits, conditions);
+                List.copyOf(active.values()),
+                jars,
+                machine.pinnedServices().isPresent(),
+                withoutLimits,
+                conditions,
+                rules);
     }
 }

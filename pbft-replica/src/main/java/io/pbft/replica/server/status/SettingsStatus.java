@@ -1,6 +1,7 @@
 package io.pbft.replica.server.status;
 
 import com.fasterxml.jackson.annotation.JsonIgnoreProperties;
+import io.pbft.protocol.BuiltInService;
 import io.pbft.protocol.ClientQuota;
 import io.pbft.protocol.ClusterSettings;
 import io.pbft.protocol.membership.ReplicaSummary;
@@ -14,11 +15,12 @@ import java.util.Objects;
  * @param quotas the quotas that are closest to their limits. Their number is bounded, because peers poll the status
  */
 @JsonIgnoreProperties(ignoreUnknown = true)
-public record SettingsStatus(long revision, long limitBytes, long stateBytes, List<ClientQuota> quotas) {
+public record SettingsStatus(
+        long revision, long limitBytes, long stateBytes, List<ClientQuota> quotas, boolean guestsEnabled) {
     private static final int QUOTAS_MAX = 16;
 
     /** The status of a build that has no settings. */
-    static final SettingsStatus UNSUPPORTED = new SettingsStatus(ReplicaSummary.NO_SETTINGS, 0, 0, List.of());
+    static final SettingsStatus UNSUPPORTED = new SettingsStatus(ReplicaSummary.NO_SETTINGS, 0, 0, List.of(), false);
 
     public SettingsStatus {
         quotas = List.copyOf(Objects.requireNonNullElse(quotas, List.of()));
@@ -27,6 +29,10 @@ public record SettingsStatus(long revision, long limitBytes, long stateBytes, Li
     public static SettingsStatus of(ReplicaDriver driver) {
         ClusterSettings settings = driver.settings();
         return new SettingsStatus(
-                settings.revision(), settings.limitBytes(), settings.stateBytes(), driver.fullestQuotas(QUOTAS_MAX));
+                settings.revision(),
+                settings.limitBytes(),
+                settings.stateBytes(),
+                driver.fullestQuotas(QUOTAS_MAX),
+                !settings.disabled().contains(BuiltInService.GUEST));
     }
 }

@@ -165,10 +165,10 @@ class FindingTest {
     }
 
     private void usesOfLimit(int id, long percent) {
-        reports(id, new SettingsStatus(1, 100, percent, List.of()), "");
+        reports(id, percent, "");
     }
 
-    private void reports(int id, SettingsStatus settings, String copyOnWrite) {
+    private void reports(int id, long percentOfLimit, String copyOnWrite) {
         HealthReport news = new HealthReport(
                 Diagnosis.status(seen.get(id)),
                 true,
@@ -181,10 +181,11 @@ class FindingTest {
                 List.of(),
                 AbuseReport.NONE,
                 "",
-                settings,
+                new SettingsStatus(1, 100, percentOfLimit, List.of(), false),
                 Map.of(),
                 copyOnWrite,
-                null);
+                null,
+                false);
         seen.set(id, ProbeResult.of(id, "host" + id, news, 0, 2));
     }
 
@@ -298,7 +299,7 @@ class FindingTest {
                     case REJOINING -> after(() -> says(3, "'state':'REJOINING'"), 3);
                     case REPAIR_PENDING -> after(() -> says(3, "'state':'REJOINING','events':{'REPAIR':1}"), 3);
                     case DISK_SPACE_LOW -> after(() -> hasFreeBytes(3, 1_000), 3);
-                    case COPY_ON_WRITE -> after(() -> reports(3, new SettingsStatus(1, 100, 0, List.of()), "zfs"), 3);
+                    case COPY_ON_WRITE -> after(() -> reports(3, 0, "zfs"), 3);
                     case DISK_FAILING ->
                         after(() -> says(3, "'state':'NORMAL','disk':{'damaged':1,'repaired':1,'journal':[]}"), 3);
                     case RECOVERY_OVERDUE -> after(() -> timeSinceRenewal(2, 151_000), 3);
@@ -329,6 +330,8 @@ class FindingTest {
                     case CLIENT_THROTTLED, CLIENT_NOT_READING -> burdened(kind);
                     case HANDSHAKE_SLOTS_EXHAUSTED ->
                         after(() -> bears(3, List.of(), List.of(), List.of("192.0.2.7")), List.of(3));
+                    case REJOINED_WITH_OLD_KEY, GUESTS_ENABLED ->
+                        throw new IllegalArgumentException(kind + " needs pbft doctor --strict");
                     case TOO_MANY_JOURNALS_LOST, JOURNAL_LOST, CHARTER_DROPPED, DATA_CORRUPT, DATA_DIRECTORY_UNUSABLE ->
                         throw new IllegalArgumentException(kind + " is read from folders, by pbft doctor");
                 });
@@ -341,6 +344,8 @@ class FindingTest {
                 "TOO_MANY_JOURNALS_LOST",
                 "JOURNAL_LOST",
                 "CHARTER_DROPPED",
+                "REJOINED_WITH_OLD_KEY",
+                "GUESTS_ENABLED",
                 "DATA_CORRUPT",
                 "DATA_DIRECTORY_UNUSABLE"
             })

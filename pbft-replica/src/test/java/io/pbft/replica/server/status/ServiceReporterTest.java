@@ -17,7 +17,7 @@ import io.pbft.replica.kv.KvStateMachine;
 import io.pbft.replica.server.config.JarServices;
 import io.pbft.replica.service.Services;
 import java.util.List;
-import java.util.Set;
+import java.util.Map;
 import org.junit.jupiter.api.Test;
 
 class ServiceReporterTest {
@@ -32,7 +32,7 @@ class ServiceReporterTest {
 
         reporter.readConditions(store, pinned);
 
-        assertThat(reporter.report(pinned, Set.of(), FeatureLevel.NEWEST).conditions())
+        assertThat(reporter.report(pinned, Map.of(), FeatureLevel.NEWEST).conditions())
                 .extracting(ServiceCondition::describe)
                 .containsExactly(
                         "is converting the table rows (7 rows and index entries so far)",
@@ -51,7 +51,7 @@ class ServiceReporterTest {
 
         reporter.readVersions(state);
 
-        assertThat(reporter.report(List.of(pinned), Set.of(), FeatureLevel.BASE).active())
+        assertThat(reporter.report(List.of(pinned), Map.of(), FeatureLevel.BASE).active())
                 .containsExactly(Entry.of(pinned), new Entry("shop", 3, "releases", ""));
     }
 }

@@ -1,0 +1,57 @@
+package io.pbft.cli;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.pbft.cli.support.Exit;
+import java.nio.file.Path;
+import java.util.stream.Stream;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
+import org.junit.jupiter.params.provider.ValueSource;
+
+/** Tests the guards that need no running cluster. */
+class RiskGuardsTest {
+    @TempDir
+    private Path temp;
+
+    private CommandRun run(String line) {
+        return CommandRun.of(Stream.of(line.split(" "))
+                .map(word -> word.equals("D") ? temp.resolve("cluster") : word)
+                .toArray());
+    }
+
+    /** The directory does not exist, so no server could start even if its guard failed. */
+    @ParameterizedTest
+    @CsvSource({
+        "init --dir D, experimental guest service",
+        "init --dir D --services kv --replica a:1 --replica b:1 --replica c:1 --replica d:1, keys of all replicas",
+        "replica --dir D --id 0 --supervised --rejoin, service definition",
+        "zookeeper --dir D --listen 0.0.0.0, without authentication",
+        "guest forward --dir D cache 6379 --listen 0.0.0.0, without authentication",
+        "observer --data D --genesis D --from D --http 0.0.0.0, without authentication"
+    })
+    void strictCommandStopsBeforeAnyChange(String line, String warning) {
+        CommandRun run = run(line + " --strict");
+
+        assertThat(run.err()).contains(warning, "--accept-risks");
+        assertThat(run.exit()).isEqualTo(Exit.NEGATIVE_RESULT);
+        assertThat(temp).isEmptyDirectory();
+    }
+
+    @ParameterizedTest
+    @ValueSource(strings = {"init --dir D", "init --dir D --strict --accept-risks"})
+    void scriptContinuesAfterTheWarning(String line) {
+        CommandRun run = run(line);
+
+        assertThat(run.err()).startsWith("Warning: ");
+        assertThat(run.exit()).isZero();
+    }
+
+    @Test
+    void safeOptionsCauseNoWarning() {
+        assertThat(run("zookeeper --dir D --strict").err()).doesNotContain("Warning");
+        assertThat(run("init --dir D --services kv,guest --strict").err()).isEmpty();
+    }
+}

@@ -1,0 +1,44 @@
+package io.pbft.replica.server.doctor;
+
+import io.pbft.protocol.Quorum;
+import io.pbft.replica.server.status.ProbeResult;
+import java.util.List;
+import java.util.Optional;
+import java.util.stream.Stream;
+
+/**
+ * Finds risks in a cluster that earlier releases reported as healthy. They are separate from the {@link Diagnosis},
+ * because scripts that wait until there are no findings must keep working.
+ */
+public final class StrictChecks {
+    private StrictChecks() {}
+
+    public static List<Finding> rejoinedReplicas(List<ProbeResult> probes) {
+        return probes.stream()
+                .filter(seen -> seen.news() != null && seen.news().rejoined())
+                .map(seen -> new Finding(
+                        false,
+                        Finding.Kind.REJOINED_WITH_OLD_KEY.summary(seen.id()),
+                        "A faulty peer may have retained a VIEW-CHANGE that it signed before it lost its journal.",
+                        "Run 'pbft key generate replica-" + seen.id() + "' on its machine, and then: pbft key rotate"
+                                + " --dir D replica-" + seen.id() + " --public-key KEY"))
+                .toList();
+    }
+
+    public static Optional<Finding> guestService(Quorum quorum, List<ProbeResult> probes) {
+        // Version 1 behaves as if the service did not exist.
+        long witnesses = probes.stream()
+                .flatMap(seen -> Stream.ofNullable(seen.news()))
+                .filter(report -> report.settings().guestsEnabled()
+                        && report.status().services().active().stream()
+                                .anyMatch(service -> service.name().equals("guest") && service.version() > 1))
+                .count();
+        return witnesses < quorum.weak()
+                ? Optional.empty()
+                : Optional.of(new Finding(
+                        false,
+                        Finding.Kind.GUESTS_ENABLED.summary(),
+                        "Client 0 can run programs that occupy the CPU, heap and disk of every replica.",
+                        "Unless 'pbft guest status' lists guests, run: pbft service disable --dir D guest"));
+    }
+}
