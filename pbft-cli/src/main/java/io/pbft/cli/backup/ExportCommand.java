@@ -1,6 +1,8 @@
 package io.pbft.cli.backup;
 
 import com.fasterxml.jackson.databind.node.ObjectNode;
+import io.pbft.checkpoint.durable.StateSnapshot;
+import io.pbft.checkpoint.tree.StateEntry;
 import io.pbft.cli.cluster.ClientIdentityOptions;
 import io.pbft.cli.cluster.ClusterDirectory;
 import io.pbft.cli.cluster.KnownEras;
@@ -27,12 +29,17 @@ import java.io.BufferedInputStream;
 import java.io.DataInputStream;
 import java.io.IOException;
 import java.io.PrintWriter;
+import java.io.Writer;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
+import java.util.OptionalInt;
 import java.util.concurrent.Callable;
+import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
+import picocli.CommandLine.ArgGroup;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Model.CommandSpec;
@@ -44,15 +51,18 @@ import picocli.CommandLine.Spec;
 @Command(
         name = "export",
         description = {
-            "Print the key-value service's keys and values as JSON.",
+            "Export the key-value service's keys, or a table, as JSON.",
             "Each line has one object. Binary data is encoded in Base64.",
-            "A live export may or may not include concurrent writes. Use --backup for a consistent" + " snapshot."
+            "A live export may or may not include concurrent writes. Use --backup for a consistent snapshot.",
+            "--table writes a consistent snapshot with one row per line, in no particular order. It reads --backup, or"
+                    + " else a running replica in D."
         },
         footer = {
             "Examples:",
             "  pbft export --dir D > all.jsonl",
             "  pbft export --dir D user/ | jq -r .value",
             "  pbft export --dir D --backup monday.backup user/ | pbft import --dir D",
+            "  pbft export --dir D --service bank --table accounts --out accounts.jsonl",
             "",
             "  {\"key\":\"greeting\",\"value\":\"hello\"}",
             "  {\"key\":\"picture\",\"valueBase64\":\"iVBORw0KGgo=\"}"
@@ -81,6 +91,9 @@ public final class ExportCommand implements Callable<Integer> {
                     + " and print digests of its result and writes. Compare two runs to find a non-deterministic one.")
     private boolean changes;
 
+    @ArgGroup(exclusive = false)
+    private @Nullable TableExport table;
+
     @Mixin
     private JournalOptions journal;
 
@@ -101,9 +114,20 @@ public final class ExportCommand implements Callable<Integer> {
         }
         NativeProvider.register();
         PrintWriter out = spec.commandLine().getOut();
+        if (table != null) {
+            if (changes || !prefix.isEmpty()) {
+                throw CliException.usage("--table accepts neither --changes nor a PREFIX");
+            }
+            table.write(backup.isPresent() ? this::readBackup : this::readReplica, spec.commandLine().getErr());
+            return Exit.OK;
+        }
         Bytes beginning = ArgumentBytes.toBytes(prefix);
         if (backup.isPresent()) {
-            exportFromBackup(new InputFile(backup.get()), beginning, out);
+            readBackup(entry -> {
+                if (!entry.system() && entry.key().startsWith(beginning)) {
+                    print(out, entry.key(), entry.value());
+                }
+            });
         } else {
             exportFromCluster(identity.config().withDeadline(PAGE_TIMEOUT), beginning, out);
         }
@@ -114,7 +138,22 @@ public final class ExportCommand implements Callable<Integer> {
         return Exit.OK;
     }
 
-    private void exportFromBackup(InputFile file, Bytes beginning, PrintWriter out) {
+    private void readReplica(Consumer<StateEntry> sink) {
+        ClusterDirectory directory = identity.clusterDirectory();
+        BackupSource source = BackupSource.open(
+                directory, directory.readNewestConfig(), OptionalInt.empty(), new PrintWriter(Writer.nullWriter()));
+        try (StateSnapshot state = source.state()) {
+            if (!source.upToDate()) {
+                throw CliException.unreachable("cannot export the table, because replica " + source.replica()
+                        + " is stopped or may lack acknowledged writes. Run 'pbft doctor', or use --backup");
+            }
+            state.entries().forEachRemaining(sink);
+        }
+    }
+
+    private void readBackup(Consumer<StateEntry> sink) {
+        InputFile file = new InputFile(backup.orElseThrow());
+        PrintWriter out = spec.commandLine().getOut();
         ClusterDirectory directory = identity.clusterDirectory();
         try (BufferedInputStream in = file.open()) {
             if (!BackupCheck.isBackup(file, in)) {
@@ -129,11 +168,7 @@ public final class ExportCommand implements Callable<Integer> {
                 return;
             }
             new BackupCheck.Reader(Optional.of(known), journal, work, err)
-                    .read(in, "exported", entry -> {
-                        if (!entry.system() && entry.key().startsWith(beginning)) {
-                            print(out, entry.key(), entry.value());
-                        }
-                    })
+                    .read(in, "exported", sink::accept)
                     .warnings()
                     .forEach(warning -> err.println("pbft: warning: " + warning));
         } catch (BackupFile.InvalidBackupException e) {

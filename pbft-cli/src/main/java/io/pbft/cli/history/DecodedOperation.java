@@ -97,7 +97,7 @@ public record DecodedOperation(
     }
 
     /** Returns the name in the prefix of an operation or a key, or an empty string if it has none. */
-    static String serviceOf(Bytes prefixed) {
+    public static String serviceOf(Bytes prefixed) {
         int end = prefixed.size() - Service.withoutPrefix(prefixed).size();
         return end == 0 ? "" : prefixed.view(2, end).toUtf8();
     }

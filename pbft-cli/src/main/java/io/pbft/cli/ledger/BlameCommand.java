@@ -7,6 +7,7 @@ import io.pbft.cli.cluster.ReceiptProofFile;
 import io.pbft.cli.support.CliException;
 import io.pbft.cli.support.Exit;
 import io.pbft.cli.support.Json;
+import io.pbft.cli.support.NewFile;
 import io.pbft.cli.text.TerminalText;
 import io.pbft.crypto.Ed25519;
 import io.pbft.protocol.ClusterConfig;

@@ -6,6 +6,7 @@ import io.pbft.cli.history.ProvenKey;
 import io.pbft.cli.support.CliException;
 import io.pbft.cli.support.Exit;
 import io.pbft.cli.support.InputFile;
+import io.pbft.cli.support.NewFile;
 import io.pbft.cli.text.Encoding;
 import io.pbft.cli.text.Literal;
 import io.pbft.cli.text.TerminalText;

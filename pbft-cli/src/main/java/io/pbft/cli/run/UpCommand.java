@@ -6,6 +6,7 @@ import io.pbft.cli.cluster.LayoutOptions;
 import io.pbft.cli.cluster.StatusResult;
 import io.pbft.cli.service.ServiceOptions;
 import io.pbft.cli.support.CliException;
+import io.pbft.cli.support.CommandRunner;
 import io.pbft.cli.support.Exit;
 import io.pbft.cli.support.Failures;
 import io.pbft.cli.support.ShutdownSignal;
@@ -25,12 +26,15 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.Set;
+import java.util.SortedSet;
 import java.util.TreeSet;
 import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.Callable;
 import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.TimeUnit;
+import java.util.function.Supplier;
 import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
@@ -56,6 +60,7 @@ import picocli.CommandLine.Spec;
             "  pbft up --dir my-cluster",
             "  pbft up --dir my-cluster --replicas 7 --clients 2 --base-port 9000",
             "  pbft up --dir my-bank --service bank.jar",
+            "  pbft up --dir my-orgs --service bank.jar --organizations acme,birch,cedar",
             "  pbft up --byzantine 0=equivocate,lie-reply",
             "",
             "In another terminal:",
@@ -88,7 +93,7 @@ public final class UpCommand implements Callable<Integer> {
     @Option(
             names = "--replicas",
             paramLabel = "N",
-            description = "Number of replicas in a new cluster, at least 4 (default: 4).")
+            description = "Number of replicas in a new cluster, at least 4 (default: 4, or one per organization).")
     private @Nullable Integer replicas;
 
     @Option(names = "--clients", paramLabel = "N", description = "Number of clients in a new cluster (default: 1).")
@@ -103,8 +108,18 @@ public final class UpCommand implements Callable<Integer> {
     @Option(names = "--ledger", description = LayoutOptions.LEDGER_HELP)
     private boolean ledger;
 
+    @Option(
+            names = "--organizations",
+            paramLabel = "NAME",
+            split = ",",
+            description = "Found a development cluster with a charter. Each organization gets the directory D/NAME, one"
+                    + " client and a share of the replicas. A majority approves changes.")
+    private SortedSet<String> organizations = new TreeSet<>();
+
     @Mixin
     private ServiceOptions services;
+
+    private Optional<LocalConsortium> consortium = Optional.empty();
 
     /** An event for the command's thread: a replica that exited, or null for a shutdown request. */
     private record ExitEvent(@Nullable ReplicaProcess exitedReplica) {}
@@ -122,7 +137,7 @@ public final class UpCommand implements Callable<Integer> {
         ClusterDirectory directory = new ClusterDirectory(dir);
         // Report a broken jar once, and before a cluster is created.
         services.requireLoadable();
-        ClusterConfig cluster = directory.hasConfig() ? readCluster(directory) : createCluster(directory, layout());
+        ClusterConfig cluster = openCluster(directory, this::layout);
         return ShutdownSignal.runWithStopHook(() -> run(directory, cluster, Map.of()), this::requestStop);
     }
 
@@ -137,15 +152,14 @@ public final class UpCommand implements Callable<Integer> {
                     + " Omit --dir to run a throwaway cluster in a temporary directory");
         }
         services.requireLoadable();
-        ClusterDirectory.Layout layout = layout();
-        int count = layout.replicaAddresses().size();
+        int count = layout().replicaAddresses().size();
         Map<Integer, String> behaviours = ByzantineOption.parse(byzantine, new Quorum(count));
-        if (basePort == null) {
-            layout = new ClusterDirectory.Layout(HOST, FreePorts.reserveOn(HOST, count), layout.clientCount());
-        }
+        ClusterDirectory.Layout layout = basePort == null
+                ? new ClusterDirectory.Layout(HOST, FreePorts.reserveOn(HOST, count), layout().clientCount())
+                : layout();
         try (TemporaryDirectory temporary = new TemporaryDirectory("pbft-throwaway-")) {
             ClusterDirectory directory = new ClusterDirectory(temporary.path());
-            ClusterConfig cluster = createCluster(directory, layout);
+            ClusterConfig cluster = openCluster(directory, () -> layout);
             printMessage("this is a throwaway cluster, so its data and evidence are deleted when this command exits");
             return run(directory, cluster, behaviours);
         }
@@ -156,7 +170,7 @@ public final class UpCommand implements Callable<Integer> {
         List<ReplicaProcess> running = new ArrayList<>();
         try {
             for (int replica : replicaIds(directory, cluster)) {
-                running.add(start(directory, replica, behaviours.get(replica)));
+                running.add(start(directoryOf(directory, replica), replica, behaviours.get(replica)));
             }
             return supervise(directory, cluster, running);
         } finally {
@@ -165,18 +179,50 @@ public final class UpCommand implements Callable<Integer> {
     }
 
     /** Returns the IDs of the members and the joining replicas. */
-    private static List<Integer> replicaIds(ClusterDirectory directory, ClusterConfig cluster) {
+    private List<Integer> replicaIds(ClusterDirectory directory, ClusterConfig cluster) {
         return IntStream.range(0, Limits.REPLICAS_MAX)
                 .filter(id -> cluster.replica(id).isPresent()
-                        || ReplicaFolder.of(directory.path(), id).joinsAt().isPresent())
+                        || ReplicaFolder.of(directoryOf(directory, id).path(), id).joinsAt().isPresent())
                 .boxed()
                 .toList();
     }
 
     private ClusterDirectory.Layout layout() {
-        int count = replicas == null ? 4 : replicas;
+        int count = replicas == null ? Math.max(4, organizations.size()) : replicas;
         int port = basePort == null ? 7_000 : basePort;
         return ClusterDirectory.Layout.of(count, clients == null ? 1 : clients, HOST, port);
+    }
+
+    /** Returns the cluster directory that contains a replica. */
+    private ClusterDirectory directoryOf(ClusterDirectory root, int id) {
+        return consortium.flatMap(local -> local.find("replica-" + id)).orElse(root);
+    }
+
+    private ClusterConfig openCluster(ClusterDirectory directory, Supplier<ClusterDirectory.Layout> layout) {
+        LocalConsortium local = new LocalConsortium(directory.path());
+        if (organizations.isEmpty() && !Files.exists(local.marker())) {
+            return directory.hasConfig()
+                    ? checkCluster(directory, directory.readNewestConfig())
+                    : createCluster(directory, layout.get());
+        }
+        if (clients != null) {
+            throw CliException.usage("--clients: each organization starts with one client. Omit the option");
+        }
+        List<String> names = List.copyOf(organizations);
+        if (!Files.exists(local.marker())) {
+            try {
+                new LocalFounding(local, (CommandRunner) spec.root().userObject())
+                        .found(names, layout.get().withLedger(ledger), services.firstVersionFiles());
+            } catch (IOException e) {
+                throw CliException.usage(
+                        "cannot found a cluster in " + local.path() + ": " + Failures.describeFileError(e), e);
+            }
+        }
+        requireOptionMatches(
+                "--organizations", names.isEmpty() ? null : names, LocalConsortium.names(local.genesis()), directory);
+        consortium = Optional.of(local);
+        services.add(local.jars());
+        return checkCluster(directory, local.newestConfig());
     }
 
     private ClusterConfig createCluster(ClusterDirectory directory, ClusterDirectory.Layout layout) {
@@ -186,10 +232,9 @@ public final class UpCommand implements Callable<Integer> {
         return created;
     }
 
-    private ClusterConfig readCluster(ClusterDirectory directory) {
-        ClusterConfig cluster = directory.readNewestConfig();
+    private ClusterConfig checkCluster(ClusterDirectory directory, ClusterConfig cluster) {
         for (int id : cluster.era().members().ids()) {
-            if (cluster.charter().exists() && !Files.isDirectory(directory.replicaDirectory(id))) {
+            if (cluster.charter().exists() && !Files.isDirectory(directoryOf(directory, id).replicaDirectory(id))) {
                 throw CliException.usage("cannot start the whole cluster, because replica " + id + " is not in "
                         + directory.path() + ". Start each of your own replicas with: pbft replica --dir D --id I");
             }
@@ -200,7 +245,7 @@ public final class UpCommand implements Callable<Integer> {
         if (ledger && !cluster.parameters().hasLedger()) {
             throw CliException.usage("--ledger: the cluster in " + directory.path()
                     + " has no ledger. Start it without this option, then run: pbft params set --dir "
-                    + directory.path() + " ledger=1");
+                    + directoryOf(directory, cluster.replicas().get(0).id()).path() + " ledger=1");
         }
         return cluster;
     }
@@ -213,8 +258,8 @@ public final class UpCommand implements Callable<Integer> {
     }
 
     private static void requireOptionMatches(
-            String option, @Nullable Integer wanted, int found, ClusterDirectory directory) {
-        if (wanted != null && wanted != found) {
+            String option, @Nullable Object wanted, Object found, ClusterDirectory directory) {
+        if (wanted != null && !wanted.equals(found)) {
             throw CliException.usage(option + ": the cluster in " + directory.path() + " has " + found + ", not "
                     + wanted + ". Omit the option or choose another directory");
         }
@@ -269,10 +314,10 @@ public final class UpCommand implements Callable<Integer> {
     }
 
     /** Returns the running replicas of this directory that this command did not start. */
-    private static Set<Integer> externalReplicas(ClusterDirectory directory, List<ReplicaProcess> children) {
+    private Set<Integer> externalReplicas(ClusterDirectory directory, List<ReplicaProcess> children) {
         Set<Integer> external = new TreeSet<>();
         for (int id = 0; id < Limits.REPLICAS_MAX; id++) {
-            if (!isChild(children, id) && LocalReplicas.isRunning(directory.path(), id)) {
+            if (!isChild(children, id) && LocalReplicas.isRunning(directoryOf(directory, id).path(), id)) {
                 external.add(id);
             }
         }
@@ -286,7 +331,9 @@ public final class UpCommand implements Callable<Integer> {
     /** Reports that a replica has exited, and fails if the current members that still run are fewer than a quorum. */
     private void reportExit(
             ClusterDirectory directory, ClusterConfig initial, List<ReplicaProcess> children, int id, String exitText) {
-        ClusterConfig cluster = LocalReplicas.newestConfig(directory.path(), initial);
+        ClusterConfig cluster = consortium
+                .map(LocalConsortium::newestConfig)
+                .orElseGet(() -> LocalReplicas.newestConfig(directory.path(), initial));
         if (cluster.replica(id).isEmpty()) {
             printMessage("replica " + id + " " + exitText + "; it is not a member of the cluster");
             return;
@@ -294,32 +341,37 @@ public final class UpCommand implements Callable<Integer> {
         Quorum quorum = cluster.quorum();
         long alive = cluster.replicas().stream()
                 .map(ClusterConfig.ReplicaInfo::id)
-                .filter(member -> isChild(children, member) || LocalReplicas.isRunning(directory.path(), member))
+                .filter(member -> isChild(children, member)
+                        || LocalReplicas.isRunning(directoryOf(directory, member).path(), member))
                 .count();
         String report = "replica " + id + " " + exitText + "; " + alive + " of " + quorum.replicas()
                 + " live, and a quorum is " + quorum.quorum();
         if (alive < quorum.quorum()) {
             throw CliException.unreachable(report + ". Stopping the replicas that this command started.");
         }
-        printMessage(report + ". Start it again with: pbft replica --dir " + directory.path() + " --id " + id
-                + services.toCommandLine());
+        printMessage(report + ". Start it again with: pbft replica --dir " + directoryOf(directory, id).path()
+                + " --id " + id + services.toCommandLine());
     }
 
     private boolean announceIfReady(ClusterDirectory directory, ClusterConfig cluster, List<ReplicaProcess> running)
             throws IOException {
-        List<StatusResult> rows = StatusResult.queryLocal(directory, cluster);
         for (ReplicaProcess replica : running) {
-            StatusResult row = rows.stream()
-                    .filter(each -> each.id() == replica.id())
-                    .findFirst()
-                    .orElseGet(() -> StatusResult.query(directory, replica.id()));
+            StatusResult row = StatusResult.query(directoryOf(directory, replica.id()), replica.id());
             if (!row.isRunning() || row.requireStatus().pid() != replica.pid()) {
                 return false;
             }
         }
         activateInitialJars(directory);
-        printMessage(Failures.pluralize(running.size(), "replica") + " are up. Try: pbft put --dir " + directory.path()
-                + " greeting hello");
+        String advice = "Try: pbft put --dir " + directory.path() + " greeting hello";
+        if (consortium.isPresent()) {
+            consortium.get().registerClients(cluster);
+            advice = consortium.get().instructions(cluster);
+            if (!consortium.get().genesis().era().genesisJars().containsAll(services.firstVersions())) {
+                advice += "\nWarning: The cluster was founded with different jars than --service names. A changed jar"
+                        + " runs only after its activation as a new version, or in a new --dir.";
+            }
+        }
+        printMessage(Failures.pluralize(running.size(), "replica") + " are up. " + advice);
         return true;
     }
 

@@ -6,14 +6,17 @@ import io.pbft.replica.StateMachine;
 import io.pbft.replica.kv.KvStateMachine;
 import io.pbft.replica.server.config.JarServices;
 import io.pbft.replica.server.config.ServiceBuild;
+import io.pbft.replica.service.PinnedJar;
 import io.pbft.replica.service.Services;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.Comparator;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
 import java.util.function.BinaryOperator;
+import java.util.stream.Stream;
 import picocli.CommandLine.Option;
 
 /** The options that add the user's services to a replica. */
@@ -63,6 +66,21 @@ public final class ServiceOptions {
         return List.copyOf(first.values());
     }
 
+    /** Returns a file for each of the {@link #firstVersions}. */
+    public List<Path> firstVersionFiles() {
+        Map<JarVersion, Path> files = new HashMap<>();
+        ServiceFiles.jarFiles(jarFiles).stream()
+                .filter(PinnedJar::isPinned)
+                .forEach(file -> files.put(ServiceFiles.readPinned(file).version(), file));
+        files.keySet().retainAll(firstVersions());
+        return List.copyOf(files.values());
+    }
+
+    /** Adds a directory of jars, as a further {@code --service} would. */
+    public void add(Path directory) {
+        jarFiles = Stream.concat(jarFiles.stream(), Stream.of(directory)).toList();
+    }
+
     /** Returns these options as arguments for a child process. */
     public List<String> arguments() {
         List<String> arguments = new ArrayList<>();
@@ -81,7 +99,12 @@ public final class ServiceOptions {
 
     /** Returns the {@code --service} option for one jar, quoted for a shell and with a leading space. */
     public static String toCommandLine(Path file) {
+        return " --service " + quote(file);
+    }
+
+    /** Quotes a path for a shell. */
+    public static String quote(Path file) {
         String path = file.toString();
-        return " --service " + (path.matches("[\\w./-]+") ? path : "'" + path.replace("'", "'\\''") + "'");
+        return path.matches("[\\w./-]+") ? path : "'" + path.replace("'", "'\\''") + "'";
     }
 }

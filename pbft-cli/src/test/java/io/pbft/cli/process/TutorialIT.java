@@ -54,6 +54,7 @@ class TutorialIT {
             }
         } finally {
             servers.forEach(PbftProcess::close);
+            servers.clear();
         }
     }
 
@@ -91,19 +92,17 @@ class TutorialIT {
     void severalOrganizationsTutorialWorksAsWritten(@TempDir Path temp) throws Exception {
         // The second page continues on the cluster of the first.
         String page = page("several-organizations.md") + page("change-and-audit.md");
-        List<Integer> ports = FreePorts.reserveOn("127.0.0.1", 7);
-        page = page.replace("127.0.0.1:8080", "127.0.0.1:" + ports.get(5));
-        page = page.replace("127.0.0.1:8700", "127.0.0.1:" + ports.get(6));
-        for (int i = 0; i < 5; i++) {
-            page = page.replace("127.0.0.1:" + (7000 + i), "127.0.0.1:" + ports.get(i));
-        }
+        List<Integer> ports = FreePorts.reserveOn("127.0.0.1", 2);
+        page = page.replace("127.0.0.1:8080", "127.0.0.1:" + ports.get(0))
+                .replace("127.0.0.1:7004", "127.0.0.1:" + ports.get(1))
+                .replace("./pbft up ", "./pbft up --base-port " + ClusterFixture.reserveFourPorts() + " ");
         // No test may depend on the machine's speed.
         page = page.replace("service try ", "service try --max-pause 600000 ");
         Path dir = temp.resolve("cluster");
         int late = page.indexOf("Erie is late.");
-        assertThat(followInCheckout(page.substring(0, late), dir)).isEqualTo(6);
+        assertThat(followInCheckout(page.substring(0, late), dir)).isEqualTo(5);
         String digest =
-                run("sha256sum < mail/registry-2.jar | cut -c1-64\n", dir).strip();
+                run("sha256sum < registry-2.jar | cut -c1-64\n", dir).strip();
         PbftProcess erie = serverByDirectory.get("erie");
         erie.awaitErr(line -> line.contains(digest));
         assertThat(run("./pbft status --dir erie || true\n", dir)).contains("halted", digest);
@@ -111,10 +110,39 @@ class TutorialIT {
 
         // The same process has executed the activation, and then the expulsion.
         erie.awaitErr(line -> line.contains("entered era 2"));
-        assertThat(servers.get(0).result().exit()).as("killed by SIGKILL").isEqualTo(137);
-        assertThat(Files.readString(temp.resolve("pledges.log")))
-                .contains("unknown type", "may change gold")
-                .doesNotContain("executed");
+
+        stopServers();
+        startServer("./pbft up --dir .\n", dir, "for org in acme birch cedar erie;");
+        // The client of version 1 skips the field that version 2 has added.
+        assertThat(run("java -cp registry-1.jar:'" + System.getProperty("pbft.jar")
+                        + "' io.pbft.examples.registry.RegistryClient shop 4 get gold\n", dir))
+                .isEqualTo("Asset[id=gold, owner=acme]\n");
+    }
+
+    @Test
+    @Timeout(600)
+    @Tag("long")
+    void foundingGuideWorksAsWritten(@TempDir Path temp) throws Exception {
+        String guide = page("../how-to/run-a-consortium.md").split("## Found the cluster|## Review and track", -1)[1];
+        List<String> founders = List.of("acme", "birch", "cedar", "delta");
+        List<Integer> ports = FreePorts.reserveOn("127.0.0.1", founders.size());
+        StringBuilder page = new StringBuilder("```sh\nmkdir mail\nexamples/registry/build 1 mail/registry-1.jar\n```");
+        // The guide shows only Acme's commands.
+        STEP.matcher(guide).results().forEach(step -> {
+            for (int i = 0; i < founders.size(); i++) {
+                page.append(step.group()
+                        .replace("\npbft ", "\n./pbft ")
+                        .replace("acme", founders.get(i))
+                        .replace("a.example:7000", "127.0.0.1:" + ports.get(i))
+                        .replace("--id 0", "--id " + i));
+            }
+        });
+        // The guide refers to the tutorial for the first client.
+        functions.append("call() { ./pbft call --dir $1 --service registry \"$2\"; }\n");
+        page.append(page("several-organizations.md").split("## Propose|## Export", -1)[1].replace("client-4", "client-0"));
+
+        assertThat(followInCheckout(page.toString(), temp.resolve("cluster"))).isEqualTo(1);
+        assertThat(servers).hasSize(4);
     }
 
     @Test
@@ -161,10 +189,6 @@ class TutorialIT {
                 }
             } else if (commands.startsWith("./pbft observer ")) {
                 startServer(commands.replace(" &", ""), dir, "Replayed from entry 0");
-            } else if (commands.startsWith("./pbft gateway ")) {
-                startServer(commands.replaceFirst(" 2> .*&", ""), dir, "The gateway listens");
-            } else if (commands.endsWith(" &\n")) {
-                servers.add(shell(functions + commands.replace(" &\n", "\n"), dir));
             } else {
                 String output = run(functions + commands, dir);
                 FUNCTION.matcher(commands).results().forEach(function -> functions.append(function.group()));

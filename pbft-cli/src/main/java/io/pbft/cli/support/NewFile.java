@@ -1,17 +1,15 @@
-package io.pbft.cli.ledger;
+package io.pbft.cli.support;
 
-import io.pbft.cli.support.CliException;
-import io.pbft.cli.support.Failures;
 import io.pbft.crypto.io.DurableFiles;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 
-/** Creates a proof or evidence. It never replaces a file, and leaves no partial one if the source fails. */
-final class NewFile {
+/** Creates the file of {@code --out}. It never replaces a file, and leaves no partial one if the source fails. */
+public final class NewFile {
     private NewFile() {}
 
-    static void write(Path file, DurableFiles.Content content) {
+    public static void write(Path file, DurableFiles.Content content) {
         if (Files.exists(file)) {
             throw CliException.usage(file + " already exists. Remove it, or choose a different --out");
         }

@@ -1,0 +1,79 @@
+package io.pbft.cli.backup;
+
+import io.pbft.checkpoint.tree.StateEntry;
+import io.pbft.cli.history.DecodedOperation;
+import io.pbft.cli.support.CliException;
+import io.pbft.cli.support.Failures;
+import io.pbft.cli.support.NewFile;
+import io.pbft.protocol.service.Service;
+import java.io.IOException;
+import java.io.OutputStream;
+import java.io.PrintWriter;
+import java.nio.file.Path;
+import java.util.Set;
+import java.util.TreeSet;
+import java.util.function.Consumer;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
+import picocli.CommandLine.Option;
+
+/** The options with which {@code pbft export} writes the rows of one table. */
+final class TableExport {
+    /** Matches the entries that describe a table, as specified in {@code docs/reference/tables.md}. */
+    private static final Pattern LAYOUT = Pattern.compile("_table#([\\w-]+)#");
+
+    @Option(names = "--table", required = true, paramLabel = "TABLE", description = "Export the rows of this table.")
+    private String table;
+
+    @Option(names = "--service", paramLabel = "NAME", description = "The service that has the table.")
+    private String service = "";
+
+    @Option(
+            names = "--out",
+            required = true,
+            paramLabel = "FILE",
+            description = "The new file for the rows. It appears only once it is complete.")
+    private Path file;
+
+    private final Set<String> tables = new TreeSet<>();
+    private long rowCount;
+
+    /**
+     * Copies the stored JSON of each row, so no number is rounded. The entries arrive in the order of their hashes, so
+     * only the last one settles whether the table exists and the state is valid.
+     */
+    void write(Consumer<Consumer<StateEntry>> state, PrintWriter err) {
+        NewFile.write(file, out -> {
+            state.accept(entry -> visit(entry, out));
+            if (!tables.contains(options(service, table))) {
+                throw CliException.usage("there is no table for " + options(service, table) + ". "
+                        + (tables.isEmpty() ? "No service has a table" : "Choose one of: " + String.join(", ", tables)));
+            }
+        });
+        err.println("Wrote " + Failures.pluralize(rowCount, "row") + " to " + file + ".");
+    }
+
+    private void visit(StateEntry entry, OutputStream out) {
+        if (entry.system()) {
+            return;
+        }
+        String owner = DecodedOperation.serviceOf(entry.key());
+        String key = Service.withoutPrefix(entry.key()).toUtf8();
+        Matcher layout = LAYOUT.matcher(key);
+        if (layout.matches()) {
+            tables.add(options(owner, layout.group(1)));
+        } else if (owner.equals(service) && key.startsWith(table + "#")) {
+            try {
+                out.write(entry.value().toByteArray());
+                out.write('\n');
+                rowCount++;
+            } catch (IOException e) {
+                throw CliException.usage("cannot write " + file + ": " + Failures.describeFileError(e), e);
+            }
+        }
+    }
+
+    private static String options(String service, String table) {
+        return (service.isEmpty() ? "" : "--service " + service + " ") + "--table " + table;
+    }
+}
