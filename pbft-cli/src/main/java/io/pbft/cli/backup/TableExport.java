@@ -9,8 +9,11 @@ import io.pbft.protocol.service.Service;
 import java.io.IOException;
 import java.io.OutputStream;
 import java.io.PrintWriter;
+import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
+import java.util.Map;
 import java.util.Set;
+import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.function.Consumer;
 import java.util.regex.Matcher;
@@ -36,7 +39,7 @@ final class TableExport {
     private Path file;
 
     private final Set<String> tables = new TreeSet<>();
-    private long rowCount;
+    private final Map<Integer, Long> rowsByVersion = new TreeMap<>();
 
     /**
      * Copies the stored JSON of each row, so no number is rounded. The entries arrive in the order of their hashes, so
@@ -49,7 +52,13 @@ final class TableExport {
                 throw CliException.usage("there is no table for " + options(service, table) + ". "
                         + (tables.isEmpty() ? "No service has a table" : "Choose one of: " + String.join(", ", tables)));
             }
+            if (rowsByVersion.size() > 1) {
+                throw CliException.failed("cannot export the table " + table + ", because its conversion is unfinished."
+                        + " The numbers of rows by row version are " + rowsByVersion
+                        + ". Check the conversion with 'pbft status', and export a later state");
+            }
         });
+        long rowCount = rowsByVersion.values().stream().findFirst().orElse(0L);
         err.println("Wrote " + Failures.pluralize(rowCount, "row") + " to " + file + ".");
     }
 
@@ -60,13 +69,15 @@ final class TableExport {
         String owner = DecodedOperation.serviceOf(entry.key());
         String key = Service.withoutPrefix(entry.key()).toUtf8();
         Matcher layout = LAYOUT.matcher(key);
-        if (layout.matches()) {
+        if (layout.matches() && !entry.value().toUtf8().equals("dropped")) {
             tables.add(options(owner, layout.group(1)));
         } else if (owner.equals(service) && key.startsWith(table + "#")) {
+            // Each row version after the first adds a leading space.
+            String stored = entry.value().toUtf8();
+            String row = stored.stripLeading();
+            rowsByVersion.merge(1 + stored.length() - row.length(), 1L, Long::sum);
             try {
-                out.write(entry.value().toByteArray());
-                out.write('\n');
-                rowCount++;
+                out.write((row + "\n").getBytes(StandardCharsets.UTF_8));
             } catch (IOException e) {
                 throw CliException.usage("cannot write " + file + ": " + Failures.describeFileError(e), e);
             }

@@ -44,7 +44,6 @@ class DevelopmentClusterIT {
             followActivationAdvice(up.err());
             stop(up);
         }
-        assertNoExport(acme, "is stopped or may lack", "--table=accounts");
         assertThat(CommandRun.of("up", "--dir", dir, "--organizations=acme").err()).contains("has [acme, birch]");
 
         // This is the state after a crash between the registration of a client and the installation of its key.
@@ -60,6 +59,7 @@ class DevelopmentClusterIT {
         }
         assertExport(acme, rows, "--table=accounts", "--backup=" + backup);
         assertNoExport(acme, "--service bank --table accounts2", "--table=account", "--backup=" + backup);
+        assertNoExport(acme, "is stopped or may lack", "--table=accounts");
         byte[] content = Files.readAllBytes(backup);
         Files.write(backup, Arrays.copyOf(content, content.length - 1));
         assertNoExport(acme, "cannot be used", "--table=accounts", "--backup=" + backup);
