@@ -29,7 +29,6 @@ import java.io.BufferedInputStream;
 import java.io.DataInputStream;
 import java.io.IOException;
 import java.io.PrintWriter;
-import java.io.Writer;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -141,9 +140,9 @@ public final class ExportCommand implements Callable<Integer> {
     private void readReplica(Consumer<StateEntry> sink) {
         ClusterDirectory directory = identity.clusterDirectory();
         BackupSource source = BackupSource.open(
-                directory, directory.readNewestConfig(), OptionalInt.empty(), new PrintWriter(Writer.nullWriter()));
+                directory, directory.readNewestConfig(), OptionalInt.empty(), spec.commandLine().getErr());
         try (StateSnapshot state = source.state()) {
-            if (!source.upToDate()) {
+            if (!source.risks().isEmpty()) {
                 throw CliException.unreachable("cannot export the table, because replica " + source.replica()
                         + " is stopped or may lack acknowledged writes. Run 'pbft doctor', or use --backup");
             }

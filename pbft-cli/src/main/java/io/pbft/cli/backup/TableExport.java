@@ -18,6 +18,7 @@ import java.util.TreeSet;
 import java.util.function.Consumer;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
+import java.util.stream.Stream;
 import picocli.CommandLine.Option;
 
 /** The options with which {@code pbft export} writes the rows of one table. */
@@ -49,8 +50,9 @@ final class TableExport {
         NewFile.write(file, out -> {
             state.accept(entry -> visit(entry, out));
             if (!tables.contains(options(service, table))) {
-                throw CliException.usage("there is no table for " + options(service, table) + ". "
-                        + (tables.isEmpty() ? "No service has a table" : "Choose one of: " + String.join(", ", tables)));
+                throw CliException.usage("there is no table for " + options(service, table)
+                        + ", or it has never had a row. Existing tables: "
+                        + (tables.isEmpty() ? "none" : String.join(", ", tables)));
             }
             if (rowsByVersion.size() > 1) {
                 throw CliException.failed("cannot export the table " + table + ", because its conversion is unfinished."
@@ -71,6 +73,12 @@ final class TableExport {
         Matcher layout = LAYOUT.matcher(key);
         if (layout.matches() && !entry.value().toUtf8().equals("dropped")) {
             tables.add(options(owner, layout.group(1)));
+        } else if (owner.equals(service) && key.equals("_code#" + table + "##")) {
+            // The active row version counts even if no row has been converted to it yet.
+            Stream.of(entry.value().toUtf8().split(","))
+                    .map(Integer::valueOf)
+                    .max(Integer::compare)
+                    .ifPresent(active -> rowsByVersion.putIfAbsent(active, 0L));
         } else if (owner.equals(service) && key.startsWith(table + "#")) {
             // Each row version after the first adds a leading space.
             String stored = entry.value().toUtf8();

@@ -23,8 +23,11 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.Comparator;
+import java.util.LinkedHashMap;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
@@ -77,32 +80,41 @@ record LocalConsortium(Path path) {
 
     /** Registers the founders' clients by a vote, unless an earlier start has done so. */
     void registerClients(ClusterConfig cluster) throws IOException {
+        Map<PublicKey, String> owners = new LinkedHashMap<>();
         for (String name : names(cluster)) {
-            Path client = unregisteredClient(name);
-            if (!Files.exists(client)) {
-                continue;
+            Path key = unregisteredClient(name).resolve(ClientConfig.KEY_FILE);
+            if (Files.exists(key)) {
+                owners.put(UnassignedKeyStore.publicKeyOf(key), name);
             }
-            PublicKey key = UnassignedKeyStore.publicKeyOf(client.resolve(ClientConfig.KEY_FILE));
-            Bytes operatorKey = KeyFiles.readPrivate(directoryOf(name).operatorKeyFile());
-            try (AdminClient admin = AdminClient.connectAsOperator(cluster, operatorKey, ClientConfig.DEADLINE)) {
-                int id = admin.clients().stream()
-                        .filter(registered -> registered.key().equals(key))
-                        .map(RegisteredClient::id)
-                        .findFirst()
-                        .orElseGet(() -> add(admin, new ClientRecord(key, "development", name, Rights.ALL)));
-                DurableFiles.rename(client, directoryOf(name).clientDirectory(id));
+        }
+        if (owners.isEmpty()) {
+            return;
+        }
+        Bytes operatorKey = KeyFiles.readPrivate(directoryOf(names(cluster).get(0)).operatorKeyFile());
+        try (AdminClient admin = AdminClient.connectAsOperator(cluster, operatorKey, ClientConfig.DEADLINE)) {
+            if (admin.clients().stream().noneMatch(client -> owners.containsKey(client.key()))) {
+                addClients(admin, owners);
+            }
+            for (RegisteredClient client : admin.clients()) {
+                String name = owners.get(client.key());
+                if (name != null) {
+                    DurableFiles.rename(unregisteredClient(name), directoryOf(name).clientDirectory(client.id()));
+                }
             }
         }
     }
 
-    private int add(AdminClient admin, ClientRecord client) {
-        Proposal proposal = admin.propose(List.of(new Action.AddClient(client, 0)), Duration.ofDays(1));
+    private void addClients(AdminClient admin, Map<PublicKey, String> owners) {
+        List<Action> actions = new ArrayList<>();
+        owners.forEach((key, name) ->
+                actions.add(new Action.AddClient(new ClientRecord(key, "development", name, Rights.ALL), 0)));
+        Proposal proposal = admin.propose(actions, Duration.ofDays(1));
         List<Approval> approvals = names(admin.config()).stream()
                 .map(name -> directoryOf(name).approvalDirectory().resolve(ClientConfig.KEY_FILE))
                 .map(file -> new Ed25519().signer(KeyFiles.readPrivate(file)))
                 .map(signer -> new Approval(signer.publicKey(), signer.sign(proposal.signingPayload())))
                 .toList();
-        return admin.submit(proposal, approvals).addedClients().get(0);
+        admin.submit(proposal, approvals);
     }
 
     /** Returns the commands for calling a service and for activating its next version. */
