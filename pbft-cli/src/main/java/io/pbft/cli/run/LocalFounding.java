@@ -53,7 +53,7 @@ record LocalFounding(LocalConsortium consortium, CommandRunner commands) {
         String approvals = save(
                 mail.resolve("genesis.approvals"),
                 names.stream()
-                        .map(name -> run("genesis approve", List.of(dirOption(name), genesis)))
+                        .map(name -> run("genesis approve", List.of(dirOption(name), "--accept-risks", genesis)))
                         .collect(Collectors.joining()));
         for (String name : names) {
             run("genesis install", List.of(dirOption(name), genesis, approvals));

@@ -27,8 +27,11 @@ class TableExportTest {
 
     record Cents(long id, long cents) {}
 
-    private static final int ROWS = 3_000;
+    /** More rows than an activation converts or deletes by itself. */
+    private static final int ROWS = 12_000;
+
     private static final Table<Long, Euros> OLD = Table.of("prices", Euros.class, Long.class, Euros::id);
+    private static final Table<Long, Euros> OTHER = Table.of("other", Euros.class, Long.class, Euros::id);
     private static final Table<Long, Cents> NEW = Table.of("prices", Cents.class, Long.class, Cents::id)
             .withRowVersion(2)
             .withConversion(1, Euros.class, old -> new Cents(old.id(), old.euros() * 100));
@@ -36,7 +39,9 @@ class TableExportTest {
     private static final class Shop extends TypedService {
         Shop(Table<?, ?> table) {
             super("shop", table);
-            onMigration(3, tx -> OLD.drop(tx));
+            if (table.equals(OTHER)) {
+                onMigration(2, tx -> OLD.drop(tx));
+            }
         }
     }
 
@@ -71,7 +76,7 @@ class TableExportTest {
 
     @Test
     void droppedTableIsAbsentWhileItsRowsRemain() {
-        state.upgrade(new Shop(OLD), new Shop(Table.of("other", Euros.class, Long.class, Euros::id)), 3);
+        state.upgrade(new Shop(OLD), new Shop(OTHER), 2);
 
         assertThat(state.scan(Bytes.utf8("prices#"), Bytes.EMPTY, 1)).isNotEmpty();
         assertThatThrownBy(this::export).hasMessageEndingWith("Existing tables: --table other");

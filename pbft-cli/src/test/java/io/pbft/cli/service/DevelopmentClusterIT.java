@@ -84,7 +84,7 @@ class DevelopmentClusterIT {
     }
 
     private void followActivationAdvice(String log) throws Exception {
-        String commands = log.lines().filter(line -> line.matches("  .*NEXT.*")).collect(Collectors.joining("\n"));
+        String commands = log.lines().filter(line -> line.matches("  (?!pbft call).*")).collect(Collectors.joining("\n"));
         String pbft = "pbft() { '" + String.join("' '", TestJvm.command()) + "' \"$@\"; }\n";
         try (PbftProcess shell = PbftProcess.shell("set -e\ncd '" + temp + "'\n" + pbft + commands)) {
             PbftProcess.Result result = shell.result();
