@@ -4,6 +4,7 @@ import io.pbft.protocol.membership.JarRules;
 import io.pbft.replica.limits.AgreedCode;
 import io.pbft.replica.limits.Instrumenter;
 import io.pbft.replica.limits.JarClasses;
+import io.pbft.replica.limits.JdkGenerators;
 import io.pbft.replica.limits.NewApi;
 import java.io.ByteArrayInputStream;
 import java.io.InputStream;
@@ -81,7 +82,8 @@ final class JarClassLoader extends ClassLoader {
         this.content = limited ? new JarContent(entries) : null;
         this.entries = content == null ? entries : content.entries();
         this.domain = limited ? new ProtectionDomain(JarContent.codeSource(), null, this, null) : null;
-        this.agreedCode = new AgreedCode(provider, name -> limited && isInJar(name) ? this.entries.get(entryName(name)) : null);
+        this.agreedCode =
+                new AgreedCode(provider, name -> limited && isInJar(name) ? this.entries.get(entryName(name)) : null);
         // Otherwise a replica that runs with -ea would compute different results.
         clearAssertionStatus();
     }
@@ -139,6 +141,7 @@ final class JarClassLoader extends ClassLoader {
             for (NewApi api : hidden) {
                 code = api.hideMembers(code, new JarClasses(entries), this);
             }
+            code = JdkGenerators.adapt(code, this, level > JarRules.FIRST_LEVEL);
             return defineClass(name, code, 0, code.length, domain);
         } else if (!limited) {
             return getParent().loadClass(name);
