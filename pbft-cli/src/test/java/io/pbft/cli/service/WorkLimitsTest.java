@@ -125,7 +125,7 @@ class WorkLimitsTest {
         replica.apply(request("loop in the migration"));
         assertThat(text(replica.activate(second.version(), Optional.empty())))
                 .startsWith(EXCEEDED + "100000000 steps")
-                .contains("--max-steps", "withDeferredIndexBuilds");
+                .contains("--max-steps", "withConversion");
         assertThat(replica.activeJar("echo")).contains(first.version());
         assertThat(text(replica.query(request("keys")))).doesNotContain("migrated");
     }

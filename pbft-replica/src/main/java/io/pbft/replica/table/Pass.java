@@ -8,10 +8,10 @@ import java.util.Optional;
 import java.util.stream.Stream;
 
 /**
- * The stored position of the pass over a table that follows an activation.
+ * The stored position of the pass through a table that follows an activation.
  *
  * @param processed the rows and entries so far
- * @param next the key at which the pass over the rows continues
+ * @param next the key at which the pass through the rows continues
  */
 record Pass(Phase phase, long processed, Bytes next) {
     private static final int HEADER_BYTES = 1 + Long.BYTES;

@@ -163,7 +163,7 @@ public final class TableChanges {
     private boolean step(State state, String name) {
         Table<?, ?> table = tables.get(name);
         if (table == null) {
-            // A version that lists no tables at all can omit one with rows. The next one that lists it starts again.
+            // A version without any tables can omit a table with rows. Its pass restarts when it is listed again.
             return hasRows(state, name) ? state.delete(Layout.path(Layout.PASSES, name)) : BuildStep.drop(state, name);
         }
         Pass pass = new BuildStep<>(table, state).run(Pass.read(state, name).orElseThrow(), Integer.MAX_VALUE);
