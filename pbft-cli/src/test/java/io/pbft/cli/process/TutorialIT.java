@@ -139,7 +139,9 @@ class TutorialIT {
         });
         // The guide refers to the tutorial for the first client.
         functions.append("call() { ./pbft call --dir $1 --service registry \"$2\"; }\n");
-        page.append(page("several-organizations.md").split("## Propose|## Export", -1)[1].replace("client-4", "client-0"));
+        page.append(page("several-organizations.md")
+                .split("## Propose|## Export", -1)[1]
+                .replace("client-4", "client-0"));
 
         assertThat(followInCheckout(page.toString(), temp.resolve("cluster"))).isEqualTo(1);
         assertThat(servers).hasSize(4);

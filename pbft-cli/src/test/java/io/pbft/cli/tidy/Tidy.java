@@ -30,7 +30,7 @@ final class Tidy {
             Map.entry("services/zookeeper", with("zookeeper")),
             Map.entry("services/etcd", with("etcd", "testing", "simulator")),
             Map.entry("services/guest", with("guest", "testing", "simulator")),
-            Map.entry("pbft-cli", with("cli", "simulator", "zookeeper", "etcd", "guest")),
+            Map.entry("pbft-cli", with("cli", "testing", "simulator", "zookeeper", "etcd", "guest")),
             Map.entry("integrations/pbft-micrometer", with("micrometer", "testing")),
             Map.entry("integrations/pbft-spring-boot-starter", with("spring", "micrometer", "testing")),
             Map.entry("tools/compatibility", with("compatibility", "simulator", "testing", "zookeeper")),
