@@ -31,6 +31,7 @@ class DevelopmentClusterIT {
     private Path temp;
 
     @Test
+    @Tag("long")
     void organizationsCallUpgradeAndExportAcrossARestart() throws Exception {
         Path dir = temp.resolve("my orgs");
         Path acme = dir.resolve("acme");
