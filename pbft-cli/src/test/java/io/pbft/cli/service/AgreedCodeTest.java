@@ -106,6 +106,12 @@ class AgreedCodeTest {
     }
 
     @Test
+    void comparatorDoesNotExemptAHandlerWithTheSameName() throws IOException {
+        Path jar = build("static class Other { Comparator<String> order = (a, b) -> 0; }", "work(0)");
+        assertThat(callsPerTurn(jar, 5)).isEqualTo(8);
+    }
+
+    @Test
     void comparisonsHashesInitializersAndLogsAreNeverCounted() throws IOException {
         Path jar = build("""
                 record Key(int id) implements Comparable<Key> {
@@ -132,6 +138,9 @@ class AgreedCodeTest {
             '' | view.operation().revokedClients() | revokedClients
             '' | captured[0]++ | a lambda in Sums.<init> may hold mutable data
             '' | Function<String, Integer> key = Sums::work; Comparator.comparing(key) | builds a comparator
+            '' | new RuntimeException("a").getMessage().chars() | examines the message
+            static Set<Integer> samples() { return Set.of(1, 2); } | samples() | uses Sums.samples
+            static IntSupplier cached(int[] all) { return () -> all[0]; } | '' | a lambda in Sums.cached
             int last; | '' | Sums.last is not final
             final Map<String, String> cache = new TreeMap<>(); | '' | Sums.cache may hold mutable data
             record Cache(int[] all) {} static final Cache CACHE = null; | '' | Sums$Cache.all may hold mutable data

@@ -39,14 +39,14 @@ public final class AgreedCode {
             + "|java/(math|time)/[\\w/]+|java/util/(Comparator|UUID|HexFormat|Base64[\\w$]*|regex/Pattern)"
             + "|io/pbft/(crypto/(Bytes|Digest)|replica/table/[\\w$]+)";
     private static final Pattern IMMUTABLE =
-            Pattern.compile(VALUES + "|org/slf4j/Logger|io/pbft/protocol/service/Format");
+            Pattern.compile(VALUES + "|java/nio/charset/Charset|org/slf4j/Logger|io/pbft/protocol/service/Format");
     private static final Pattern SUPERTYPES =
             Pattern.compile("java/lang/(Object|Record|Enum|Comparable|\\w*Exception|annotation/Annotation)"
                     + "|java/io/Serializable|java/util/Comparator|io/pbft/protocol/service/(?!Format)\\w+"
                     + "|io/pbft/replica/(StateMachine|service/(TypedService|ServiceProvider))");
 
     // These patterns match the start of a member in the form "owner.name(parameters)result".
-    private static final Pattern ALLOWED = Pattern.compile("(" + VALUES + "|\\[.*|java/nio/ByteBuffer"
+    private static final Pattern ALLOWED = Pattern.compile("(" + VALUES + "|\\[.*|java/nio/ByteBuffer|java/security/MessageDigest"
             + "|java/lang/(Object|Record|Enum|Number|(Strict)?Math|StringBuilder|CharSequence|Comparable|Iterable"
             + "|\\w*(Exception|Error))"
             + "|java/util/(Objects|Optional\\w*|Arrays|Collections?|(Array|Linked)?List|(List)?Iterator|(Array)?Deque"
@@ -55,7 +55,8 @@ public final class AgreedCode {
             + "|io/pbft/(checkpoint/[\\w$]+|protocol/service/(Rejection|Page)"
             + "|replica/(Operation|OperationRandom|service/(TypedService|Transaction|QueryContext|Guard))))\\."
             + "|java/lang/(System\\.arraycopy|Class\\.(get(Simple)?Name|desiredAssertionStatus|isInstance|cast))\\("
-            + "|java/util/random/RandomGenerator\\.next|io/pbft/protocol/service/Format\\.(exactJson|encode|decode)\\("
+            + "|java/lang/Throwable\\.addSuppressed"
++ "|java/util/random/RandomGenerator\\.next|io/pbft/protocol/service/Format\\.(exactJson|encode|decode)\\("
             + "|org/slf4j/Logger(Factory)?\\.(getLogger|trace|debug|info|warn|error)\\(");
     private static final Pattern VARIES = Pattern.compile("[^.]*\\.(hash|deepHash|parallel|unordered)"
             + "|java/time/[^.]*\\.(now|system|tick)|java/lang/\\w*Math\\.random|java/util/UUID\\.random"
@@ -67,16 +68,20 @@ public final class AgreedCode {
             Pattern.compile("java/util/stream/\\w+\\.(find|\\w+Match|limit|takeWhile|iterator|spliterator)");
     private static final Pattern TAKES_SORT_KEY = Pattern.compile("java/util/Comparator\\.\\w+\\(Ljava/util/function/");
 
-    /** The methods that cannot influence the path of a call. */
-    private static final Pattern UNCHECKED =
-            Pattern.compile("hashCode|(lambda\\$)?sample(s|Operation|Query)(\\$\\d+)?");
+    private static final Pattern READS_MESSAGE = Pattern.compile("java/.*(Exception|Error)\\.(get\\w*Message|toString)");
+
+    /** The methods that cannot influence the path of a call, because no checked code may call them. */
+    private static final Pattern UNCHECKED = Pattern.compile("hashCode\\(\\)|main\\(\\[|lambda\\$(main|sample(s|Operation|Query))\\$"
+            + "|sample(s|Operation|Query)\\(");
+
+    /** The methods that libraries call an unspecified number of times. */
+    private static final Pattern UNCOUNTED = Pattern.compile(
+            "(equals|compare|compareTo)\\(Ljava/lang/Object;|(hashCode|toString|getMessage|getCause)\\(\\)|values\\(\\)\\[");
 
     private final Map<String, ClassNode> classes = new LinkedHashMap<>();
     private final Set<String> retained = new TreeSet<>();
-
-    /** The names of the methods that libraries call an unspecified number of times. The jar's comparators join them. */
-    private final Set<String> uncounted = new TreeSet<>(
-            List.of("equals", "hashCode", "toString", "compare", "compareTo", "values", "getMessage", "getCause"));
+    private final Deque<ClassNode> pendingRetained = new ArrayDeque<>();
+    private final Set<String> comparators = new TreeSet<>();
 
     private boolean flattens;
     private boolean stopsEarly;
@@ -91,6 +96,9 @@ public final class AgreedCode {
         try {
             read(provider, classFiles);
             classes.values().forEach(this::check);
+            while (!pendingRetained.isEmpty() && obstacle == null) {
+                checkRetained(pendingRetained.remove());
+            }
         } catch (RuntimeException malformed) {
             require(false, provider, " refers to a malformed class");
         }
@@ -101,8 +109,15 @@ public final class AgreedCode {
         return Optional.ofNullable(obstacle);
     }
 
+    /** @param method a name followed by its descriptor */
     boolean includes(String owner, String method) {
-        return obstacle == null && classes.containsKey(owner) && !uncounted.contains(method);
+        return obstacle == null && classes.containsKey(owner) && !UNCOUNTED.matcher(method).lookingAt()
+                && !comparators.contains(withOverrides(owner, method));
+    }
+
+    /** Returns a key that also covers the methods that may override this one. */
+    private static String withOverrides(String owner, String method) {
+        return method.startsWith("lambda$") ? owner + "." + method : method;
     }
 
     private void read(String provider, Function<String, byte @Nullable []> classFiles) {
@@ -145,35 +160,44 @@ public final class AgreedCode {
                 || (type.access & Opcodes.ACC_ENUM) != 0) {
             requireImmutable(Type.getObjectType(type.name), type.name);
         }
-        type.fields.stream()
-                .filter(field -> (field.access & (Opcodes.ACC_STATIC | Opcodes.ACC_SYNTHETIC)) == Opcodes.ACC_STATIC)
-                .forEach(field -> requireConstant(type, field));
+        requireConstants(type, true);
         for (MethodNode method : type.methods) {
-            if (obstacle == null && !UNCHECKED.matcher(method.name).matches()) {
-                method.instructions.forEach(node -> check(node, type.name + "." + method.name));
+            boolean isSetup = method.name.equals("<clinit>")
+                    || (method.name.equals("<init>") && retained.contains(type.name))
+                    || method.desc.matches(".*\\)L(java/util/function|io/pbft/replica)/.*");
+            if (obstacle == null && !UNCHECKED.matcher(method.name + method.desc).lookingAt()) {
+                method.instructions.forEach(node -> check(node, type.name + "." + method.name, isSetup));
             }
         }
     }
 
-    private void check(AbstractInsnNode node, String location) {
+    private void check(AbstractInsnNode node, String location, boolean isSetup) {
         if (node instanceof MethodInsnNode call) {
             checkCall(call.owner, call.name + call.desc, location);
+            require(!READS_MESSAGE.matcher(call.owner + "." + call.name).matches() || onlyQuotes(node.getNext()),
+                    location, " examines the message of an exception");
             if (TAKES_SORT_KEY.matcher(call.owner + "." + call.name + call.desc).lookingAt()) {
                 excludeComparator(Type.getArgumentCount(call.desc) == 1 ? node.getPrevious() : node, location);
             }
         } else if (node instanceof InvokeDynamicInsnNode lambda && isLambda(lambda)) {
             Handle target = (Handle) lambda.bsmArgs[1];
             checkCall(target.getOwner(), target.getName() + target.getDesc(), location);
-            if (lambda.desc.endsWith(")Ljava/util/Comparator;")) {
+            if (lambda.name.equals("compare")) {
                 excludeComparator(lambda, location);
             }
             // A handler, or a lambda of a constant, outlives the call together with the values that it captures.
-            if (location.endsWith("<clinit>")
+            if (isSetup
                     || lambda.bsmArgs[2].toString().matches("\\(.*Lio/pbft/replica/.*\\).*")) {
                 Stream.of(Type.getArgumentTypes(lambda.desc))
                         .forEach(captured -> requireImmutable(captured, "a lambda in " + location));
             }
         }
+    }
+
+    private static boolean onlyQuotes(AbstractInsnNode node) {
+        return node instanceof MethodInsnNode call
+                ? call.owner.matches("org/slf4j/Logger|.*(Exception|Rejection)")
+                : node instanceof InvokeDynamicInsnNode concatenation && !isLambda(concatenation);
     }
 
     private static boolean isLambda(InvokeDynamicInsnNode node) {
@@ -183,7 +207,7 @@ public final class AgreedCode {
     private void checkCall(String owner, String method, String location) {
         String member = owner + "." + method;
         boolean isAllowed = classes.containsKey(owner)
-                ? !method.startsWith("hashCode(")
+                ? !UNCHECKED.matcher(method).lookingAt()
                 : ALLOWED.matcher(member).lookingAt() && !VARIES.matcher(member).lookingAt();
         require(
                 isAllowed,
@@ -200,44 +224,50 @@ public final class AgreedCode {
                 && lambda.bsmArgs[1] instanceof Handle target
                 && (target.getTag() != Opcodes.H_INVOKEINTERFACE
                         || target.getOwner().equals("java/util/Map$Entry"))) {
-            uncounted.add(target.getName());
+            comparators.add(withOverrides(target.getOwner(), target.getName() + target.getDesc()));
         } else {
             require(false, location, " builds a comparator from something other than one lambda");
         }
     }
 
-    private void requireConstant(ClassNode type, FieldNode field) {
-        String subject = "the field " + type.name + "." + field.name;
-        require((field.access & Opcodes.ACC_FINAL) != 0, subject, " is not final");
-        boolean isFixedList = type.methods.stream()
-                .filter(method -> method.name.equals("<clinit>"))
-                .flatMap(method -> Stream.of(method.instructions.toArray()))
-                .anyMatch(node -> node instanceof MethodInsnNode call
-                        && (call.owner + "." + call.name).equals("java/util/List.of")
-                        && node.getNext() instanceof FieldInsnNode store
-                        && store.name.equals(field.name));
-        if (isFixedList && field.signature != null && field.signature.matches("[^<]*<L[^<]*;>;")) {
-            requireImmutable(Type.getType(field.signature.replaceAll(".*<|>;", "")), subject);
-        } else {
-            requireImmutable(Type.getType(field.desc), subject);
+    private void requireConstants(ClassNode type, boolean areStatic) {
+        Set<String> fixedLists = new TreeSet<>();
+        for (MethodNode method : type.methods) {
+            for (AbstractInsnNode node : method.instructions) {
+                if (node.getOpcode() == Opcodes.PUTSTATIC
+                        && node.getPrevious() instanceof MethodInsnNode call
+                        && (call.owner + "." + call.name).equals("java/util/List.of")) {
+                    fixedLists.add(((FieldInsnNode) node).name);
+                }
+            }
+        }
+        for (FieldNode field : type.fields) {
+            boolean isStatic = (field.access & Opcodes.ACC_STATIC) != 0;
+            if (isStatic == areStatic && !(isStatic && (field.access & Opcodes.ACC_SYNTHETIC) != 0)) {
+                String subject = "the field " + type.name + "." + field.name;
+                require((field.access & Opcodes.ACC_FINAL) != 0, subject, " is not final");
+                boolean isFixedList = fixedLists.contains(field.name) && String.valueOf(field.signature).matches("[^<]*<L[^<]*;>;");
+                requireImmutable(Type.getType(isFixedList ? field.signature.replaceAll(".*<|>;", "") : field.desc), subject);
+            }
         }
     }
 
-    /** Checks a type whose instances outlive a call. For a class of the jar, this includes its subclasses and superclasses. */
+    /** Checks a type whose instances outlive a call. It does not recurse, because the stack's size differs between JVMs. */
     private void requireImmutable(Type value, String subject) {
-        if (value.getSort() < Type.ARRAY
-                || IMMUTABLE.matcher(value.getInternalName()).matches()) {
+        if (value.getSort() < Type.ARRAY || IMMUTABLE.matcher(value.getInternalName()).matches()) {
             return;
         }
         ClassNode type = classes.get(value.getInternalName());
         require(type != null && (type.access & Opcodes.ACC_INTERFACE) == 0, subject, " may hold mutable data");
-        if (type != null && obstacle == null && retained.add(type.name)) {
-            type.fields.stream()
-                    .filter(field -> (field.access & Opcodes.ACC_STATIC) == 0)
-                    .forEach(field -> requireConstant(type, field));
-            classes.values().stream()
-                    .filter(other -> other.superName.equals(type.name) || other.name.equals(type.superName))
-                    .forEach(other -> requireImmutable(Type.getObjectType(other.name), subject));
+        if (type != null && retained.add(type.name)) {
+            pendingRetained.add(type);
         }
+    }
+
+    private void checkRetained(ClassNode type) {
+        requireConstants(type, false);
+        classes.values().stream()
+                .filter(other -> other.superName.equals(type.name) || other.name.equals(type.superName))
+                .forEach(other -> requireImmutable(Type.getObjectType(other.name), other.name));
     }
 }

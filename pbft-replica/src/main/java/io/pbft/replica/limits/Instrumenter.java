@@ -102,7 +102,7 @@ public final class Instrumenter {
                         int count = overflows.getOrDefault(method.name + method.desc, 0);
                         if (method.instructions.size() > 0 && count < 2) {
                             new Instrumenter(method, isInJar)
-                                    .insertProbes(count == 0, agreed.includes(type.name, method.name));
+                                    .insertProbes(count == 0, agreed.includes(type.name, method.name + method.desc));
                         }
                     }
                 });

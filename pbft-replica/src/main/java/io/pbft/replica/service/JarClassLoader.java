@@ -83,7 +83,7 @@ final class JarClassLoader extends ClassLoader {
         this.entries = content == null ? entries : content.entries();
         this.domain = limited ? new ProtectionDomain(JarContent.codeSource(), null, this, null) : null;
         this.agreedCode =
-                new AgreedCode(provider, name -> limited && isInJar(name) ? this.entries.get(entryName(name)) : null);
+                new AgreedCode(provider, name -> level > JarRules.FIRST_LEVEL && isInJar(name) ? this.entries.get(entryName(name)) : null);
         // Otherwise a replica that runs with -ea would compute different results.
         clearAssertionStatus();
     }
