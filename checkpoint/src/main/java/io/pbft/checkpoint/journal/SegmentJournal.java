@@ -6,6 +6,7 @@ import io.pbft.checkpoint.io.Directories;
 import io.pbft.checkpoint.io.DirectoryLock;
 import io.pbft.checkpoint.io.FullDiskDetector;
 import io.pbft.checkpoint.io.IoErrors;
+import io.pbft.checkpoint.io.PageCache;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
@@ -105,6 +106,7 @@ public final class SegmentJournal implements Journal {
         try {
             boolean markExisted = Files.exists(JournalMarkFile.file(replica));
             opened = markExisted ? JournalMarkFile.open(replica) : null;
+            evictSegments(journalDirectory);
             JournalScan.Result found =
                     JournalScan.read(journalDirectory, opened == null ? Optional.empty() : opened.read());
             requireNoLostVotes(journalDirectory, found, markExisted);
@@ -126,6 +128,15 @@ public final class SegmentJournal implements Journal {
             }
             lock.close();
             throw e;
+        }
+    }
+
+    /** Makes the scan read the disk, because the previous process may have stopped after a failed write. */
+    private static void evictSegments(Path journalDirectory) {
+        try {
+            SegmentFiles.listSegments(journalDirectory).values().forEach(PageCache::evict);
+        } catch (IOException e) {
+            throw failure(journalDirectory, "cannot be read", e);
         }
     }
 

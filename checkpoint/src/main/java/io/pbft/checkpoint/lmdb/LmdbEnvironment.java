@@ -7,6 +7,7 @@ import io.pbft.checkpoint.io.DirectoryLock;
 import io.pbft.checkpoint.io.FullDiskDetector;
 import io.pbft.checkpoint.io.IntegrityCheckReader;
 import io.pbft.checkpoint.io.Libc;
+import io.pbft.checkpoint.io.PageCache;
 import io.pbft.checkpoint.io.UninterruptibleFile;
 import io.pbft.crypto.Bytes;
 import java.io.IOException;
@@ -66,6 +67,7 @@ public final class LmdbEnvironment implements AutoCloseable {
     private final @Nullable DirectoryLock lock;
     private final Env<ByteBuffer> env;
     private volatile long mapBytes;
+    private volatile boolean hasFailedWrite;
     private boolean closed;
 
     private LmdbEnvironment(Path directory, String displayName, @Nullable DirectoryLock lock, Env<ByteBuffer> env) {
@@ -445,6 +447,9 @@ public final class LmdbEnvironment implements AutoCloseable {
                 cause.addSuppressed(e);
             }
         }
+        // Evicting a large state at every start would slow down each restart.
+        hasFailedWrite = true;
+        PageCache.evict(dataFile());
         return failure("cannot be written", displayName, directory, cause);
     }
 
@@ -460,6 +465,10 @@ public final class LmdbEnvironment implements AutoCloseable {
         if (!closed) {
             closed = true;
             env.close();
+            if (hasFailedWrite) {
+                // The first eviction skipped the pages that were mapped.
+                PageCache.evict(dataFile());
+            }
             if (lock != null) {
                 lock.close();
             }

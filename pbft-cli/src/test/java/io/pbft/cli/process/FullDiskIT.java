@@ -249,22 +249,19 @@ class FullDiskIT {
         assertWorksAgain();
     }
 
-    /** The backing device is full, so writes reach the page cache but fsync fails. */
     @Test
     void replicaHaltsOnAFailedSyncAndRecovers() throws Exception {
-        Assumptions.assumeTrue(Files.isExecutable(Path.of("/sbin/mkfs.ext4")), "there is no mkfs.ext4");
-        Path device = temp.resolve("device");
-        mount(device, "-t", "tmpfs", "-o", "size=12m", "tmpfs");
-        Path image = device.resolve("image");
-        assertThat(run(List.of("truncate", "-s", "400m", image.toString()))).isTrue();
-        assertThat(run(List.of("/sbin/mkfs.ext4", "-q", "-F", "-O", "^has_journal", image.toString())))
-                .isTrue();
-        mountUnderReplica(ID, "-o", "loop,errors=continue", image.toString());
-        cluster.start(0, 1, 2, ID);
-        write(VALUES);
-        // The kernel may report either an I/O error or a lack of space.
-        assertHalted("check free space, permissions and health of the disk|its disk is full, or its quota used up");
-        remount(device, "size=400m");
-        assertWorksAgain();
+        try (FailingDisk disk = new FailingDisk(temp)) {
+            Assumptions.assumeTrue(disk.mount(), "this user cannot create and mount an ext4 file system");
+            mountUnderReplica(ID, "--bind", disk.path().toString());
+            cluster.start(0, 1, 2, ID);
+            disk.fail();
+            write(VALUES);
+            assertHalted("check free space, permissions and health of the disk");
+            disk.repair();
+            assertWorksAgain();
+            disk.dropCache();
+            assertThat(cluster.inspect(ID, 0).get("damages")).isEmpty();
+        }
     }
 }

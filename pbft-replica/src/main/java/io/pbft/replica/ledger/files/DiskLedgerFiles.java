@@ -2,6 +2,7 @@ package io.pbft.replica.ledger.files;
 
 import io.pbft.checkpoint.StorageFailure;
 import io.pbft.checkpoint.io.Directories;
+import io.pbft.checkpoint.io.PageCache;
 import io.pbft.checkpoint.io.UninterruptibleFile;
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.io.DurableFiles;
@@ -94,6 +95,7 @@ public final class DiskLedgerFiles implements LedgerFiles {
             out.force(false);
             syncName(path);
         } catch (IOException e) {
+            PageCache.evict(path);
             throw failure("sync", file, e);
         }
     }

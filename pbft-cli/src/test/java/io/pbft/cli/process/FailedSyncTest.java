@@ -1,0 +1,111 @@
+package io.pbft.cli.process;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static org.junit.jupiter.api.Assumptions.assumeTrue;
+
+import io.pbft.checkpoint.StorageFailure;
+import io.pbft.checkpoint.durable.LmdbStateStore;
+import io.pbft.checkpoint.journal.JournalEntry;
+import io.pbft.checkpoint.journal.SegmentJournal;
+import io.pbft.crypto.Bytes;
+import io.pbft.replica.ledger.files.DiskLedgerFiles;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.BlockingQueue;
+import java.util.concurrent.LinkedBlockingQueue;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.condition.EnabledOnOs;
+import org.junit.jupiter.api.condition.OS;
+import org.junit.jupiter.api.io.TempDir;
+
+/** Checks that writes reach the disk after a failed fsync and a restart of the process, but not of the machine. */
+@EnabledOnOs(OS.LINUX)
+@Tag("slow")
+class FailedSyncTest {
+    private static final Bytes VALUE = Bytes.utf8("v".repeat(100_000));
+
+    private final BlockingQueue<Runnable> callbacks = new LinkedBlockingQueue<>();
+    private FailingDisk disk;
+
+    @BeforeEach
+    void mount(@TempDir Path temp) throws IOException {
+        disk = new FailingDisk(temp);
+        assumeTrue(disk.mount(), "this user cannot create and mount an ext4 file system");
+    }
+
+    @AfterEach
+    void unmount() throws IOException {
+        disk.close();
+    }
+
+    @Test
+    void journalKeepsLaterVotes() throws Exception {
+        try (SegmentJournal journal = SegmentJournal.open(disk.path(), callbacks::add, FailedSyncTest::halt)) {
+            disk.fail();
+            assertThatThrownBy(() -> append(journal, 1)).isInstanceOf(StorageFailure.class);
+        }
+        disk.repair();
+        try (SegmentJournal journal = SegmentJournal.open(disk.path(), callbacks::add, FailedSyncTest::halt)) {
+            append(journal, 2);
+        }
+        disk.dropCache();
+        SegmentJournal.JournalSummary stored = SegmentJournal.inspect(disk.path());
+        assertThat(stored.problems()).isEmpty();
+        assertThat(stored.entries()).extracting(JournalEntry::seq).containsExactly(2L);
+    }
+
+    @Test
+    void stateKeepsALaterCheckpoint() throws Exception {
+        try (LmdbStateStore store = LmdbStateStore.open(disk.path(), callbacks::add, FailedSyncTest::halt)) {
+            checkpoint(store, 1);
+            disk.fail();
+            assertThatThrownBy(() -> checkpoint(store, 2)).isInstanceOf(StorageFailure.class);
+        }
+        disk.repair();
+        try (LmdbStateStore store = LmdbStateStore.open(disk.path(), callbacks::add, FailedSyncTest::halt)) {
+            checkpoint(store, 2);
+        }
+        disk.dropCache();
+        LmdbStateStore.StateSummary stored = LmdbStateStore.inspect(disk.path());
+        assertThat(stored.problems()).isEmpty();
+        assertThat(stored.seq()).isEqualTo(2);
+    }
+
+    @Test
+    void ledgerKeepsAnEntryThatIsWrittenAgain() throws IOException {
+        try (DiskLedgerFiles files = new DiskLedgerFiles(disk.path())) {
+            files.sync("body");
+            disk.fail();
+            files.write("body", 0, VALUE);
+            assertThatThrownBy(() -> files.sync("body")).isInstanceOf(StorageFailure.class);
+        }
+        disk.repair();
+        try (DiskLedgerFiles files = new DiskLedgerFiles(disk.path())) {
+            files.write("body", 0, VALUE);
+            files.sync("body");
+            disk.dropCache();
+            assertThat(files.read("body", 0, VALUE.size())).isEqualTo(VALUE);
+        }
+    }
+
+    private void append(SegmentJournal journal, long seq) throws InterruptedException {
+        journal.append(() -> List.of(new JournalEntry(JournalEntry.Kind.PROPOSAL, seq, 0, VALUE)), () -> {});
+        callbacks.take().run();
+    }
+
+    private void checkpoint(LmdbStateStore store, long seq) throws InterruptedException {
+        store.state().put(Bytes.utf8("key" + seq), VALUE);
+        store.takeCheckpoint(seq, Map.of(), root -> {});
+        callbacks.take().run();
+    }
+
+    private static void halt(StorageFailure failure) {
+        throw failure;
+    }
+}

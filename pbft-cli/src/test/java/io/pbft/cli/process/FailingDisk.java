@@ -1,0 +1,65 @@
+package io.pbft.cli.process;
+
+import java.io.IOException;
+import java.nio.file.Path;
+
+/**
+ * An ext4 file system whose device can reject all writes, so that they reach the page cache but fsync fails. It needs root.
+ *
+ * <p>The image becomes immutable for this purpose. An image on a full file system would lose data silently, because
+ * Linux's loop device can report a partial write as complete.
+ */
+public final class FailingDisk implements AutoCloseable {
+    private final Path directory;
+
+    /** Uses an existing directory for the images and mount points. */
+    public FailingDisk(Path directory) {
+        this.directory = directory;
+    }
+
+    /** Returns whether this user could mount the disk. The outer image provides a file system with immutable files. */
+    public boolean mount() throws IOException {
+        return succeeds("""
+                for name in outer outer/disk; do
+                    truncate -s 400m $name.image
+                    mkfs.ext4 -q -b 4096 -O ^has_journal $name.image
+                    mkdir $name
+                    mount -o loop,errors=continue,noinit_itable $name.image $name
+                done""");
+    }
+
+    public Path path() {
+        return directory.resolve("outer/disk");
+    }
+
+    public void fail() throws IOException {
+        run("sync -f outer/disk; chattr +i outer/disk.image");
+    }
+
+    public void repair() throws IOException {
+        run("chattr -i outer/disk.image");
+    }
+
+    /** Makes the next reads return the content of the device, as a lack of memory would. */
+    public void dropCache() throws IOException {
+        run("find outer/disk -type f -exec dd if={} iflag=nocache count=0 ';'");
+    }
+
+    @Override
+    public void close() throws IOException {
+        run("if mountpoint outer; then umount --lazy outer; fi");
+    }
+
+    private void run(String script) throws IOException {
+        if (!succeeds(script)) {
+            throw new IOException("Cannot run " + script);
+        }
+    }
+
+    private boolean succeeds(String script) throws IOException {
+        Process shell = new ProcessBuilder("sh", "-ec", "exec > /dev/null 2>&1; " + script)
+                .directory(directory.toFile())
+                .start();
+        return shell.onExit().join().exitValue() == 0;
+    }
+}
