@@ -25,8 +25,7 @@ record Interval(Usage baseline, Usage candidate) {
     }
 
     /** Judges a workload by the median ratio of its intervals, unless writes failed or a side stalled. */
-    static Verdict judge(
-            String workload, boolean overloaded, double ratioMax, List<Interval> intervals, List<String> failures) {
+    static Verdict judge(String workload, boolean overloaded, List<Interval> intervals, List<String> failures) {
         if (!failures.isEmpty()) {
             return new Verdict(false, workload + " had failed writes: " + String.join(", ", failures));
         }
@@ -42,7 +41,7 @@ record Interval(Usage baseline, Usage candidate) {
         double median = (ratios[last / 2] + ratios[(last + 1) / 2]) / 2;
         String note = intervals.stream().anyMatch(Interval::hasSettled) ? "" : ", still compiling";
         return new Verdict(
-                median <= ratioMax,
+                median <= RATIO_MAX,
                 String.format(
                         Locale.ROOT, "%s %.3f (%.3f to %.3f%s)", workload, median, ratios[0], ratios[last], note));
     }

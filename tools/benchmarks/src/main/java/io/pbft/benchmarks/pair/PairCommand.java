@@ -52,9 +52,6 @@ public final class PairCommand implements Callable<Integer> {
             description = "A workload's longest warm-up. The first gets twice that.")
     private int warmUpSeconds = 105;
 
-    @Option(names = "--overloaded-max", paramLabel = "RATIO", description = "The limit of the OVERLOADED workloads.")
-    private double overloadedRatioMax = Interval.RATIO_MAX;
-
     @Option(names = "--seconds", paramLabel = "S", description = "The length of an interval.")
     private int seconds = 15;
 
@@ -130,8 +127,7 @@ public final class PairCommand implements Callable<Integer> {
                 failures.add(side.name + " " + counts);
             }
         }
-        return Interval.judge(
-                name, overloaded, overloaded ? overloadedRatioMax : Interval.RATIO_MAX, measured, failures);
+        return Interval.judge(name, overloaded, measured, failures);
     }
 
     private Interval measure(String label, Side baseline, Side candidate) throws IOException, InterruptedException {

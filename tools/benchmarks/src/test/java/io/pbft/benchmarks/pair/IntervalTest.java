@@ -44,7 +44,6 @@ class IntervalTest {
         assertThat(Interval.judge(
                         "single",
                         false,
-                        Interval.RATIO_MAX,
                         List.of(new Interval(BASELINE, BASELINE)),
                         List.of("candidate {X=1}")))
                 .isEqualTo(new Verdict(false, "single had failed writes: candidate {X=1}"));
@@ -57,7 +56,6 @@ class IntervalTest {
         assertThat(Interval.judge(
                                 "single",
                                 false,
-                                Interval.RATIO_MAX,
                                 List.of(new Interval(stalled, BASELINE)),
                                 List.of())
                         .passed())
@@ -78,7 +76,7 @@ class IntervalTest {
     }
 
     private static boolean passesUnderOverload(Usage baseline, Usage candidate) {
-        return Interval.judge("overloaded", true, 1, List.of(new Interval(baseline, candidate)), List.of())
+        return Interval.judge("overloaded", true, List.of(new Interval(baseline, candidate)), List.of())
                 .passed();
     }
 
@@ -86,7 +84,6 @@ class IntervalTest {
         return Interval.judge(
                 "single",
                 false,
-                Interval.RATIO_MAX,
                 Stream.of(candidates).map(each -> new Interval(BASELINE, each)).toList(),
                 List.of());
     }
