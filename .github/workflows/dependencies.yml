@@ -1,0 +1,23 @@
+# Submits the resolved libraries, so that Dependabot's alerts also cover transitive ones and versions from a BOM.
+name: Dependencies
+
+on:
+  push:
+    branches: [main]
+
+permissions:
+  contents: write
+
+jobs:
+  submit:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 15
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          persist-credentials: false
+      - uses: actions/setup-java@v5
+        with:
+          distribution: temurin
+          java-version: 17
+      - uses: advanced-security/maven-dependency-submission-action@v5
