@@ -40,12 +40,12 @@
         </configuration>
         <executions>
           <execution>
-            <!-- The slow tier fuzzes two targets for a few seconds each. Otherwise they run only on their seed inputs. -->
+            <!-- The slow tier fuzzes all targets for a few seconds each. Otherwise they run only on their seed inputs. -->
             <id>fuzz</id>
             <phase>${fuzz.phase}</phase>
             <goals><goal>test</goal></goals>
             <configuration>
-              <includes><include>**/DecodeFuzzTest.java</include><include>**/ConfigFuzzTest.java</include></includes>
+              <includes><include>**/*FuzzTest.java</include></includes>
               <!-- Jazzer fuzzes one target per JVM and writes its findings to the working directory. -->
               <reuseForks>false</reuseForks>
               <!-- Surefire fails if two forks try to create the working directory at the same time. -->

@@ -27,7 +27,10 @@ import org.jspecify.annotations.Nullable;
 final class CorpusTypes {
     private CorpusTypes() {}
 
-    /** Types that every JSON format supports. */
+    /** A sealed type for {@link Format#exactJson}, which rejects some members of each of the others. */
+    sealed interface Exact {}
+
+    /** Types that every JSON format of release 0.5.0 supports. */
     sealed interface Plain {}
 
     record OfBoolean(boolean v) implements Plain {}
@@ -36,7 +39,7 @@ final class CorpusTypes {
 
     record OfShort(short v) implements Plain {}
 
-    record OfInt(int v) implements Plain {}
+    record OfInt(int v) implements Plain, Exact {}
 
     record OfLong(long v) implements Plain {}
 
@@ -48,11 +51,11 @@ final class CorpusTypes {
 
     record OfBigInteger(BigInteger v) implements Plain {}
 
-    record OfBigDecimal(BigDecimal v) implements Plain {}
+    record OfBigDecimal(BigDecimal v) implements Plain, Exact {}
 
     record OfChar(char v) implements Plain {}
 
-    record OfString(String v) implements Plain {}
+    record OfString(String v) implements Plain, Exact {}
 
     record OfUuid(UUID v) implements Plain {}
 
@@ -69,9 +72,9 @@ final class CorpusTypes {
 
     record OfList(List<String> v) implements Plain {}
 
-    record OfSet(Set<String> v) implements Plain {}
+    record OfSet(Set<String> v) implements Plain, Exact {}
 
-    record StringKeys(Map<String, Long> v) implements Plain {}
+    record StringKeys(Map<String, Long> v) implements Plain, Exact {}
 
     record LongKeys(Map<Long, Boolean> v) implements Plain {}
 
@@ -81,7 +84,7 @@ final class CorpusTypes {
 
     record EnumKeys(Map<DayOfWeek, Boolean> v) implements Plain {}
 
-    record Nested(List<Checked> v) implements Plain {}
+    record Nested(List<Checked> v) implements Plain, Exact {}
 
     record Branch(List<Plain> v) implements Plain {}
 
@@ -119,9 +122,9 @@ final class CorpusTypes {
 
     record InstantKeys(Map<Instant, Boolean> v) implements Rich {}
 
-    record OfOptional(Optional<Checked> v) implements Rich {}
+    record OfOptional(Optional<Checked> v) implements Rich, Exact {}
 
-    record OfNullable(@Nullable String v) implements Rich {}
+    record OfNullable(@Nullable String v) implements Rich, Exact {}
 
     record Chain(Optional<Rich> v) implements Rich {}
 

@@ -9,6 +9,7 @@ import java.io.IOException;
 import java.io.InputStream;
 import java.io.UncheckedIOException;
 import java.lang.reflect.Array;
+import java.lang.reflect.Method;
 import java.lang.reflect.RecordComponent;
 import java.nio.charset.Charset;
 import java.nio.file.Files;
@@ -22,7 +23,6 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.Random;
 import java.util.function.Consumer;
-import java.util.function.Function;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import java.util.stream.IntStream;
@@ -30,17 +30,17 @@ import java.util.stream.Stream;
 
 /**
  * Generates inputs for all JSON formats from the edge cases in {@code json-samples.txt} and a seeded series of mutations.
- * It uses only the API of release 0.5.0, so {@link #main} can record that release's outcomes. Inputs are strings with one
+ * It uses only the API of release 0.5.0, so {@link #main} can record a release's outcomes. Inputs are strings with one
  * character for each byte.
  */
 final class JsonCorpus {
     /** The recorded number of mutations for each type. */
     static final int MUTATIONS = 100;
 
-    static final List<String> FORMATS = List.of("json", "uncheckedJson", "canonicalJson", "strictJson", "tolerantJson");
-
-    private static final List<Function<Class<?>, Format<?>>> FACTORIES = List.of(
-            Format::json, Format::uncheckedJson, Format::canonicalJson, Format::strictJson, Format::tolerantJson);
+    /** The factories in {@link Format}, by the release whose outcomes are recorded for them. */
+    static final Map<String, List<String>> FORMATS = Map.of(
+            "0.5.0", List.of("json", "uncheckedJson", "canonicalJson", "strictJson", "tolerantJson"),
+            "0.6.0", List.of("exactJson", "tolerantExactJson"));
 
     private static final List<String> FRAGMENTS = samples("Fragments").toList();
 
@@ -55,20 +55,33 @@ final class JsonCorpus {
 
     private final Map<List<?>, Optional<Format<?>>> formats = new HashMap<>();
 
-    /** Writes a line of outcomes for each case to a file. A second argument sets the number of mutations and adds the inputs. */
-    public static void main(String[] args) throws IOException {
-        JsonCorpus corpus = new JsonCorpus();
-        List<String> lines = cases(args.length == 1 ? MUTATIONS : Integer.parseInt(args[1])).stream()
-                .map(next -> (args.length == 1 ? "" : next + "\t") + corpus.outcomes(next))
-                .toList();
-        Files.write(Path.of(args[0]), lines);
+    private final List<String> factories;
+
+    JsonCorpus(String release) {
+        this.factories = FORMATS.get(release);
     }
 
-    static List<Case> cases(int mutations) {
+    /**
+     * Writes a line of outcomes for each case. The arguments are the release and the file. A third one sets the number of
+     * mutations and adds the inputs.
+     */
+    public static void main(String[] args) throws IOException {
+        JsonCorpus corpus = new JsonCorpus(args[0]);
+        List<String> lines = corpus.cases(args.length == 2 ? MUTATIONS : Integer.parseInt(args[2])).stream()
+                .map(next -> (args.length == 2 ? "" : next + "\t") + corpus.outcomes(next))
+                .toList();
+        Files.write(Path.of(args[1]), lines);
+    }
+
+    List<Case> cases(int mutations) {
         List<Case> cases = new ArrayList<>();
         samples("String").forEach(document -> cases.add(new Case(String.class, document)));
-        for (Class<?> parent : List.of(
-                CorpusTypes.Plain.class, CorpusTypes.Rich.class, CorpusTypes.Loose.class, CorpusTypes.Untyped.class)) {
+        List<Class<?>> parents = new ArrayList<>(List.of(
+                CorpusTypes.Plain.class, CorpusTypes.Rich.class, CorpusTypes.Loose.class, CorpusTypes.Untyped.class));
+        if (factories.contains("exactJson")) {
+            parents.add(CorpusTypes.Exact.class);
+        }
+        for (Class<?> parent : parents) {
             Stream.of(parent.getPermittedSubclasses())
                     .sorted((a, b) -> a.getName().compareTo(b.getName()))
                     .forEach(type -> addCases(parent, type, mutations, cases::add));
@@ -154,9 +167,9 @@ final class JsonCorpus {
     String outcomes(Case next) {
         List<String> outcomes = new ArrayList<>();
         String previous = "";
-        for (int i = 0; i < FORMATS.size(); i++) {
-            boolean legacy = i < 2;
-            String outcome = formats.computeIfAbsent(List.of(i, next.type()), JsonCorpus::create)
+        for (String factory : factories) {
+            boolean legacy = factory.equals("json") || factory.equals("uncheckedJson");
+            String outcome = formats.computeIfAbsent(List.of(factory, next.type()), JsonCorpus::create)
                     .map(format -> printable(outcome(format, next.input(), legacy)))
                     .orElse("unsupported");
             outcomes.add(outcome.equals(previous) ? "=" : outcome);
@@ -167,9 +180,13 @@ final class JsonCorpus {
 
     private static Optional<Format<?>> create(List<?> key) {
         try {
-            return Optional.of(FACTORIES.get((Integer) key.get(0)).apply((Class<?>) key.get(1)));
-        } catch (IllegalArgumentException e) {
-            return Optional.empty();
+            Method factory = Format.class.getMethod((String) key.get(0), Class.class);
+            return Optional.of((Format<?>) factory.invoke(null, key.get(1)));
+        } catch (ReflectiveOperationException e) {
+            if (e.getCause() instanceof IllegalArgumentException) {
+                return Optional.empty();
+            }
+            throw new IllegalStateException(e);
         }
     }
 

@@ -5,19 +5,23 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import java.io.IOException;
 import java.io.InputStream;
+import java.lang.reflect.Method;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.stream.Stream;
 import java.util.zip.GZIPInputStream;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.MethodSource;
 
 /**
- * Compares the outcomes of all JSON formats with those of release 0.5.0. They are replicated, so a difference is a fault in
- * the code, whichever JDK or version of Jackson runs this test. Never record the file from a later release. After adding
- * cases, record it with Java 17:
+ * Compares the outcomes of all JSON formats with those of a release. They are replicated, so a difference is a fault in
+ * the code, whichever JDK or version of Jackson runs this test. Never record a file from a later release. After adding
+ * cases, record each file with Java 17:
  *
  * <pre>
- * java -Xss64m -cp protocol/target/test-classes:pbft-0.5.0.jar:jspecify.jar io.pbft.protocol.service.JsonCorpus outcomes
+ * java -Xss64m -cp protocol/target/test-classes:pbft-0.5.0.jar:jspecify.jar io.pbft.protocol.service.JsonCorpus 0.5.0 outcomes
  * gzip -9n &lt; outcomes &gt; protocol/src/test/resources/io/pbft/protocol/service/json-outcomes-0.5.0.txt.gz
  * </pre>
  *
@@ -34,25 +38,39 @@ import org.junit.jupiter.api.Test;
  */
 @Tag("slow")
 class JsonCorpusTest {
+    static Stream<String> releases() {
+        return JsonCorpus.FORMATS.keySet().stream().sorted();
+    }
+
     @Test
-    void outcomesEqualThoseOfRelease050() throws IOException {
+    void everyJsonFormatIsRecorded() {
+        assertThat(Stream.of(Format.class.getMethods()).map(Method::getName).filter(name -> name.matches("json|.*Json")))
+                .hasSameElementsAs(JsonCorpus.FORMATS.values().stream()
+                        .flatMap(List::stream)
+                        .toList());
+    }
+
+    @ParameterizedTest
+    @MethodSource("releases")
+    void outcomesEqualThoseOfTheRelease(String release) throws IOException {
+        String file = "json-outcomes-" + release + ".txt.gz";
         List<String> recorded;
-        try (InputStream in = new GZIPInputStream(getClass().getResourceAsStream("json-outcomes-0.5.0.txt.gz"))) {
+        try (InputStream in = new GZIPInputStream(getClass().getResourceAsStream(file))) {
             recorded = new String(in.readAllBytes(), US_ASCII).lines().toList();
         }
-        List<JsonCorpus.Case> cases = JsonCorpus.cases(JsonCorpus.MUTATIONS);
+        JsonCorpus corpus = new JsonCorpus(release);
+        List<JsonCorpus.Case> cases = corpus.cases(JsonCorpus.MUTATIONS);
         assertThat(cases.size()).as("the number of cases").isEqualTo(recorded.size());
 
-        JsonCorpus corpus = new JsonCorpus();
         List<String> differences = new ArrayList<>();
         for (int i = 0; i < cases.size(); i++) {
             String outcomes = corpus.outcomes(cases.get(i));
             if (!outcomes.equals(recorded.get(i))) {
-                differences.add("\n" + cases.get(i) + "\n  0.5.0: " + recorded.get(i) + "\n  now:   " + outcomes);
+                differences.add("\n" + cases.get(i) + "\n  then:  " + recorded.get(i) + "\n  now:   " + outcomes);
             }
         }
         assertThat(differences.stream().limit(20))
-                .as("%d differences in the columns %s", differences.size(), JsonCorpus.FORMATS)
+                .as("%d differences in the columns %s", differences.size(), JsonCorpus.FORMATS.get(release))
                 .isEmpty();
     }
 }
