@@ -1,5 +1,6 @@
 package io.pbft.cli.tidy;
 
+import static java.util.Map.entry;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import java.util.ArrayList;
@@ -15,16 +16,36 @@ class PackageOrderTest {
      * For each parent package, its sub-packages. A sub-package may use only earlier packages in its list. Packages that
      * a plus sign joins may use each other.
      */
-    private static final Map<String, String> ORDER = Map.of(
-            "io.pbft.protocol", "wire ledger kv service membership+governance message codec validation proof repair",
-            "io.pbft.client", "core discovery runtime kv service admin",
-            "io.pbft.zookeeper", "tree jute mirror core snapshot",
-            "io.pbft.checkpoint", "io journal tree store lmdb nodelog format1 durable",
-            "io.pbft.replica.core", "replicated state execution checkpoint outcome monitor ordering viewchange engine",
-            "io.pbft.replica.server", "config net disk status doctor admin runtime",
-            "io.pbft.cli",
+    private static final Map<String, String> ORDER = Map.ofEntries(
+            entry(
+                    "io.pbft.protocol",
+                    "wire ledger kv service membership+governance message codec validation proof repair"),
+            entry("io.pbft.client", "core discovery runtime kv service admin"),
+            entry("io.pbft.zookeeper", "tree jute mirror core snapshot"),
+            entry("io.pbft.checkpoint", "io journal tree store lmdb nodelog format1 durable"),
+            entry(
+                    "io.pbft.replica.core",
+                    "replicated state execution checkpoint outcome monitor ordering viewchange engine"),
+            entry("io.pbft.replica.server", "config net disk status doctor admin runtime"),
+            entry(
+                    "io.pbft.cli",
                     "text support history probe load service determinism container cluster kv gateway diagnose sim run"
-                            + " backup governance admin recover ledger observer bench demo guest");
+                            + " backup governance admin recover ledger observer bench demo guest"),
+            entry(
+                    "io.pbft.replica",
+                    "core journal outcome transfer limits kv timer table service frontend ledger server"),
+            entry("io.pbft.replica.ledger", "files location proof replay"),
+            entry(
+                    "io.pbft.simulator",
+                    "world linear workload model node check byzantine attack minimize summary report junit"),
+            entry("io.pbft.transport", "dial discovery"),
+            entry("io.pbft.etcd", "api codec store core wire rpc server"),
+            entry("io.pbft.guest", "cpu linux wire image machine front"));
+
+    /** The classes of later packages that a package uses nevertheless. Each entry closes a cycle, so add no more. */
+    private static final Map<String, List<String>> EXCEPTIONS = Map.of(
+            "io.pbft.replica.ledger.replay", List.of("BackupFile", "ReplicaFolder"),
+            "io.pbft.simulator.node", List.of("CoverageProbes", "SubscriptionCheck"));
 
     private static final List<Source> MAIN = Repository.open().sources().stream()
             .filter(source -> source.path().contains("/src/main/"))
@@ -53,6 +74,8 @@ class PackageOrderTest {
                 .containsExactly(path + " uses tree");
         assertThat(violations(Source.of(path, "package io.pbft.checkpoint.store;\n" + use)))
                 .isEmpty();
+        assertThat(violations(Source.of(path, "package io.pbft.checkpoint.io;\n" + use.replace("tree", "format1"))))
+                .containsExactly(path + " uses format1");
         assertThat(violations(Source.of(path, "package io.pbft.checkpoint.other;\n")))
                 .hasSize(1);
     }
@@ -68,6 +91,7 @@ class PackageOrderTest {
 
     private static List<String> violations(Source source) {
         List<String> found = new ArrayList<>();
+        List<String> allowed = EXCEPTIONS.getOrDefault(source.packageName(), List.of());
         ORDER.forEach((parent, children) -> {
             if (!source.packageName().startsWith(parent + ".")) {
                 return;
@@ -77,10 +101,10 @@ class PackageOrderTest {
             if (position < 0) {
                 found.add(source.packageName() + " is missing from ORDER");
             }
-            Pattern.compile(Pattern.quote(parent) + "\\.([a-z]+)\\.")
+            Pattern.compile(Pattern.quote(parent) + "\\.([a-z0-9]+)[a-z0-9.]*\\.(\\w+)")
                     .matcher(source.code())
                     .results()
-                    .filter(use -> position(children, use.group(1)) > position)
+                    .filter(use -> position(children, use.group(1)) > position && !allowed.contains(use.group(2)))
                     .forEach(use -> found.add(source.path() + " uses " + use.group(1)));
         });
         return found;
