@@ -12,6 +12,7 @@ import io.pbft.crypto.Signer;
 import io.pbft.protocol.Administrators;
 import io.pbft.protocol.ClusterConfig;
 import io.pbft.protocol.ConfigException;
+import io.pbft.protocol.Era;
 import io.pbft.protocol.NodeId;
 import io.pbft.protocol.Outcome;
 import io.pbft.protocol.ProtocolParameters;
@@ -40,20 +41,21 @@ import io.pbft.replica.core.execution.Execution;
 import io.pbft.replica.core.replicated.Inheritance;
 import io.pbft.replica.core.replicated.StoredSettings;
 import io.pbft.replica.kv.KvStateMachine;
-import java.security.SecureRandom;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.MethodSource;
 
 /** Tests the activation of a feature level, and the rejection of a state that a later release has written. */
 class FeatureLevelTest {
     private static final String NEWER_RELEASE = "this state needs a newer release";
     private static final long NOW = 1_700_000_000_000L;
 
-    private final ClusterConfig genesis = Genesis.build(
+    private ClusterConfig genesis = Genesis.build(
             IntStream.range(0, 4).mapToObj(ReplayDriverTest::founder).toList(),
             1,
             ProtocolParameters.builder().ledger(1).build());
@@ -125,15 +127,25 @@ class FeatureLevelTest {
         assertThat(settings.featureLevel()).isEqualTo(BASE);
     }
 
-    @Test
-    void proposalRaisesTheLevelInAReplayAndASuccessorInheritsIt() {
+    static IntStream levelsAboveBase() {
+        return IntStream.rangeClosed(BASE + 1, NEWEST);
+    }
+
+    @ParameterizedTest
+    @MethodSource("levelsAboveBase")
+    void proposalRaisesTheLevelInAReplayAndASuccessorInheritsIt(int level) {
+        Digest id = withGeneration(genesis.clusterId(), level - 1);
+        Era era = Era.first(id, 4).withCharter(genesis.charter());
+        genesis = new ClusterConfig(id, genesis.replicas(), List.of(), genesis.parameters(), Administrators.NONE, era);
         ReplayDriver replay = new ReplayDriver(genesis, genesis, store, machine);
-        enact(replay, NEWEST);
+        assertThat(new ActiveSettings(store, id).featureLevel()).isEqualTo(level - 1);
+        enact(replay, level);
         replay.takeExtraCheckpoint();
+        assertThat(new ActiveSettings(store, id).featureLevel()).isEqualTo(level);
 
         Bytes inherited = inherit().entries().get(StoredSettings.KEY).orElseThrow();
 
-        assertThat(StoredSettings.decode(inherited).featureLevel()).isEqualTo(NEWEST);
+        assertThat(StoredSettings.decode(inherited).featureLevel()).isEqualTo(level);
     }
 
     @Test
@@ -238,9 +250,9 @@ class FeatureLevelTest {
                 genesis, store.systemEntries(), EraConfig.of(Genesis.build(founders, 1, genesis.parameters())));
     }
 
-    /** Has a proposal raise the level from that of the genesis, unless the cluster already starts at {@code level}. */
+    /** Has a proposal raise the level from that of the genesis. */
     private void enact(ReplayDriver replay, int level) {
-        int from = Math.min(FeatureLevel.initial(genesis.clusterId()), level - 1);
+        int from = FeatureLevel.initial(genesis.clusterId());
         enact(replay, new Action.ActivateService(FeatureLevel.SERVICE, from, level));
     }
 
@@ -263,7 +275,12 @@ class FeatureLevelTest {
     }
 
     private static Digest clusterId(int generation) {
-        byte[] id = ClusterIds.create(new SecureRandom()).toBytes().toByteArray();
+        return ClusterIds.withGeneration(Digest.ZERO, generation);
+    }
+
+    /** Keeps the marker of a genesis. */
+    private static Digest withGeneration(Digest clusterId, int generation) {
+        byte[] id = clusterId.toBytes().toByteArray();
         id[Digest.SIZE - 1] = (byte) generation;
         return Digest.copyOf(id, 0, Digest.SIZE);
     }

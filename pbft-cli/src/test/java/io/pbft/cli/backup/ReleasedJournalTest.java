@@ -15,15 +15,17 @@ import java.util.stream.Stream;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
-import org.junit.jupiter.params.provider.ValueSource;
+import org.junit.jupiter.params.provider.MethodSource;
 
 /** Backs up replicas of earlier releases that were killed between two checkpoints. */
 @Tag("slow")
 class ReleasedJournalTest {
     @ParameterizedTest
-    @ValueSource(ints = {1, 2, 3, 4})
-    void backupHasTheLastWrite(int version, @TempDir Path temp) throws IOException {
-        ReleasedArchive.unpack("/version-" + version + ".zip", temp);
+    @MethodSource("io.pbft.cli.released.ReleasedArchive#releases")
+    void backupHasTheLastWrite(String release, @TempDir Path temp) throws IOException {
+        int version = ReleasedArchive.releases().indexOf(release) + 1;
+        // The cluster in version-5.zip was killed at a checkpoint, so its journal adds nothing.
+        ReleasedArchive.unpack(version == 5 ? "/journal-0.5.0.zip" : "/version-" + version + ".zip", temp);
         Path replica;
         try (Stream<Path> files = Files.walk(temp)) {
             replica =
@@ -35,14 +37,19 @@ class ReleasedJournalTest {
 
         assertThat(ClusterFixture.run("backup", "--dir", dir, "--id", 0, backup))
                 .contains("Its journal adds");
-        // Before release 0.3.0, the data directory does not show whether the replica was embedded.
         List<Object> export = new ArrayList<>(List.of("export", "--dir", dir, "--backup", backup));
+        if (Files.exists(temp.resolve("jars"))) {
+            export.add("--replay-service=" + temp.resolve("jars"));
+        }
+        CommandRun limited = CommandRun.of(
+                Stream.concat(export.stream(), Stream.of("--replay-until=0")).toArray());
+        assertThat(limited.out()).containsAnyOf("greeting", "epsilon").doesNotContain("last-before-kill");
+        assertThat(limited.err()).contains("is left out");
+
+        // Before release 0.3.0, the data directory does not show whether the replica was embedded.
         if (version < 3) {
             export.add("--replay-until=" + Long.MAX_VALUE);
         }
         assertThat(ClusterFixture.run(export.toArray())).contains("last-before-kill");
-        CommandRun limited = CommandRun.of("export", "--dir", dir, "--backup", backup, "--replay-until", 0);
-        assertThat(limited.out()).contains("greeting").doesNotContain("last-before-kill");
-        assertThat(limited.err()).contains("is left out");
     }
 }

@@ -255,6 +255,8 @@ class FullDiskIT {
             Assumptions.assumeTrue(disk.mount(), "this user cannot create and mount an ext4 file system");
             mountUnderReplica(ID, "--bind", disk.path().toString());
             cluster.start(0, 1, 2, ID);
+            write(1);
+            cluster.awaitCaughtUp(ID, 0);
             disk.fail();
             write(VALUES);
             assertHalted("check free space, permissions and health of the disk");

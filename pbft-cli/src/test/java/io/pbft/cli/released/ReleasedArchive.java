@@ -1,6 +1,7 @@
 package io.pbft.cli.released;
 
 import io.pbft.cli.Eventually;
+import io.pbft.protocol.membership.Release;
 import io.pbft.replica.server.net.FreePorts;
 import java.io.IOException;
 import java.io.InputStream;
@@ -17,6 +18,14 @@ import java.util.zip.ZipInputStream;
 /** Extracts a test resource with the files that a release has written. */
 public final class ReleasedArchive {
     private ReleasedArchive() {}
+
+    /** Returns the versions of all earlier releases, oldest first. */
+    public static List<String> releases() {
+        return Stream.of(Release.values())
+                .filter(release -> release != Release.CURRENT)
+                .map(release -> release.name().substring(1).replace('_', '.') + ".0")
+                .toList();
+    }
 
     public static void unpack(String resource, Path target) throws IOException {
         InputStream archive = Objects.requireNonNull(ReleasedArchive.class.getResourceAsStream(resource));

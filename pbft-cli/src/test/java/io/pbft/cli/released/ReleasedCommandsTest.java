@@ -10,13 +10,13 @@ import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.util.List;
 import org.junit.jupiter.params.ParameterizedTest;
-import org.junit.jupiter.params.provider.ValueSource;
+import org.junit.jupiter.params.provider.MethodSource;
 import picocli.CommandLine.ParseResult;
 
 /** Checks that every command, option and value syntax of each release is still accepted. */
 class ReleasedCommandsTest {
     @ParameterizedTest
-    @ValueSource(strings = {"0.1.0", "0.2.0", "0.3.0", "0.4.0", "0.5.0", "0.6.0"})
+    @MethodSource("io.pbft.cli.released.ReleasedArchive#releases")
     void releasedCommandLinesStillParse(String release) throws IOException {
         List<String> lines;
         try (var released = ReleasedCommandsTest.class.getResourceAsStream("/commands-" + release + ".txt")) {

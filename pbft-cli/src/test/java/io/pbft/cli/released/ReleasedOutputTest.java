@@ -14,12 +14,12 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
-import org.junit.jupiter.params.provider.ValueSource;
+import org.junit.jupiter.params.provider.MethodSource;
 
 /** Checks that the exit codes, JSON fields, HTTP routes and metrics recorded from each release are still produced. */
 class ReleasedOutputTest {
     @ParameterizedTest
-    @ValueSource(strings = {"0.1.0", "0.2.0", "0.3.0", "0.4.0", "0.5.0", "0.6.0"})
+    @MethodSource("io.pbft.cli.released.ReleasedArchive#releases")
     @Tag("slow")
     void outputContainsEverythingThatTheReleaseProduced(String release, @TempDir Path temp) throws Exception {
         List<OutputScenario.Step> steps;

@@ -7,6 +7,8 @@ import io.pbft.cli.CommandRun;
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Digest;
 import io.pbft.protocol.membership.ClusterIds;
+import io.pbft.protocol.membership.Feature;
+import io.pbft.protocol.membership.FeatureLevel;
 import io.pbft.protocol.service.Bundle;
 import io.pbft.protocol.service.Service;
 import io.pbft.protocol.service.Timer;
@@ -27,18 +29,28 @@ import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.Parameter;
+import org.junit.jupiter.params.ParameterizedClass;
 import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.MethodSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** Runs a real jar with the replica's code for operations. */
+@ParameterizedClass
+@MethodSource("levelsWithLimits")
 class WorkLimitsTest {
     private static final String EXCEEDED = "the service exceeded its limit of ";
-    private static final Digest LEVEL_3 = Digest.ZERO;
-    private static final Digest LEVEL_4 = ClusterIds.withGeneration(Digest.ZERO);
 
     private static Path file;
     private static PinnedJar first;
     private static PinnedJar second;
+
+    @Parameter
+    private int level;
+
+    static IntStream levelsWithLimits() {
+        return IntStream.rangeClosed(Feature.WORK_LIMITS.release().generation(), FeatureLevel.NEWEST);
+    }
 
     @BeforeAll
     static void writeJars(@TempDir Path temp) throws IOException {
@@ -47,9 +59,9 @@ class WorkLimitsTest {
         second = PinnedJar.read(TestJars.withNestedClasses(temp, Runaway.class, 2));
     }
 
-    private static ActivationTrial newReplica(Digest clusterId) {
+    private static ActivationTrial newReplica(int initialLevel) {
         return new ActivationTrial(
-                clusterId,
+                ClusterIds.withGeneration(Digest.ZERO, initialLevel),
                 List.of(),
                 List.of(),
                 new MemoryStateStore(new MemoryStateStore.Disk()),
@@ -57,14 +69,14 @@ class WorkLimitsTest {
                         .withJars(JarStore.of().add(first).add(second)));
     }
 
-    private static ActivationTrial activated(Digest clusterId, Optional<WorkLimits> limits) {
-        ActivationTrial replica = newReplica(clusterId);
+    private static ActivationTrial activated(int initialLevel, Optional<WorkLimits> limits) {
+        ActivationTrial replica = newReplica(initialLevel);
         assertThat(replica.activate(first.version(), limits).failure()).isEmpty();
         return replica;
     }
 
-    private static ActivationTrial withDefaults() {
-        return activated(LEVEL_4, Optional.empty());
+    private ActivationTrial withDefaults() {
+        return activated(level, Optional.empty());
     }
 
     private static Bytes request(String text) {
@@ -135,8 +147,8 @@ class WorkLimitsTest {
         long steps = withDefaults().apply(request("heavy 1")).usage().steps();
         System.out.println("The heavy operation has " + steps + " steps on Java " + Runtime.version());
         for (String cold : List.of("heavy 1", "heavy 7")) {
-            ActivationTrial enough = activated(LEVEL_4, Optional.of(new WorkLimits(steps, 500)));
-            ActivationTrial lacksOne = activated(LEVEL_4, Optional.of(new WorkLimits(steps - 1, 500)));
+            ActivationTrial enough = activated(level, Optional.of(new WorkLimits(steps, 500)));
+            ActivationTrial lacksOne = activated(level, Optional.of(new WorkLimits(steps - 1, 500)));
             for (String operation : List.of(cold, "heavy 1", "heavy 7")) {
                 assertThat(text(enough.apply(request(operation)))).isEqualTo("ok");
                 assertThat(text(lacksOne.apply(request(operation)))).startsWith(EXCEEDED);
@@ -149,8 +161,8 @@ class WorkLimitsTest {
         ActivationTrial warm = withDefaults();
         warm.query(request("deep"));
         int depth = warm.apply(request("deep")).usage().depth();
-        ActivationTrial enough = activated(LEVEL_4, Optional.of(new WorkLimits(1_000_000, depth)));
-        ActivationTrial lacksOne = activated(LEVEL_4, Optional.of(new WorkLimits(1_000_000, depth - 1)));
+        ActivationTrial enough = activated(level, Optional.of(new WorkLimits(1_000_000, depth)));
+        ActivationTrial lacksOne = activated(level, Optional.of(new WorkLimits(1_000_000, depth - 1)));
         for (int round = 0; round < 2; round++) {
             assertThat(text(enough.apply(request("deep")))).isEqualTo("ok");
             assertThat(text(lacksOne.apply(request("deep")))).startsWith(EXCEEDED);
@@ -170,7 +182,7 @@ class WorkLimitsTest {
         replica.apply(request("large migration"));
         assertThat(text(replica.activate(second.version(), Optional.empty())))
                 .startsWith(EXCEEDED)
-                .contains("40000000 written bytes");
+                .contains((level == 4 ? 80_000_000 : 40_000_000) + " written bytes");
         assertThat(replica.activeJar("echo")).contains(first.version());
     }
 
@@ -224,9 +236,9 @@ class WorkLimitsTest {
     }
 
     @Test
-    void jarOfAnEarlierActivationHasNeitherLimitsNorNewApiEvenAtLevel4() {
-        ActivationTrial replica = activated(LEVEL_3, Optional.empty());
-        assertThat(replica.activate("pbft-features", 3, 4).failure()).isEmpty();
+    void jarOfAnEarlierActivationHasNeitherLimitsNorNewApiEvenAtALaterLevel() {
+        ActivationTrial replica = activated(3, Optional.empty());
+        assertThat(replica.activate("pbft-features", 3, level).failure()).isEmpty();
         Bytes half = request("half");
         assertThat(replica.apply(Bundle.of(List.of(half, half, half))).failure())
                 .isEmpty();
@@ -243,13 +255,13 @@ class WorkLimitsTest {
     void activationOfAJarWithNewApiNamesLimitsAndSoFailsBelowLevel4() {
         assertThat(first.firstUseOfNewApi()).isPresent();
         Optional<WorkLimits> limits = new WorkLimitOptions().forJar(first);
-        assertThat(text(newReplica(LEVEL_3).activate(first.version(), limits))).contains("need feature level 4");
+        assertThat(text(newReplica(3).activate(first.version(), limits))).contains("need feature level 4");
     }
 
     @Test
     @Tag("slow")
     void simulatorReportsASampleThatExceedsALimit() {
-        CommandRun run = CommandRun.of("sim", "--service", file);
+        CommandRun run = CommandRun.of("sim", "--service", file, "--feature-level", level);
         assertThat(run.exit()).as(run.toString()).isEqualTo(1);
         assertThat(run.out()).contains("exceeded a limit: " + EXCEEDED);
     }

@@ -1,5 +1,6 @@
 package io.pbft.compatibility;
 
+import io.pbft.protocol.membership.Release;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.io.InputStream;
@@ -36,7 +37,10 @@ import org.objectweb.asm.tree.ClassNode;
  */
 final class ApiRecord {
     /** The releases that have a baseline, oldest first. */
-    static final List<String> RELEASES = List.of("0.1.0", "0.2.0", "0.3.0", "0.4.0", "0.5.0", "0.6.0");
+    static final List<String> RELEASES = Stream.of(Release.values())
+            .filter(release -> release != Release.CURRENT)
+            .map(release -> release.name().substring(1).replace('_', '.') + ".0")
+            .toList();
 
     private static final String ROOT_PACKAGE = "io/pbft/";
 

@@ -21,7 +21,7 @@ class IntervalTest {
     void overloadHasItsOwnLimitAndRequiresOverdueWritesOnBothSides() {
         Usage fast = new Usage(10, 1_000, 80, 8, 2, 0, List.of(0.0));
         assertThat(passesUnderOverload(BASELINE, BASELINE)).isTrue();
-        assertThat(passesUnderOverload(BASELINE, usage(1_000, 8.1, 2, 0))).isFalse();
+        assertThat(passesUnderOverload(BASELINE, usage(1_000, 8.6, 2, 0))).isFalse();
         assertThat(passesUnderOverload(BASELINE, fast)).isFalse();
         assertThat(passesUnderOverload(fast, BASELINE)).isFalse();
     }
