@@ -11,18 +11,33 @@ import io.pbft.simulator.node.World;
 import java.util.ArrayList;
 import java.util.List;
 import org.junit.jupiter.api.Tag;
-import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
-/** Bounds the waits that the protocol adds across regions. Virtual time excludes TCP and the CPUs. */
+/**
+ * Bounds the waits that the protocol adds across regions. Virtual time excludes TCP and the CPUs. The bounds do not
+ * cover confirmed outcomes, which add two fsyncs and which the simulator enables for every eleventh seed.
+ */
 class DistantLoadTest {
     /** A quarter of the client's distance of 137 ms, rounded to ticks. */
     private static final int CLIENT_PACE_MILLIS = 30;
 
     private static final int JITTER_MILLIS = 10;
 
-    private static void assertWritesWaitOnlyForTheClientsPace(String diskLatency, int count) {
+    /** The latencies of a series of writes, and that of a later write without any load. */
+    private record Latencies(List<Long> millis, long aloneMillis) {
+        long bound(int paces) {
+            return aloneMillis + (long) paces * CLIENT_PACE_MILLIS + JITTER_MILLIS;
+        }
+
+        List<Long> above(long bound) {
+            return millis.stream().filter(latency -> latency > bound).toList();
+        }
+    }
+
+    private static Latencies write(String diskLatency, int seed, int count) {
         String line = "--topology wan5 --gst 0ms --clients 3 --latency 100us..2ms --disk-latency " + diskLatency;
-        SimOptions options = SimOptions.parse(List.of(line.split(" ")));
+        SimOptions options = SimOptions.parse(List.of((line + " --seed " + seed).split(" ")));
         World world = new World(
                 options.toBuilder().parameters(ProtocolParameters.DEFAULT).build(), false);
         List<ReplicaNode> replicas = new ArrayList<>();
@@ -39,19 +54,25 @@ class DistantLoadTest {
 
         assertThat(checks.findings().violations()).isEmpty();
         assertThat(alone).isLessThan(1_000);
-        assertThat(millis.get(count - 1)).isLessThanOrEqualTo(alone + CLIENT_PACE_MILLIS + JITTER_MILLIS);
+        return new Latencies(millis, alone);
     }
 
-    @Test
-    void firstWritesOfANewPrimaryDoNotWaitForALatencySample() {
-        assertWritesWaitOnlyForTheClientsPace("1ms..2ms", 50);
+    @ParameterizedTest
+    @ValueSource(ints = {1, 2, 3, 4})
+    void firstWritesOfANewPrimaryDoNotWaitForALatencySample(int seed) {
+        Latencies first = write("1ms..2ms", seed, 50);
+        assertThat(first.above(first.bound(1))).isEmpty();
     }
 
     /** The run has more batches than the window, and the disks make agreement longer than two round trips. */
-    @Test
+    @ParameterizedTest
+    @ValueSource(ints = {1, 2, 3, 4})
     @Tag("slow")
-    void steadyWritesWaitNeitherForCheckpointsNorForLatencySamples() {
-        // The level selects the random delays. With other delays, about 1% of the writes can wait for a second pace.
-        assertWritesWaitOnlyForTheClientsPace("30ms..30ms --feature-level 3", 900);
+    void steadyWritesWaitNeitherForCheckpointsNorForLatencySamples(int seed) {
+        Latencies all = write("30ms..30ms", seed, 900);
+        assertThat(all.above(all.bound(2))).isEmpty();
+        // Writes can wait for a second pace only while the load starts. A shorter run with the same seed has all of these.
+        assertThat(all.above(all.bound(1)))
+                .isEqualTo(write("30ms..30ms", seed, 100).above(all.bound(1)));
     }
 }
