@@ -71,7 +71,8 @@ class DistantLoadTest {
     void steadyWritesWaitNeitherForCheckpointsNorForLatencySamples(int seed) {
         Latencies all = write("30ms..30ms", seed, 900);
         assertThat(all.above(all.bound(2))).isEmpty();
-        // Writes can wait for a second pace only while the load starts. A shorter run with the same seed has all of these.
+        // Writes can wait for a second pace only while the load starts. A shorter run with the same seed has all of
+        // these.
         assertThat(all.above(all.bound(1)))
                 .isEqualTo(write("30ms..30ms", seed, 100).above(all.bound(1)));
     }

@@ -13,7 +13,7 @@ public final class PageCache {
     private PageCache() {}
 
     /**
-     * Evicts a file's pages if the platform allows it, except for those that a process has mapped. This releases every
+     * Evicts a file's pages if the platform allows it, except for pages that a process has mapped. This releases every
      * POSIX lock that this process holds on the file.
      */
     public static void evict(Path file) {

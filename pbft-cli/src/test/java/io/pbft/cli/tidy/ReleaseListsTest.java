@@ -20,7 +20,8 @@ class ReleaseListsTest {
     void stagesUpgradeFromAndCompareWithTheLatestRelease() {
         List<String> releases = ReleasedArchive.releases();
         String latest = Pattern.quote(releases.get(releases.size() - 1));
-        Matcher commit = Pattern.compile(latest + "\", \"([0-9a-f]+)\"").matcher(files.get(TRIAL + "RollingUpgrade.java"));
+        Matcher commit =
+                Pattern.compile(latest + "\", \"([0-9a-f]+)\"").matcher(files.get(TRIAL + "RollingUpgrade.java"));
         assertThat(commit.find()).as("RollingUpgrade has the latest release").isTrue();
         assertThat(files.get(".ci/release-stages"))
                 .containsPattern("for release in .*" + latest)

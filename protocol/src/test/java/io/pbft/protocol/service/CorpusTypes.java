@@ -27,7 +27,7 @@ import org.jspecify.annotations.Nullable;
 final class CorpusTypes {
     private CorpusTypes() {}
 
-    /** A sealed type for {@link Format#exactJson}, which rejects some members of each of the others. */
+    /** A sealed type for {@link Format#exactJson}, which rejects some members of every other sealed type here. */
     sealed interface Exact {}
 
     /** Types that every JSON format of release 0.5.0 supports. */

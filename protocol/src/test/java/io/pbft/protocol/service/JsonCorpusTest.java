@@ -44,7 +44,9 @@ class JsonCorpusTest {
 
     @Test
     void everyJsonFormatIsRecorded() {
-        assertThat(Stream.of(Format.class.getMethods()).map(Method::getName).filter(name -> name.matches("json|.*Json")))
+        assertThat(Stream.of(Format.class.getMethods())
+                        .map(Method::getName)
+                        .filter(name -> name.matches("json|.*Json")))
                 .hasSameElementsAs(JsonCorpus.FORMATS.values().stream()
                         .flatMap(List::stream)
                         .toList());

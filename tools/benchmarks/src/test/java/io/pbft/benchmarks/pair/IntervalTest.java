@@ -42,10 +42,7 @@ class IntervalTest {
     @Test
     void failedWritesFail() {
         assertThat(Interval.judge(
-                        "single",
-                        false,
-                        List.of(new Interval(BASELINE, BASELINE)),
-                        List.of("candidate {X=1}")))
+                        "single", false, List.of(new Interval(BASELINE, BASELINE)), List.of("candidate {X=1}")))
                 .isEqualTo(new Verdict(false, "single had failed writes: candidate {X=1}"));
     }
 
@@ -53,11 +50,7 @@ class IntervalTest {
     void stallOfEitherSideFails() {
         Usage stalled = usage(0, 1, 1, 0);
         assertThat(judge(BASELINE, stalled, BASELINE).passed()).isFalse();
-        assertThat(Interval.judge(
-                                "single",
-                                false,
-                                List.of(new Interval(stalled, BASELINE)),
-                                List.of())
+        assertThat(Interval.judge("single", false, List.of(new Interval(stalled, BASELINE)), List.of())
                         .passed())
                 .isFalse();
     }
