@@ -42,8 +42,9 @@ public final class JarScan {
             + "|org/(slf4j|bouncycastle|joda|yaml|eclipse/collections|apache/(commons|logging|avro|groovy)"
             + "|codehaus/groovy)|io/netty|io/micrometer|ch/qos/logback|it/unimi/dsi)/");
 
-    private static final String UNVERSIONED_MIGRATION = "the provider overrides migrate, which has no version and so runs"
-            + " again in every later jar that keeps it. Check that it has not run before, or use TypedService.onMigration";
+    private static final String UNVERSIONED_MIGRATION = "the provider overrides migrate, which has no version and so"
+            + " runs again in every later jar that keeps it. Check that it has not run before, or use"
+            + " TypedService.onMigration";
 
     private JarScan() {}
 

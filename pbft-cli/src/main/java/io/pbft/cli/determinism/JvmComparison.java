@@ -161,7 +161,8 @@ public record JvmComparison(
                 Optional<Observation> one = Observation.read(first);
                 Optional<Observation> other = Observation.read(second);
                 Step step = workload.steps.get(index);
-                String name = timer.map(it -> "the timer " + ValueText.of(it.key()) + " for " + ValueText.of(it.value()))
+                String name = timer.map(
+                                it -> "the timer " + ValueText.of(it.key()) + " for " + ValueText.of(it.value()))
                         .orElse(step.name());
                 if (one.isEmpty() || other.isEmpty()) {
                     warnings.add("the comparison of JVMs ended at " + name + ", because "

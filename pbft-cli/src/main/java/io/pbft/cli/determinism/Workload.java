@@ -88,7 +88,8 @@ public final class Workload {
     }
 
     public void activate(String service, int from, int to) {
-        addStep(Keyword.ACTIVATE_RELEASE, service + " " + from + " " + to, "the activation of version " + to, Bytes.EMPTY);
+        String arguments = service + " " + from + " " + to;
+        addStep(Keyword.ACTIVATE_RELEASE, arguments, "the activation of version " + to, Bytes.EMPTY);
     }
 
     /** Adds the provider's sample operations, each followed by a sample query. */

@@ -117,7 +117,8 @@ final class SimServiceOption {
             if (i > 0) {
                 workload.activate(pinned.get(i).version(), Optional.empty());
             }
-            workload.addSamples(pinned.get(i).newProvider(), pinned.get(i).version().version(), options.seed() + i, count);
+            workload.addSamples(
+                    pinned.get(i).newProvider(), pinned.get(i).version().version(), options.seed() + i, count);
         }
         for (Path file : sorted.releasesJars()) {
             ServiceJar jar = ServiceJar.load(file);

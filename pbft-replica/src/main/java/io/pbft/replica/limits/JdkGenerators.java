@@ -62,7 +62,9 @@ public final class JdkGenerators {
 
     /** Returns the class to define. Call it after the instrumentation, so that the counted steps stay the same. */
     public static byte[] adapt(byte[] classFile, ClassLoader loader, boolean available) {
-        if (available || ADDED.isEmpty() || !new String(classFile, StandardCharsets.ISO_8859_1).contains("util/random/")) {
+        if (available
+                || ADDED.isEmpty()
+                || !new String(classFile, StandardCharsets.ISO_8859_1).contains("util/random/")) {
             return classFile;
         }
         JdkGenerators.class.getModule().addExports(JdkGenerators.class.getPackageName(), loader.getUnnamedModule());
@@ -76,7 +78,8 @@ public final class JdkGenerators {
 
     private static void redirect(ClassNode type, AbstractInsnNode node) {
         if (node instanceof MethodInsnNode call && (call.owner + "." + call.name).matches(LOOKUP)) {
-            Handle guarded = guard(type, new Handle(Opcodes.H_INVOKESTATIC, call.owner, call.name, call.desc, call.itf));
+            Handle guarded =
+                    guard(type, new Handle(Opcodes.H_INVOKESTATIC, call.owner, call.name, call.desc, call.itf));
             call.owner = guarded.getOwner();
             call.name = guarded.getName();
             call.itf = guarded.isInterface();

@@ -113,7 +113,9 @@ final class JarSeries {
     }
 
     /**
-     * Prepares a run. Adds the activation of the last version, unless the options schedule one. Unless they also schedule installations,
+     * Selects the rules for a run.
+     *
+     * <p>Adds the activation of the last version, unless the options schedule one. Unless they also schedule installations,
      * one replica receives the jars after the activation is submitted, and its peers at different times before it.
      */
     SimOptions withRollout(SimOptions options) {
