@@ -41,6 +41,7 @@ module io.pbft.replica {
             io.pbft.guest,
             io.pbft.zookeeper;
     exports io.pbft.replica.journal to
+            io.pbft.cli,
             io.pbft.simulator;
     exports io.pbft.replica.ledger to
             io.pbft.cli,

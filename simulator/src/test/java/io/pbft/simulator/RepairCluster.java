@@ -38,7 +38,6 @@ import io.pbft.replica.core.CoreEvent;
 import io.pbft.replica.core.Effect;
 import io.pbft.replica.core.Promise;
 import io.pbft.replica.core.ReplicaReport;
-import io.pbft.replica.server.disk.BackupHeaders;
 import io.pbft.replica.server.disk.BackupJournal;
 import io.pbft.replica.service.JarStore;
 import io.pbft.replica.service.PinnedJar;
@@ -372,7 +371,7 @@ final class RepairCluster {
 
     CheckpointCertificate stableCheckpoint(List<Integer> sources, Era era) {
         return sources.stream()
-                .map(id -> BackupHeaders.stableCheckpoint(journal(id), era))
+                .map(id -> BackupJournal.stableCheckpoint(journal(id), era))
                 .max(Comparator.comparingLong(CheckpointCertificate::seq))
                 .orElseThrow();
     }

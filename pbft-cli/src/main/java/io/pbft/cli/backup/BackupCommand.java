@@ -16,7 +16,6 @@ import io.pbft.crypto.io.DurableFiles;
 import io.pbft.protocol.ClusterConfig;
 import io.pbft.replica.server.ReplicaFolder;
 import io.pbft.replica.server.disk.BackupFile;
-import io.pbft.replica.server.disk.BackupHeaders;
 import java.io.BufferedOutputStream;
 import java.io.IOException;
 import java.io.OutputStream;

@@ -17,7 +17,7 @@ import io.pbft.replica.server.ReplicaFolder;
 import io.pbft.replica.server.ReplicaStatus;
 import io.pbft.replica.server.admin.AdminEndpoint;
 import io.pbft.replica.server.disk.BackupFile;
-import io.pbft.replica.server.disk.BackupHeaders;
+import io.pbft.replica.server.disk.BackupJournal;
 import io.pbft.replica.server.disk.BackupOrigin;
 import io.pbft.replica.server.disk.CertifiedCheckpoint;
 import io.pbft.replica.server.disk.CommitHorizon;
@@ -168,7 +168,7 @@ record BackupSource(int replica, BackupFile.Header header, StateSnapshot state, 
     /** A replica reports a checkpoint shortly before its journal has the certificate. */
     private static long journaledCheckpointSeq(ReplicaFolder replicaFolder, ClusterConfig cluster) {
         List<JournalEntry> entries = SegmentJournal.readWithoutLock(replicaFolder.path(), loss -> {});
-        return BackupHeaders.stableCheckpoint(
+        return BackupJournal.stableCheckpoint(
                         entries, replicaFolder.newest(cluster).era())
                 .seq();
     }
@@ -237,7 +237,7 @@ record BackupSource(int replica, BackupFile.Header header, StateSnapshot state, 
                     repair.map(Repair::firstDroppedSeq).orElse(0L),
                     repair.map(Repair::resumeSeq).orElse(0L));
             risks.add(risk);
-            CheckpointCertificate stable = BackupHeaders.stableCheckpoint(entries, era);
+            CheckpointCertificate stable = BackupJournal.stableCheckpoint(entries, era);
             if (stable.seq() == 0) {
                 throw CliException.failed(
                         "replica " + id + " has no certified checkpoint. Start a quorum of the replicas and retry");

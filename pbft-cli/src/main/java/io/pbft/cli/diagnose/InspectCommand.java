@@ -15,7 +15,6 @@ import io.pbft.protocol.Era;
 import io.pbft.protocol.NodeId;
 import io.pbft.protocol.message.Checkpoint;
 import io.pbft.replica.server.ReplicaFolder;
-import io.pbft.replica.server.disk.DirectoryInspection;
 import java.io.PrintWriter;
 import java.util.List;
 import java.util.Locale;

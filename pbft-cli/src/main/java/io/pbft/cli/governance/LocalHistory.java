@@ -38,7 +38,6 @@ import io.pbft.replica.ledger.files.LedgerFiles;
 import io.pbft.replica.outcome.BatchOutcome;
 import io.pbft.replica.server.ReplicaFolder;
 import io.pbft.replica.server.ReplicaStatus;
-import io.pbft.replica.server.disk.BackupHeaders;
 import io.pbft.replica.server.disk.BackupJournal;
 import io.pbft.replica.server.disk.ExecutedBatches;
 import io.pbft.replica.server.disk.RepairStore;
@@ -89,7 +88,7 @@ record LocalHistory(
             throw CliException.failed("cannot read the journal of replica " + id + ": " + loss
                     + ". Select a different replica with --id");
         });
-        CheckpointCertificate stable = BackupHeaders.stableCheckpoint(entries, cluster.era());
+        CheckpointCertificate stable = BackupJournal.stableCheckpoint(entries, cluster.era());
         List<Checkpoint> signed = entries.stream()
                 .filter(entry -> entry.kind() == JournalEntry.Kind.CHECKPOINT && entry.seq() > stable.seq())
                 .map(JournalEntry::content)

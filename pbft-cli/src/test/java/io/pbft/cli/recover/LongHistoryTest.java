@@ -3,6 +3,7 @@ package io.pbft.cli.recover;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.pbft.cli.backup.BackupHeaders;
 import io.pbft.cli.backup.BackupTrust;
 import io.pbft.cli.cluster.KnownEras;
 import io.pbft.cli.cluster.ReceiptProofFile;
@@ -32,7 +33,6 @@ import io.pbft.protocol.message.Signed;
 import io.pbft.protocol.proof.EraProofChain;
 import io.pbft.replica.server.ProofFiles;
 import io.pbft.replica.server.disk.BackupFile;
-import io.pbft.replica.server.disk.BackupHeaders;
 import io.pbft.replica.server.net.FreePorts;
 import io.pbft.transport.FrameHandler;
 import io.pbft.transport.InboundConnection;

@@ -3,10 +3,11 @@ package io.pbft.replica.server;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.pbft.checkpoint.StorageFailure;
+import io.pbft.checkpoint.durable.LmdbStateStore;
+import io.pbft.checkpoint.journal.SegmentJournal;
 import io.pbft.crypto.Bytes;
 import io.pbft.protocol.kv.KvOperation;
 import io.pbft.protocol.kv.KvResult;
-import io.pbft.replica.server.disk.DirectoryInspection;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.channels.FileChannel;
@@ -137,8 +138,7 @@ class RepairTest {
             await(cluster, status -> status.stableCheckpoint() > KEYS);
             cluster.stop(ID);
             ReplicaFolder folder = ReplicaFolder.of(directory, ID);
-            assertThat(DirectoryInspection.of(cluster.config, ID, folder).corruptions())
-                    .isEmpty();
+            assertIntact(folder);
             assertThat(folder.path().resolve("state.aside/data.mdb")).exists();
         }
     }
@@ -183,9 +183,12 @@ class RepairTest {
             }
             assertThat(cluster.halts.get(ID)).isNotDone();
             cluster.stop(ID);
-            assertThat(DirectoryInspection.of(cluster.config, ID, ReplicaFolder.of(directory, ID))
-                            .corruptions())
-                    .isEmpty();
+            assertIntact(ReplicaFolder.of(directory, ID));
         }
+    }
+
+    private static void assertIntact(ReplicaFolder folder) {
+        assertThat(SegmentJournal.inspect(folder.path()).problems()).isEmpty();
+        assertThat(LmdbStateStore.inspect(folder.path()).problems()).isEmpty();
     }
 }

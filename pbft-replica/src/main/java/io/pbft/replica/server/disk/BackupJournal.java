@@ -7,6 +7,7 @@ import io.pbft.protocol.Era;
 import io.pbft.protocol.Limits;
 import io.pbft.protocol.codec.Codec;
 import io.pbft.protocol.message.Batch;
+import io.pbft.protocol.message.CheckpointCertificate;
 import io.pbft.protocol.message.OutcomeCertificate;
 import io.pbft.protocol.message.OutcomeRecord;
 import io.pbft.protocol.message.PreparedBatch;
@@ -46,6 +47,16 @@ public record BackupJournal(
         Optional<BackupOrigin> origin) {
     public static final BackupJournal EMPTY = new BackupJournal(
             List.of(), List.of(), List.of(), Optional.empty(), OutcomeHistory.EMPTY, Optional.empty());
+
+    /** Returns the last stable checkpoint in the entries of a journal, or the one at which {@code era} starts. */
+    public static CheckpointCertificate stableCheckpoint(List<JournalEntry> entries, Era era) {
+        return entries.stream()
+                .filter(entry -> entry.kind() == JournalEntry.Kind.STABLE)
+                .map(entry -> Codec.decodeCheckpointCertificate(entry.content()))
+                .filter(stable -> stable.seq() > era.base().seq() || era.number() == 0)
+                .findFirst()
+                .orElse(era.base());
+    }
 
     /** Returns the prepared batch with the highest view for each sequence number of {@code era} above {@code seq}. */
     public static List<PreparedBatch> preparedAfter(long seq, Era era, List<JournalEntry> entries) {

@@ -1,4 +1,4 @@
-package io.pbft.replica.server.doctor;
+package io.pbft.cli.diagnose;
 
 import io.pbft.protocol.ClusterConfig;
 import io.pbft.protocol.Quorum;

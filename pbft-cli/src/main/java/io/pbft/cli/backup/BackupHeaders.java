@@ -1,4 +1,4 @@
-package io.pbft.replica.server.disk;
+package io.pbft.cli.backup;
 
 import io.pbft.checkpoint.StorageFailure;
 import io.pbft.checkpoint.durable.StateSnapshot;
@@ -7,7 +7,6 @@ import io.pbft.crypto.Ed25519;
 import io.pbft.protocol.ClusterConfig;
 import io.pbft.protocol.Era;
 import io.pbft.protocol.Link;
-import io.pbft.protocol.codec.Codec;
 import io.pbft.protocol.membership.Succession;
 import io.pbft.protocol.message.CheckpointCertificate;
 import io.pbft.protocol.proof.EraHistory;
@@ -17,6 +16,9 @@ import io.pbft.replica.server.ProofFiles;
 import io.pbft.replica.server.ReplicaFolder;
 import io.pbft.replica.server.config.JarServices;
 import io.pbft.replica.server.config.ServiceIdentity;
+import io.pbft.replica.server.disk.BackupFile;
+import io.pbft.replica.server.disk.BackupJournal;
+import io.pbft.replica.server.disk.BackupOrigin;
 import java.nio.file.Files;
 import java.util.Iterator;
 import java.util.List;
@@ -53,16 +55,6 @@ public final class BackupHeaders {
             }
         }
         return new BackupFile.Header(cluster, stable, state.entryCount(), history);
-    }
-
-    /** Returns the last stable checkpoint in the entries of a journal, or the one at which {@code era} starts. */
-    public static CheckpointCertificate stableCheckpoint(List<JournalEntry> entries, Era era) {
-        return entries.stream()
-                .filter(entry -> entry.kind() == JournalEntry.Kind.STABLE)
-                .map(entry -> Codec.decodeCheckpointCertificate(entry.content()))
-                .filter(stable -> stable.seq() > era.base().seq() || era.number() == 0)
-                .findFirst()
-                .orElse(era.base());
     }
 
     /** Adds the batches of {@code era} that follow the checkpoint in the entries of the replica's journal. */

@@ -1,4 +1,4 @@
-package io.pbft.replica.server.disk;
+package io.pbft.cli.diagnose;
 
 import io.pbft.checkpoint.durable.LmdbStateStore;
 import io.pbft.checkpoint.journal.JournalEntry;
@@ -27,6 +27,7 @@ import io.pbft.replica.journal.PromiseSealer;
 import io.pbft.replica.server.DirectoryMarkers;
 import io.pbft.replica.server.EraStore;
 import io.pbft.replica.server.ReplicaFolder;
+import io.pbft.replica.server.disk.RejoinMarker;
 import io.pbft.replica.server.net.ReplicaIdentity;
 import java.util.ArrayList;
 import java.util.EnumMap;
