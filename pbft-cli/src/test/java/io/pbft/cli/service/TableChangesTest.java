@@ -38,7 +38,11 @@ class TableChangesTest {
     private final JarStore jars = JarStore.of();
     private final MemoryStateStore store = new MemoryStateStore(new MemoryStateStore.Disk());
     private final ActivationTrial replica = new ActivationTrial(
-            Digest.ZERO, List.of(), List.of(), store, Services.of(new KvStateMachine()).withJars(jars));
+            Digest.ZERO,
+            List.of(),
+            List.of(),
+            store,
+            Services.of(new KvStateMachine()).withJars(jars));
     private final TreeMap<Integer, Integer> model = new TreeMap<>();
     private Optional<WorkLimits> limits = Optional.empty();
     private int version;
@@ -87,7 +91,10 @@ class TableChangesTest {
     }
 
     private String query(String query) {
-        return replica.query(Service.prefix("shop").concat(Bytes.utf8(query))).result().content().toUtf8();
+        return replica.query(Service.prefix("shop").concat(Bytes.utf8(query)))
+                .result()
+                .content()
+                .toUtf8();
     }
 
     private List<TableProgress> progress() {
@@ -105,7 +112,10 @@ class TableChangesTest {
     }
 
     private String expected(int modulus, int group) {
-        return model.entrySet().stream().filter(row -> row.getValue() % modulus == group).toList().toString();
+        return model.entrySet().stream()
+                .filter(row -> row.getValue() % modulus == group)
+                .toList()
+                .toString();
     }
 
     private void assertComplete(int modulus) {
@@ -116,7 +126,9 @@ class TableChangesTest {
     }
 
     private int count(String prefix) {
-        return store.state().scan(Service.prefix("shop").concat(Bytes.utf8(prefix)), Bytes.EMPTY, 99_999).size();
+        return store.state()
+                .scan(Service.prefix("shop").concat(Bytes.utf8(prefix)), Bytes.EMPTY, 99_999)
+                .size();
     }
 
     /** Returns the edits for a row version that converts version i + 1 with expression i. */
@@ -130,7 +142,8 @@ class TableChangesTest {
     private void writeAndCompare(Random random, int operations, int modulus) {
         for (int i = 0; i < operations; i++) {
             int id = random.nextInt(LARGE + 500);
-            assertThat(query("row " + id)).isEqualTo(model.subMap(id, id + 1).entrySet().toString());
+            assertThat(query("row " + id))
+                    .isEqualTo(model.subMap(id, id + 1).entrySet().toString());
             switch (random.nextInt(4)) {
                 case 0 -> delete(id);
                 case 1 -> apply("build 3");

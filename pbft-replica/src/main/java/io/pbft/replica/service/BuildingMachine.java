@@ -20,13 +20,15 @@ record BuildingMachine(StateMachine inner, ServiceProvider provider, JarRules ru
         if (operation.client() != FiredTimer.CLIENT || !payload.startsWith(TableChanges.ROUTE)) {
             return inner.apply(operation, state);
         }
-        String previous = payload.view(TableChanges.ROUTE.size(), payload.size()).toUtf8();
+        String previous =
+                payload.view(TableChanges.ROUTE.size(), payload.size()).toUtf8();
         Supplier<Bytes> step = () -> {
             new TableChanges(provider.tables()).onTimer(MeteredState.of(state), previous);
             return Bytes.EMPTY;
         };
         // A step limits itself, and must outlast a row that uses up the limit of an operation.
-        return WorkMeter.runMigration(rules, () -> JarCode.run(provider.getClass().getClassLoader(), step));
+        return WorkMeter.runMigration(
+                rules, () -> JarCode.run(provider.getClass().getClassLoader(), step));
     }
 
     @Override

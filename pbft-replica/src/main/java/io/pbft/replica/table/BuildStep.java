@@ -101,7 +101,9 @@ final class BuildStep<V> {
         List<Entry> chunk = read(state, layout.failuresOf(index), Bytes.EMPTY, limit);
         if (chunk.isEmpty()) {
             chunk = read(state, layout.entriesOf(index), from, limit);
-            Bytes next = chunk.isEmpty() ? from : Scan.after(chunk.get(chunk.size() - 1).key());
+            Bytes next = chunk.isEmpty()
+                    ? from
+                    : Scan.after(chunk.get(chunk.size() - 1).key());
             boolean isClear = state.scan(layout.entriesOf(index), next, 1).isEmpty();
             state.put(layout.buildOf(index), isClear ? layout.rows() : next);
         }
@@ -167,7 +169,9 @@ final class BuildStep<V> {
         for (int i = 0; i < table.indexes.size(); i++) {
             String index = table.indexes.get(i).name;
             // A complete index still has the entry of an unreadable row, so only the queries that reach it fail.
-            if (visit.entries.isEmpty() ? building.contains(index) : visit.entries.get(i).failed()) {
+            if (visit.entries.isEmpty()
+                    ? building.contains(index)
+                    : visit.entries.get(i).failed()) {
                 state.put(layout.failure(index, key), Bytes.EMPTY);
             } else if (!visit.entries.isEmpty()) {
                 boolean isRetry = hadFailed && state.delete(layout.failure(index, key));

@@ -214,14 +214,18 @@ final class IndexDigest {
             return List.of(call.owner, addCall(call.owner, call.name, call.desc), call.desc);
         } else if (node instanceof FieldInsnNode field) {
             ClassNode owner = load(field.owner);
-            if (owner.fields.stream().noneMatch(own -> own.name.equals(field.name) && (own.access & Opcodes.ACC_FINAL) != 0)) {
+            if (owner.fields.stream()
+                    .noneMatch(own -> own.name.equals(field.name) && (own.access & Opcodes.ACC_FINAL) != 0)) {
                 addClass(field.owner);
             } else if (node.getOpcode() == Opcodes.GETSTATIC || (owner.access & Opcodes.ACC_ENUM) != 0) {
                 addCall(field.owner, "<clinit>", "()V");
             }
             return List.of(field.owner, field.name, field.desc);
         } else if (node instanceof InvokeDynamicInsnNode call) {
-            return List.of(call.name, call.desc, Stream.of(call.bsmArgs).map(this::constant).toList());
+            return List.of(
+                    call.name,
+                    call.desc,
+                    Stream.of(call.bsmArgs).map(this::constant).toList());
         } else if (node instanceof LdcInsnNode load) {
             return List.of(constant(load.cst));
         } else if (node instanceof TableSwitchInsnNode jump) {
@@ -242,7 +246,9 @@ final class IndexDigest {
 
     private String constant(Object value) {
         if (value instanceof Handle handle) {
-            return handle.getOwner() + addCall(handle.getOwner(), handle.getName(), handle.getDesc()) + handle.getDesc();
+            return handle.getOwner()
+                    + addCall(handle.getOwner(), handle.getName(), handle.getDesc())
+                    + handle.getDesc();
         } else if (value instanceof ConstantDynamic) {
             throw new IllegalArgumentException("the code has a computed constant");
         }

@@ -145,7 +145,8 @@ public final class Range<V> {
     }
 
     private Page<V> pageUntil(Bytes position, List<V> rows) {
-        return new Page<>(rows, Optional.of(Base64.getUrlEncoder().withoutPadding().encodeToString(position.toByteArray())));
+        return new Page<>(
+                rows, Optional.of(Base64.getUrlEncoder().withoutPadding().encodeToString(position.toByteArray())));
     }
 
     /** Returns the stored row that an entry of this range contains or refers to, or null if the entry is left over. */

@@ -21,7 +21,9 @@ record RowFormat<V>(Class<V> type, Format<V> json, int version, SortedMap<Intege
     }
 
     RowFormat {
-        if (version < 1 || version > VERSION_MAX || conversions.subMap(1, version).size() < conversions.size()) {
+        if (version < 1
+                || version > VERSION_MAX
+                || conversions.subMap(1, version).size() < conversions.size()) {
             throw new IllegalArgumentException("a row version is 1 to " + VERSION_MAX + ", and each conversion starts"
                     + " from a lower one. Call withRowVersion before withConversion");
         }

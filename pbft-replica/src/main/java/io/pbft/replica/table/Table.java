@@ -133,7 +133,8 @@ public final class Table<K, V> {
     public V insert(State state, V row) {
         K key = keyOf.apply(row);
         // The rows of a dropped table do not count.
-        if (state.get(storedKey(key)).isPresent() && (!WorkMeter.hasJarLevels() || layout.check(state).isPresent())) {
+        if (state.get(storedKey(key)).isPresent()
+                && (!WorkMeter.hasJarLevels() || layout.check(state).isPresent())) {
             throw new Rejection("ALREADY_EXISTS", describe(key) + " already exists");
         }
         return put(state, row);
@@ -264,7 +265,9 @@ public final class Table<K, V> {
         layout.requireBuilt(view, index);
         // A migration runs before the activation starts the builds.
         if (WorkMeter.isRevisedMigration()
-                && !view.get(layout.codeOf(index.name)).map(digest(index)::equals).orElse(true)) {
+                && !view.get(layout.codeOf(index.name))
+                        .map(digest(index)::equals)
+                        .orElse(true)) {
             throw layout.building(index);
         }
     }
@@ -277,7 +280,8 @@ public final class Table<K, V> {
             return Optional.empty();
         }
         Optional<V> old = value.filter(found -> row.isEmpty() || !indexes.isEmpty())
-                .flatMap(found -> Attempt.of(() -> Optional.of(decode(key, found))).value());
+                .flatMap(found ->
+                        Attempt.of(() -> Optional.of(decode(key, found))).value());
         List<Bytes> removed = new ArrayList<>();
         for (int i = 0; old.isPresent() && i < indexes.size(); i++) {
             Index<V> index = indexes.get(i);

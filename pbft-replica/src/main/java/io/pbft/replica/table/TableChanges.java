@@ -155,7 +155,8 @@ public final class TableChanges {
 
     private static TreeSet<String> unfinished(StateView view) {
         return view.scan(Layout.path(Layout.PASSES), Bytes.EMPTY, Integer.MAX_VALUE).stream()
-                .filter(entry -> !Pass.decode(entry.value()).map(Pass::isFinished).orElse(true))
+                .filter(entry ->
+                        !Pass.decode(entry.value()).map(Pass::isFinished).orElse(true))
                 .map(entry -> Layout.lastName(entry.key()))
                 .collect(Collectors.toCollection(TreeSet::new));
     }

@@ -34,7 +34,8 @@ public record TableProgress(
         Bytes own = Service.prefix(service);
         List<TableProgress> all = new ArrayList<>();
         for (Entry entry : state.scan(own.concat(Layout.path(Layout.PASSES)), Bytes.EMPTY, ENTRIES_MAX)) {
-            String table = Layout.lastName(entry.key().view(own.size(), entry.key().size()));
+            String table =
+                    Layout.lastName(entry.key().view(own.size(), entry.key().size()));
             Pass.decode(entry.value())
                     .filter(pass -> table.matches(Layout.NAME))
                     .map(pass -> read(state, service, table, pass))
@@ -48,16 +49,16 @@ public record TableProgress(
         Bytes own = Service.prefix(service);
         Function<Bytes, List<Entry>> scan = prefix -> state.scan(own.concat(prefix), Bytes.EMPTY, ENTRIES_MAX);
         List<String> building = scan.apply(Layout.path(Layout.BUILDS, table)).stream()
-                .map(build -> Layout.lastName(build.key().view(own.size(), build.key().size())))
+                .map(build ->
+                        Layout.lastName(build.key().view(own.size(), build.key().size())))
                 .toList();
         List<Entry> failed = scan.apply(Layout.path(Layout.FAILURES, table, ""));
-        String phase =
-                switch (pass.phase()) {
-                    case VERIFYING -> building.isEmpty() ? "checking" : "building";
-                    case CONVERTING -> "converting";
-                    case DROPPING -> "dropping";
-                    case FINISHED -> "done";
-                };
+        String phase = switch (pass.phase()) {
+            case VERIFYING -> building.isEmpty() ? "checking" : "building";
+            case CONVERTING -> "converting";
+            case DROPPING -> "dropping";
+            case FINISHED -> "done";
+        };
         String first = failed.isEmpty() ? "" : failed.get(0).value().toUtf8();
         return new TableProgress(service, table, phase, pass.processed(), building, failed.size(), first);
     }

@@ -53,7 +53,9 @@ public final class AccountVersions {
                 }
                 return 0L;
             });
-            onQuery(Total.class, (total, view) -> cents.apply(view, owner(total.owner())).sum());
+            onQuery(
+                    Total.class,
+                    (total, view) -> cents.apply(view, owner(total.owner())).sum());
         }
     }
 
@@ -77,7 +79,8 @@ public final class AccountVersions {
         public V3() {
             super(
                     (tx, id) -> CONVERTED.put(tx, new InCents(id, owner(id), 100 * id)),
-                    (view, name) -> CONVERTED.rowsBy(OWNER, name).list(view).stream().mapToLong(InCents::cents),
+                    (view, name) ->
+                            CONVERTED.rowsBy(OWNER, name).list(view).stream().mapToLong(InCents::cents),
                     CONVERTED);
         }
     }
@@ -88,7 +91,8 @@ public final class AccountVersions {
             super(
                     (tx, id) -> tx.put(Bytes.utf8("last"), Bytes.utf8(owner(id))),
                     (view, name) -> Stream.of("_", "accounts")
-                            .mapToLong(prefix -> view.scan(Bytes.utf8(prefix), Bytes.EMPTY, 1).size()));
+                            .mapToLong(prefix -> view.scan(Bytes.utf8(prefix), Bytes.EMPTY, 1)
+                                    .size()));
         }
 
         @Override

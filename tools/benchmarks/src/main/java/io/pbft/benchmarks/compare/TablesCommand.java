@@ -91,7 +91,8 @@ public final class TablesCommand implements Callable<Integer> {
             throws IOException, InterruptedException {
         int primary = replicas.leader();
         int backup = (primary + version - 1) % PbftService.REPLICAS;
-        long view = replicas.awaitStatus(primary, "report its status", any -> true).view();
+        long view =
+                replicas.awaitStatus(primary, "report its status", any -> true).view();
         long start = System.nanoTime();
         Load load = new Load(accounts);
         ScheduledExecutorService writer = Executors.newSingleThreadScheduledExecutor();
@@ -111,13 +112,15 @@ public final class TablesCommand implements Callable<Integer> {
             writer.shutdown();
         }
         long seconds = Duration.ofNanos(System.nanoTime() - start).toSeconds();
-        long[] millis = load.writes.stream().mapToLong(CompletableFuture::join).sorted().toArray();
+        long[] millis =
+                load.writes.stream().mapToLong(CompletableFuture::join).sorted().toArray();
         ReplicaStatus end = replicas.awaitStatus(primary, "report its status", any -> true);
         replicas.awaitStatus(backup, "catch up", status -> status.lastExecuted() >= end.lastExecuted());
         boolean complete = IntStream.range(0, 100).allMatch(i -> isComplete(version, accounts, 99 * i));
         return new Verdict(
                 complete && killedInTime && end.view() == view && load.pauseMillis() <= 1_000,
-                CHANGES.get(version - 2) + " " + seconds + " s, " + (end.view() - view) + " view changes, longest pause "
+                CHANGES.get(version - 2) + " " + seconds + " s, " + (end.view() - view)
+                        + " view changes, longest pause "
                         + load.pauseMillis() + " ms, latency p50 " + millis[millis.length / 2] + " ms, max "
                         + millis[millis.length - 1] + " ms" + (killedInTime ? "" : ", ended before the kill"));
     }
@@ -126,7 +129,8 @@ public final class TablesCommand implements Callable<Integer> {
     private boolean isComplete(int version, TypedClient accounts, int owner) {
         try {
             long total = accounts.call(new Total(owner));
-            long euros = LongStream.iterate(owner, id -> id < rows, id -> id + AccountVersions.OWNERS).sum();
+            long euros = LongStream.iterate(owner, id -> id < rows, id -> id + AccountVersions.OWNERS)
+                    .sum();
             if (version < 4 && total != 100 * euros) {
                 throw new IllegalStateException("The index returned " + total + " cents for " + euros + " euros");
             }
@@ -170,7 +174,12 @@ public final class TablesCommand implements Callable<Integer> {
 
     private void activate(int version) throws IOException {
         StringWriter text = new StringWriter();
-        String[] command = {"service", "activate", "--dir=" + directory.resolve("cluster"), jar(version).toString()};
+        String[] command = {
+            "service",
+            "activate",
+            "--dir=" + directory.resolve("cluster"),
+            jar(version).toString()
+        };
         if (Main.run(new PrintWriter(text), new PrintWriter(text), command) != 0) {
             throw new IOException("Cannot activate version " + version + ": " + text);
         }
@@ -183,9 +192,11 @@ public final class TablesCommand implements Callable<Integer> {
     private void writeJar(int version) throws IOException {
         try (ZipOutputStream jar = new ZipOutputStream(Files.newOutputStream(jar(version)))) {
             jar.putNextEntry(new ZipEntry("META-INF/MANIFEST.MF"));
-            jar.write(Bytes.utf8("Pbft-Service: accounts\nPbft-Service-Version: " + version + "\n").toByteArray());
+            jar.write(Bytes.utf8("Pbft-Service: accounts\nPbft-Service-Version: " + version + "\n")
+                    .toByteArray());
             jar.putNextEntry(new ZipEntry("META-INF/services/" + ServiceProvider.class.getName()));
-            jar.write(Bytes.utf8(AccountVersions.class.getName() + "$V" + version).toByteArray());
+            jar.write(
+                    Bytes.utf8(AccountVersions.class.getName() + "$V" + version).toByteArray());
             for (Class<?> type : AccountVersions.class.getNestMembers()) {
                 String name = type.getName().replace('.', '/') + ".class";
                 jar.putNextEntry(new ZipEntry(name));
