@@ -27,6 +27,8 @@ module io.pbft.replica {
     exports io.pbft.replica.core;
     exports io.pbft.replica.core.engine to
             io.pbft.simulator;
+    exports io.pbft.replica.core.execution to
+            io.pbft.cli;
     exports io.pbft.replica.core.monitor to
             io.pbft.simulator;
     exports io.pbft.replica.core.replicated to
@@ -62,6 +64,11 @@ module io.pbft.replica {
     exports io.pbft.replica.outcome to
             io.pbft.cli,
             io.pbft.simulator;
+    exports io.pbft.replica.schema to
+            io.pbft.cli,
+            io.pbft.protocol,
+            io.pbft.simulator,
+            io.pbft.testing;
     exports io.pbft.replica.server.admin to
             io.pbft.benchmarks,
             io.pbft.cli;

@@ -1,5 +1,8 @@
 package io.pbft.cli.governance;
 
+import io.pbft.cli.determinism.JarScan;
+import io.pbft.cli.service.ServiceFiles;
+import io.pbft.cli.support.CliException;
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Digest;
 import io.pbft.protocol.ClusterConfig.ReplicaInfo;
@@ -10,8 +13,8 @@ import io.pbft.protocol.governance.EraConfig;
 import io.pbft.protocol.governance.Identities;
 import io.pbft.protocol.governance.Organization;
 import io.pbft.protocol.service.JarVersion;
-import io.pbft.replica.server.doctor.CharterChecks;
 import java.io.PrintWriter;
+import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.HexFormat;
 import java.util.LinkedHashSet;
@@ -26,6 +29,8 @@ import java.util.stream.Stream;
 final class ReviewText {
     private final List<String> lines = new ArrayList<>();
     private final Set<String> warnings = new LinkedHashSet<>();
+    private final List<JarVersion> jars = new ArrayList<>();
+    private final Set<String> risks = new LinkedHashSet<>();
     private String digestHex = "";
 
     /** Adds the line that identifies the reviewed content. */
@@ -71,11 +76,34 @@ final class ReviewText {
         warnings.add("Warning: " + text);
     }
 
+    /** Warns about a probable mistake, which unlike the usual consequences of an action needs a confirmation. */
+    void risk(String text) {
+        warn(text);
+        risks.add(escape(text));
+    }
+
+    List<String> risks() {
+        return List.copyOf(risks);
+    }
+
     /** Adds a jar's digest in the form of sha256sum, and warns about its power. */
     void jar(JarVersion jar) {
+        jars.add(jar);
         value("sha256", jar.digest().toHex());
         warn("A jar runs with all privileges of every replica. Build it from source that you have"
                 + " reviewed, and compare the output of sha256sum.");
+    }
+
+    /** Adds the warnings about the reviewer's copies of the described jars, without running their code. */
+    ReviewText scanJars(List<Path> files) {
+        for (Path file : files) {
+            if (!jars.contains(ServiceFiles.readPinned(file).version())) {
+                throw CliException.failed("cannot review " + file + ", because the document names no jar with its"
+                        + " digest and version. Obtain the right jar before you approve");
+            }
+            JarScan.warnings(file).forEach(warning -> warn(file.getFileName() + ": " + warning));
+        }
+        return this;
     }
 
     /** Lists each organization with its keys and replicas. */
@@ -99,15 +127,7 @@ final class ReviewText {
         line("Result");
         value("approvals", charter.threshold() + " of " + count + ": " + names(charter));
         value("replicas", quorum.replicas() + ", of which f = " + quorum.faulty() + " may be faulty");
-        CharterChecks.of(charter, quorum).forEach(finding -> warn(finding.what() + " " + finding.how()));
         StallRisks.of(config).forEach(this::warn);
-        if (2 * charter.threshold() <= count) {
-            warn("The threshold is not a majority, so " + charter.threshold()
-                    + " of the organizations can expel the rest.");
-        }
-        if (charter.threshold() == count && count > 1) {
-            warn("Each organization has a veto. None can be expelled, and one lost approval key blocks all changes.");
-        }
     }
 
     void print(PrintWriter out) {

@@ -43,7 +43,7 @@ import picocli.CommandLine.Spec;
         description = {
             "Try a jar and its migration on a backup or a ledger, without contacting the cluster.",
             "Exits with 1 if the activation fails, is too slow or is not deterministic, if a sample breaks or exceeds"
-                    + " a limit, or if"
+                    + " a limit, if a row or timer is unreadable, or if"
                     + " the jars do not reproduce the ledger. The jar's code runs with your privileges."
         },
         footer = {
@@ -138,7 +138,8 @@ public final class TryCommand implements Callable<Integer> {
         return report.hasFaults() ? Exit.NEGATIVE_RESULT : Exit.OK;
     }
 
-    private void tryServices(CandidateJar jar, ClusterConfig cluster, Path state) throws InterruptedException {
+    private void tryServices(CandidateJar jar, ClusterConfig cluster, Path state)
+            throws IOException, InterruptedException {
         for (ServiceBuild build : jar.builds()) {
             new ServiceTrial(jar, build, cluster, state, report)
                     .run(pauseMillisMax.orElse(cluster.parameters().requestTimeoutMillis()));

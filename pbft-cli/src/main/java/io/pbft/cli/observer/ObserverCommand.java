@@ -8,6 +8,7 @@ import io.pbft.cli.support.CliException;
 import io.pbft.cli.support.Exit;
 import io.pbft.cli.support.Failures;
 import io.pbft.cli.support.HostPort;
+import io.pbft.cli.support.RiskOptions;
 import io.pbft.cli.support.ShutdownSignal;
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Ed25519;
@@ -55,9 +56,9 @@ import picocli.CommandLine.Option;
         },
         footer = {
             "Examples:",
-            "  pbft observer --data observer --genesis genesis.json \\",
+            "  pbft observer --data observer --strict --genesis genesis.json \\",
             "      --client 5 --key my-cluster/client-5/key.pem",
-            "  pbft observer --data mirror --genesis genesis.json \\",
+            "  pbft observer --data mirror --strict --genesis genesis.json \\",
             "      --from http://127.0.0.1:8080 --http 127.0.0.1:8081"
         })
 public final class ObserverCommand implements Callable<Integer> {
@@ -106,6 +107,9 @@ public final class ObserverCommand implements Callable<Integer> {
     private ReplayOptions replayOptions;
 
     @Mixin
+    private RiskOptions risks;
+
+    @Mixin
     private PredecessorOptions predecessor;
 
     @Override
@@ -119,6 +123,7 @@ public final class ObserverCommand implements Callable<Integer> {
         // The JDK's server writes headers and body separately, which would delay each small response by 40 ms.
         System.setProperty("sun.net.httpserver.nodelay", "true");
         InetSocketAddress address = HostPort.parse("--http", http, DEFAULT_PORT);
+        risks.confirmListening(address, "read every operation");
         ClusterConfig genesis = ClusterConfig.read(genesisFile, new Ed25519());
         ClusterConfig peers =
                 configFile.map(file -> ClusterConfig.read(file, new Ed25519())).orElse(genesis);

@@ -55,8 +55,25 @@ public final class TerminalText {
 
     /** Whether standard output is a terminal. */
     public static boolean isTerminal() {
+        return isTerminal(1);
+    }
+
+    /** Whether a user can answer a question. A background job cannot, because reading its terminal would stop it. */
+    public static boolean isInteractive() {
         try {
-            String target = Files.readSymbolicLink(Path.of("/proc/self/fd/1")).toString();
+            // After the program's name, field 2 is its process group, and field 5 is the terminal's foreground group.
+            String stat = Files.readString(Path.of("/proc/self/stat"));
+            String[] fields = stat.substring(stat.lastIndexOf(')') + 2).split(" ", -1);
+            return isTerminal(0) && isTerminal(2) && fields[2].equals(fields[5]);
+        } catch (IOException e) {
+            return false;
+        }
+    }
+
+    private static boolean isTerminal(int fd) {
+        try {
+            String target =
+                    Files.readSymbolicLink(Path.of("/proc/self/fd/" + fd)).toString();
             return target.startsWith("/dev/pts/") || target.startsWith("/dev/tty") || target.equals("/dev/console");
         } catch (IOException | UnsupportedOperationException e) {
             // Terminals are detected only on Linux. Elsewhere, the output is not escaped.

@@ -5,23 +5,21 @@ import io.pbft.checkpoint.StateView;
 import io.pbft.crypto.Bytes;
 import io.pbft.protocol.Limits;
 import io.pbft.protocol.MachineErrors;
-import io.pbft.protocol.membership.JarRules;
-import io.pbft.protocol.service.WorkLimits;
 import io.pbft.replica.Operation;
 import io.pbft.replica.StateMachine;
 import io.pbft.replica.VersionedService;
 import io.pbft.replica.limits.LimitExceededException;
-import io.pbft.replica.limits.MeteredState;
-import io.pbft.replica.limits.WorkMeter;
-import io.pbft.replica.service.ServiceProvider;
-import io.pbft.replica.service.Services;
 import io.pbft.replica.timer.StateWithTimers;
 import io.pbft.replica.timer.TimerSchedule;
+import io.pbft.simulator.world.ValueText;
+import java.util.Arrays;
 import java.util.List;
+import java.util.Objects;
 import java.util.Optional;
 import java.util.SortedMap;
 import java.util.TreeMap;
 import java.util.function.Function;
+import java.util.stream.Stream;
 
 /**
  * The effects of one execution of an operation, which must be identical on all replicas.
@@ -40,15 +38,13 @@ record Outcome(
     /** Keeps the failure text short enough that a replica does not truncate it. */
     private static final int FAILURE_CHARS_MAX = 200;
 
-    private static final int SHOWN_BYTES_MAX = 60;
-
     /** Reports that an operation threw an {@link Error}, such as a stack overflow, which halts a replica. */
     static final class Halting extends Error {
         private static final long serialVersionUID = 1;
 
         Halting(Operation operation, Error cause) {
             super(
-                    "the operation " + abbreviate(operation.payload()) + " of client " + operation.client()
+                    "the operation " + ValueText.of(operation.payload()) + " of client " + operation.client()
                             + " at sequence number " + operation.seq() + " ends in " + cause
                             + ": a replica halts for that",
                     cause);
@@ -79,18 +75,6 @@ record Outcome(
             int active = VersionedService.find(machine, service).activation().activate(from, to, overlay);
             return Bytes.utf8(Integer.toString(active));
         });
-    }
-
-    /** Runs the migration of a pinned jar on the keys of its service. */
-    static Outcome ofMigration(ServiceProvider provider, Operation operation, State state) {
-        return of(
-                operation,
-                state,
-                overlay -> WorkMeter.runMigration(JarRules.newest(WorkLimits.DEFAULT), () -> {
-                    Services.migration(provider.name(), own -> provider.migrate(MeteredState.of(own)))
-                            .accept(overlay);
-                    return Bytes.EMPTY;
-                }));
     }
 
     /** Includes the entries of timers, so that a change of a timer is buffered and compared like any other write. */
@@ -182,25 +166,33 @@ record Outcome(
         return result;
     }
 
-    @Override
-    public String toString() {
-        StringBuilder text = new StringBuilder(
-                failure.map(reason -> "failed: " + reason).orElseGet(() -> "answered " + abbreviate(result)));
-        writes.forEach((key, value) -> text.append(", ")
-                .append(abbreviate(key))
-                .append(" = ")
-                .append(value.map(Outcome::abbreviate).orElse("deleted")));
-        events.forEach(event -> text.append(", emitted ")
-                .append(abbreviate(event.key()))
-                .append(": ")
-                .append(abbreviate(event.value())));
-        return text.toString();
+    /** Describes the first effect that differs from those of another outcome. */
+    String describeDifference(Outcome other) {
+        if (failure.isPresent() || other.failure.isPresent() || !result.equals(other.result)) {
+            return failure.map(reason -> "failed: " + reason)
+                    .orElseGet(() -> "answered " + ValueText.atDifference(result, other.result));
+        }
+        Bytes key = Stream.concat(writes.keySet().stream(), other.writes.keySet().stream())
+                .filter(written -> !Objects.equals(writes.get(written), other.writes.get(written)))
+                .min(Bytes::compareTo)
+                .orElse(null);
+        if (key == null) {
+            return describeEvent(other.events);
+        }
+        Bytes otherValue = other.writes.getOrDefault(key, Optional.empty()).orElse(Bytes.EMPTY);
+        String action = writes.getOrDefault(key, Optional.empty())
+                .map(value -> "stored " + ValueText.atDifference(value, otherValue) + " under")
+                .orElse(writes.containsKey(key) ? "deleted" : "did not write");
+        return action + " the key " + ValueText.of(key);
     }
 
-    static String abbreviate(Bytes bytes) {
-        String text = bytes.toUtf8();
-        boolean readable = text.length() <= SHOWN_BYTES_MAX && text.chars().noneMatch(c -> c < ' ' || c == '\uFFFD');
-        String hex = bytes.slice(0, Math.min(bytes.size(), SHOWN_BYTES_MAX)).toHex();
-        return readable ? '"' + text + '"' : "0x" + hex + (bytes.size() > SHOWN_BYTES_MAX ? "..." : "");
+    private String describeEvent(List<StateView.Entry> others) {
+        int index = Arrays.mismatch(events.toArray(), others.toArray());
+        if (index == events.size()) {
+            return "emitted no further event";
+        }
+        Bytes otherBody = index < others.size() ? others.get(index).value() : Bytes.EMPTY;
+        return "emitted " + ValueText.of(events.get(index).key()) + ": "
+                + ValueText.atDifference(events.get(index).value(), otherBody);
     }
 }

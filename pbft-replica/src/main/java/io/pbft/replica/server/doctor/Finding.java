@@ -37,6 +37,9 @@ public record Finding(String code, boolean blocks, String what, String how, Stri
         STATUS_UNAVAILABLE("Replica I does not report its status."),
         REPLICA_HALTED("Replica I has halted."),
         SERVICE_STUCK("Replica I is stuck in a service."),
+        SERVICE_SUSPENDED("The service I is suspended."),
+        TIMERS_FAILED("Timers of the service I have failed."),
+        ROWS_FAILED("A table change of the service I has failed for some rows."),
         REPLICA_REMOVED("Replica I was removed from the cluster."),
         PEERS_UNREACHABLE("Replica I is not connected to replicas J."),
         REPLICA_LAGGING("Replica I is far behind."),
@@ -48,6 +51,7 @@ public record Finding(String code, boolean blocks, String what, String how, Stri
         STATE_PARTS_LOST("Replica I lacks a part of the state that no replica has."),
         LEARNER_NOT_READY("Replica I is joining and does not have the state yet."),
         REJOINING("Replica I is rejoining after the loss of its journal and cannot vote yet."),
+        REJOINED_WITH_OLD_KEY("Replica I has rejoined with its old key, so it still counts towards f."),
         REPAIR_PENDING("Replica I has accepted a repair and cannot vote yet."),
         JOURNAL_LOST("Replicas J have lost journal entries and cannot start normally."),
         DATA_CORRUPT("The data directory of replica I is corrupt."),
@@ -66,6 +70,7 @@ public record Finding(String code, boolean blocks, String what, String how, Stri
         ORGANIZATION_EXCEEDS_F("Organization I runs more replicas than may be faulty, so all others must trust it."),
         SINGLE_APPROVER("Any one organization can approve a change alone."),
         CHARTER_DROPPED("The cluster was restored without its charter."),
+        GUESTS_ENABLED("The experimental guest service is enabled."),
         SERVICE_MISMATCH("Replica I runs a different service program than its peers."),
         VERSION_MISMATCH("The replicas run different versions."),
         REPLICA_DIVERGES("Replica I repeatedly diverges from the state of its peers."),
@@ -86,7 +91,7 @@ public record Finding(String code, boolean blocks, String what, String how, Stri
             this.summaryTemplate = summaryTemplate;
         }
 
-        /** Returns the sentence with the placeholders I (a node or organization), J (several replicas) and V (a view). */
+        /** Returns the sentence with the placeholders I (a name or ID), J (several replicas) and V (a view). */
         String summaryTemplate() {
             return summaryTemplate;
         }

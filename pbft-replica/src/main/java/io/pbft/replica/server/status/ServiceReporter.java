@@ -1,20 +1,27 @@
 package io.pbft.replica.server.status;
 
 import io.pbft.checkpoint.State;
+import io.pbft.checkpoint.store.StateStore;
+import io.pbft.crypto.Digest;
 import io.pbft.protocol.BuiltInService;
+import io.pbft.protocol.membership.Feature;
 import io.pbft.protocol.membership.FeatureLevel;
+import io.pbft.protocol.membership.JarRules;
+import io.pbft.protocol.membership.ServiceCondition;
 import io.pbft.protocol.membership.ServiceReport;
 import io.pbft.protocol.membership.ServiceReport.Entry;
 import io.pbft.protocol.service.JarVersion;
 import io.pbft.replica.VersionedService;
+import io.pbft.replica.core.replicated.StoredSettings;
 import io.pbft.replica.server.config.JarServices;
 import io.pbft.replica.server.config.ServiceBuild;
 import io.pbft.replica.service.PinnedServices;
+import io.pbft.replica.table.TableProgress;
+import io.pbft.replica.timer.FailedTimers;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
-import java.util.Set;
 import java.util.TreeMap;
 import java.util.stream.Stream;
 import org.slf4j.Logger;
@@ -27,8 +34,11 @@ public final class ServiceReporter {
     /** Bounds the size of the status, which peers poll. */
     private static final int JARS_MAX = 256;
 
+    private static final int CONDITIONS_MAX = 256;
+
     private final JarServices machine;
     private volatile List<Entry> releases = List.of();
+    private volatile List<ServiceCondition> conditions = List.of();
 
     public ServiceReporter(JarServices machine) {
         this.machine = machine;
@@ -49,6 +59,51 @@ public final class ServiceReporter {
         releases = List.copyOf(found);
     }
 
+    /** Reads the conditions from a state at feature level 5 or later. It runs on the core's thread. */
+    public void readConditions(StateStore store, List<JarVersion> pinned) {
+        try {
+            List<ServiceCondition> found = new ArrayList<>();
+            // A repair ends with a checkpoint, but the activation that ends the suspension may be more recent.
+            StoredSettings stored = store.systemEntry(StoredSettings.KEY)
+                    .map(StoredSettings::decode)
+                    .orElseGet(() -> StoredSettings.initial(Digest.ZERO, List.of()));
+            stored.suspended().stream()
+                    .filter(pinned::contains)
+                    .forEach(jar -> found.add(new ServiceCondition(jar.service(), ServiceCondition.SUSPENDED, "", 0)));
+            Map<String, Long> timers = new TreeMap<>();
+            FailedTimers.all(store.state()).forEach(each -> timers.merge(each.service(), each.count(), Long::sum));
+            pinned.stream().filter(JarVersion::isRetired).forEach(jar -> timers.remove(jar.service()));
+            timers.forEach(
+                    (name, count) -> found.add(new ServiceCondition(name, ServiceCondition.FAILED_TIMERS, "", count)));
+            for (JarVersion jar : pinned) {
+                JarRules rules = stored.rules().get(jar.service());
+                boolean isEarlier = stored.jars().contains(jar) && (rules == null || !rules.has(Feature.JAR_LEVELS));
+                if (!jar.isRetired() && !isEarlier) {
+                    TableProgress.read(store.state(), jar.service()).forEach(table -> addTable(table, found));
+                }
+            }
+            conditions = found.stream().limit(CONDITIONS_MAX).toList();
+        } catch (RuntimeException e) {
+            // The status must not halt the replica, because a corrupt record may be repairable.
+            LOG.debug("Cannot read the conditions of the services", e);
+        }
+    }
+
+    private void addTable(TableProgress table, List<ServiceCondition> found) {
+        if (!table.phase().equals("done")) {
+            found.add(new ServiceCondition(table.service(), table.phase(), table.table(), table.processed()));
+        }
+        if (table.failedRows() > 0 && found.size() < CONDITIONS_MAX) {
+            ServiceCondition failed = new ServiceCondition(
+                    table.service(), ServiceCondition.FAILED_ROWS, table.table(), table.failedRows());
+            found.add(failed);
+            if (!conditions.contains(failed)) {
+                String first = table.firstFailure().replaceAll("\\p{C}", "?");
+                LOG.warn("The service {} {}. The first is {}", table.service(), failed.describe(), first);
+            }
+        }
+    }
+
     private Entry describe(VersionedService service, State state) {
         // A state without a version reads as version 1, but an empty service starts at the earliest version of the
         // build.
@@ -64,8 +119,8 @@ public final class ServiceReporter {
                 service.name(), version, builtIn ? ServiceReport.BUILT_IN : ServiceReport.RELEASES, digest.orElse(""));
     }
 
-    /** Reports the services, with the pinned jars, the services with work limits and the feature level of the state. */
-    public ServiceReport report(List<JarVersion> pinned, Set<String> limited, int featureLevel) {
+    /** Reports the services, with the pinned jars, their rules and the feature level of the state. */
+    public ServiceReport report(List<JarVersion> pinned, Map<String, JarRules> rules, int featureLevel) {
         Map<String, Entry> active = new TreeMap<>();
         if (featureLevel > FeatureLevel.BASE) {
             active.put(FeatureLevel.SERVICE, new Entry(FeatureLevel.SERVICE, featureLevel, ServiceReport.BUILT_IN, ""));
@@ -80,10 +135,15 @@ public final class ServiceReporter {
                 .map(Entry::of)
                 .toList();
         List<String> withoutLimits = pinned.stream()
-                .filter(jar -> !jar.isRetired() && !limited.contains(jar.service()))
+                .filter(jar -> !jar.isRetired() && !rules.containsKey(jar.service()))
                 .map(JarVersion::service)
                 .toList();
         return new ServiceReport(
-                List.copyOf(active.values()), jars, machine.pinnedServices().isPresent(), withoutLimits);
+                List.copyOf(active.values()),
+                jars,
+                machine.pinnedServices().isPresent(),
+                withoutLimits,
+                conditions,
+                rules);
     }
 }

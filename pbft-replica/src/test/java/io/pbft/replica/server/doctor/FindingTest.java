@@ -86,6 +86,18 @@ class FindingTest {
         return kind == Kind.SINGLE_APPROVER ? new Object[0] : new Object[] {"acme"};
     }
 
+    /** Replica 3 repeats and exaggerates the condition, which counts only once replica 2 reports it too. */
+    private Object[] serviceScene(Kind kind) {
+        Map<Kind, String> names = Map.of(Kind.SERVICE_SUSPENDED, "suspended", Kind.TIMERS_FAILED, "failed-timers");
+        String status = "'state':'NORMAL','services':{'active':[],'jars':[],'conditions':[";
+        String condition = "{'service':'bank','table':'','kind':'" + names.getOrDefault(kind, "failed-rows");
+        says(3, status + condition + "','count':99}," + condition + "','count':99}]}");
+        assertThat(Diagnosis.of(cluster, seen)).isEmpty();
+        says(2, status + condition + "','count':1}]}");
+        assertThat(Diagnosis.of(cluster, seen)).noneMatch(finding -> finding.how().contains("99"));
+        return new Object[] {"bank"};
+    }
+
     private static PublicKey newKey() {
         return new Ed25519().signer(Ed25519.newPrivateKey(new SecureRandom())).publicKey();
     }
@@ -153,10 +165,10 @@ class FindingTest {
     }
 
     private void usesOfLimit(int id, long percent) {
-        reports(id, new SettingsStatus(1, 100, percent, List.of()), "");
+        reports(id, percent, "");
     }
 
-    private void reports(int id, SettingsStatus settings, String copyOnWrite) {
+    private void reports(int id, long percentOfLimit, String copyOnWrite) {
         HealthReport news = new HealthReport(
                 Diagnosis.status(seen.get(id)),
                 true,
@@ -169,10 +181,11 @@ class FindingTest {
                 List.of(),
                 AbuseReport.NONE,
                 "",
-                settings,
+                new SettingsStatus(1, 100, percentOfLimit, List.of(), false),
                 Map.of(),
                 copyOnWrite,
-                null);
+                null,
+                false);
         seen.set(id, ProbeResult.of(id, "host" + id, news, 0, 2));
     }
 
@@ -286,7 +299,7 @@ class FindingTest {
                     case REJOINING -> after(() -> says(3, "'state':'REJOINING'"), 3);
                     case REPAIR_PENDING -> after(() -> says(3, "'state':'REJOINING','events':{'REPAIR':1}"), 3);
                     case DISK_SPACE_LOW -> after(() -> hasFreeBytes(3, 1_000), 3);
-                    case COPY_ON_WRITE -> after(() -> reports(3, new SettingsStatus(1, 100, 0, List.of()), "zfs"), 3);
+                    case COPY_ON_WRITE -> after(() -> reports(3, 0, "zfs"), 3);
                     case DISK_FAILING ->
                         after(() -> says(3, "'state':'NORMAL','disk':{'damaged':1,'repaired':1,'journal':[]}"), 3);
                     case RECOVERY_OVERDUE -> after(() -> timeSinceRenewal(2, 151_000), 3);
@@ -311,11 +324,14 @@ class FindingTest {
                                         2,
                                         id -> says(id, "'state':'NORMAL','refused':{'replica-3':{'BAD_SIGNATURE':7}}")),
                                 3);
+                    case SERVICE_SUSPENDED, TIMERS_FAILED, ROWS_FAILED -> serviceScene(kind);
                     case CLIENT_BAD_SIGNATURES -> refused("BAD_SIGNATURE");
                     case CLIENT_EQUIVOCATION -> refused("CONTRADICTION");
                     case CLIENT_THROTTLED, CLIENT_NOT_READING -> burdened(kind);
                     case HANDSHAKE_SLOTS_EXHAUSTED ->
                         after(() -> bears(3, List.of(), List.of(), List.of("192.0.2.7")), List.of(3));
+                    case REJOINED_WITH_OLD_KEY, GUESTS_ENABLED ->
+                        throw new IllegalArgumentException(kind + " needs pbft doctor --strict");
                     case TOO_MANY_JOURNALS_LOST, JOURNAL_LOST, CHARTER_DROPPED, DATA_CORRUPT, DATA_DIRECTORY_UNUSABLE ->
                         throw new IllegalArgumentException(kind + " is read from folders, by pbft doctor");
                 });
@@ -328,6 +344,8 @@ class FindingTest {
                 "TOO_MANY_JOURNALS_LOST",
                 "JOURNAL_LOST",
                 "CHARTER_DROPPED",
+                "REJOINED_WITH_OLD_KEY",
+                "GUESTS_ENABLED",
                 "DATA_CORRUPT",
                 "DATA_DIRECTORY_UNUSABLE"
             })

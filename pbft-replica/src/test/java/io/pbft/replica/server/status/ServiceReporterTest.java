@@ -7,6 +7,7 @@ import io.pbft.checkpoint.store.MemoryStateStore;
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Digest;
 import io.pbft.protocol.membership.FeatureLevel;
+import io.pbft.protocol.membership.ServiceCondition;
 import io.pbft.protocol.membership.ServiceReport.Entry;
 import io.pbft.protocol.service.JarVersion;
 import io.pbft.protocol.service.Service;
@@ -16,10 +17,28 @@ import io.pbft.replica.kv.KvStateMachine;
 import io.pbft.replica.server.config.JarServices;
 import io.pbft.replica.service.Services;
 import java.util.List;
-import java.util.Set;
+import java.util.Map;
 import org.junit.jupiter.api.Test;
 
 class ServiceReporterTest {
+    @Test
+    void tableChangeIsReportedWithoutTheKeysOfItsFailedRows() {
+        MemoryStateStore store = new MemoryStateStore(new MemoryStateStore.Disk());
+        Bytes bank = Service.prefix("bank");
+        store.state().put(bank.concat(Bytes.utf8("_work#rows#")), Bytes.fromHex("430000000000000007"));
+        store.state().put(bank.concat(Bytes.utf8("_failed#rows##alice#")), Bytes.utf8("alice: invalid"));
+        List<JarVersion> pinned = List.of(new JarVersion("bank", 2, Digest.of(bank)));
+        ServiceReporter reporter = new ServiceReporter(JarServices.of(new KvStateMachine()));
+
+        reporter.readConditions(store, pinned);
+
+        assertThat(reporter.report(pinned, Map.of(), FeatureLevel.NEWEST).conditions())
+                .extracting(ServiceCondition::describe)
+                .containsExactly(
+                        "is converting the table rows (7 rows and index entries so far)",
+                        "has at least 1 failed row in the table rows");
+    }
+
     /** A pinned jar may let clients write any key, including the one in which its predecessor stored the version. */
     @Test
     void dataOfAPinnedServiceNeitherHaltsTheReplicaNorHidesOtherServices() {
@@ -32,7 +51,7 @@ class ServiceReporterTest {
 
         reporter.readVersions(state);
 
-        assertThat(reporter.report(List.of(pinned), Set.of(), FeatureLevel.BASE).active())
+        assertThat(reporter.report(List.of(pinned), Map.of(), FeatureLevel.BASE).active())
                 .containsExactly(Entry.of(pinned), new Entry("shop", 3, "releases", ""));
     }
 }
