@@ -151,7 +151,7 @@ public final class JournalReplay {
         }
     }
 
-    /** An outcome without a certificate could be forged, so it is never applied. See docs/explanation/storage.md. */
+    /** An outcome without a certificate could be forged, so it is never applied. See spec/recovery.md. */
     private void compareOutcome(PreparedBatch prepared, Digest parent, Digest digest) {
         long seq = prepared.certificate().seq();
         if (outcomes.contradictsCertificate(seq, digest)) {

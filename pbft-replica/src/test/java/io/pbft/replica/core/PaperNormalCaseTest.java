@@ -241,7 +241,7 @@ class PaperNormalCaseTest {
                 .containsExactly(world.wallMillis() + skew, world.wallMillis() + skew, world.wallMillis() + skew);
     }
 
-    /** SRDS'21 and Paxos quorum reads: see docs/explanation/differences.md. */
+    /** SRDS'21 and Paxos quorum reads: see spec/reads.md. */
     @Test
     void upToDateReadWaitsForPromisedCommits() {
         alone();

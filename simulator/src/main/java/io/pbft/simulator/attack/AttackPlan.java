@@ -119,7 +119,7 @@ public final class AttackPlan {
         return this;
     }
 
-    /** Returns the time that the colluding clients add to the published bound, see docs/explanation/differences.md. */
+    /** Returns the time that the colluding clients add to the published bound, see spec/timing.md. */
     long loadMillis(long roundTripMillis) {
         double bytes = (double) get(Parameter.OPERATIONS) * get(Parameter.BYTES);
         // A full batch earns four round trips, and each 16 KiB one more.

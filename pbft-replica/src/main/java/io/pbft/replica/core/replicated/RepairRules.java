@@ -27,7 +27,7 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.TreeMap;
 
-/** Decides whether a replica may accept a repair. See docs/explanation/repair.md for the argument. */
+/** Decides whether a replica may accept a repair. See spec/repair.md for the argument. */
 public final class RepairRules {
     /** The reason why a repair has no effect if its signers lack the authority. */
     public static final String NOT_APPROVED =

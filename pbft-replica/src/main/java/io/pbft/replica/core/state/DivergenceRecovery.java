@@ -8,7 +8,7 @@ import org.jspecify.annotations.Nullable;
 /**
  * Recovers from a divergence in which more than f replicas have a different state than the rest, for example because
  * they ran a different version of the application. No state then has a quorum, so no checkpoint becomes stable and the
- * window fills up. See {@code docs/explanation/differences.md} for the correctness argument. Not thread-safe.
+ * window fills up. See {@code spec/recovery.md} for the correctness argument. Not thread-safe.
  *
  * <pre>
  * h                               h + L - K                      h + L
