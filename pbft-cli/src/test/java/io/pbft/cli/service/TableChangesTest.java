@@ -290,12 +290,14 @@ class TableChangesTest {
         assertComplete(7);
     }
 
-    @Test
-    void slowFunctionShortensTheSteps() throws IOException {
-        limits = Optional.of(new WorkLimits(1_000_000, 500));
+    /** A mutable field keeps the replicas from agreeing on the steps of the jar's code. */
+    @ParameterizedTest
+    @CsvSource({"1000000, static int mutable;", "1000000000, ;"})
+    void slowFunctionShortensTheSteps(long steps, String member) throws IOException {
+        limits = Optional.of(new WorkLimits(steps, 500));
         start(5, 100);
         IntStream.range(0, 100).forEach(id -> put(id, -4));
-        activate("group(r.n())", "group(trap(r.n()))");
+        activate("group(r.n())", "group(trap(r.n()))", "/*members*/", member);
         assertThat(finish()).isBetween(1L, 2_000_000L);
         assertThat(count("_index#t#a#")).isEqualTo(100);
     }
@@ -315,5 +317,91 @@ class TableChangesTest {
         start(5, 300);
         String copy = "Table.of(\"t\", Row.class, Integer.class, Row::n).put(state, row(1, 999)); T.drop(state);";
         assertThat(tryActivate("/*migration*/", copy).failure().orElseThrow()).hasMessageContaining("different key");
+    }
+
+    /** The function's own bytecode stays the same. */
+    @ParameterizedTest
+    @CsvSource(
+            delimiter = '|',
+            value = {
+                "record P(int x, int y) {} | record P(int y, int x) {} | P.class, r -> r.p().orElse(null)",
+                "enum P {X, Y} | enum P {Y, X} | Integer.class, r -> r.p().map(Enum::ordinal).orElse(0)",
+                "record P(int x) {} | record P(int x, Optional<String> y) {} | String.class, r -> \"\" + r.p()"
+            })
+    void changedTypeRebuildsAnIndexThatDependsOnIt(String before, String after, String function) throws IOException {
+        String[] edits = {
+            "/*members*/", before,
+            "record Row(int id, int n)", "record Row(int id, int n, Optional<P> p)",
+            "new Row(id, n)", "new Row(id, n, Optional.empty())",
+            "Integer.class, r -> group(r.n())", function,
+            "Integer.class, Row::id);", "Integer.class, r -> r.p().map(p -> 1).orElse(null));"
+        };
+        start(5, 2_100, edits);
+        edits[1] = after;
+        activate(edits);
+        assertThat(progress().get(0).unavailableIndexes()).containsExactly("a");
+    }
+
+    @ParameterizedTest
+    @CsvSource({"4, \"a\"", "5, \"a\".trim()"})
+    void migrationReadsAnIndexWithoutADigestOnlyIfItIsComplete(int level, String name) throws IOException {
+        String[] edits = {"% 7", "% 7", "of(\"a\"", "of(" + name, "/*migration*/", "T.rowsBy(A, 9).list(state);"};
+        start(level, 100, edits);
+        replica.activate("pbft-features", 4, 5);
+        edits[1] = "% 11";
+        assertThat(tryActivate(edits).result().content().toUtf8()).startsWith("[INDEX_BUILDING]");
+        edits[1] = "% 7";
+        activate(edits);
+        assertComplete(7);
+    }
+
+    @Test
+    void versionWithoutAnyTablesCannotAbandonRows() throws IOException {
+        start(5, 100);
+        assertThat(tryActivate("Tables.of(T)", "Tables.of()", "% 7", "% 11").failure().orElseThrow())
+                .hasMessageContaining("the new version omits it");
+    }
+
+    @Test
+    void fillingACacheEndsNoStepOrPage() throws IOException {
+        String cache = "static boolean warm; static int cached(int n) { for (int i = 0; !warm && i < 20; i++)"
+                + " io.pbft.protocol.service.Format.exactJson(String.class).encode(\"x\".repeat(99_999));"
+                + " warm = true; return n; }";
+        String[] edits = {"/*members*/", cache, "/*table*/", converting("cached(o.n())")[1], ", A, B)", ")"};
+        start(5, 2_100, ", A, B)", ")");
+        activate(edits);
+        String cold = query("row 0 first");
+        assertThat(query("row 0 first")).isEqualTo(cold);
+        activate(edits);
+        apply("cancel");
+        assertThat(progress().get(0).processed()).isGreaterThan(100);
+    }
+
+    @ParameterizedTest
+    @CsvSource({"state.delete(e.key())", "'state.put(e.key(), Bytes.utf8(e.value().toUtf8().replace(\"n\\\":\", \"n\\\":-\")))'"})
+    void pagesAdvanceThroughLeftoverIndexEntries(String change) throws IOException {
+        limits = Optional.of(new WorkLimits(1_000_000, 500));
+        String migration = "state.scan(T.rows().prefix(), T.rows(1).prefix(), 4_998).forEach(e -> " + change + ");";
+        String[] edits = {"group(r.n())", "r.n() > 0 ? 0 : null", "/*migration*/", migration};
+        start(5, LARGE, edits);
+        activate(edits);
+        finish();
+        String page = "first";
+        for (int pages = 0; pages < 20 && !page.startsWith("["); pages++) {
+            page = query("a 0 " + page);
+        }
+        assertThat(page).isEqualTo("[Row[id=4999, n=4999]]");
+    }
+
+    @Test
+    void conversionCannotStoreAnOversizedRow() throws IOException {
+        start(5, 100);
+        activate(
+                "/*table*/", converting("o.n()")[1],
+                "record Row(int id, int n)", "record Row(int id, int n, String text)",
+                "new Row(id, n)", "new Row(id, n, Character.toString(0x20ac).repeat(n == 50 ? 130_000 : 0))");
+        assertThat(query("row 50")).startsWith("[ROW_UNREADABLE]");
+        put(50, 1);
+        assertComplete(7);
     }
 }

@@ -57,6 +57,11 @@ final class TableJars {
                     String[] words = op.payload().toUtf8().split(" ");
                     int key = Integer.parseInt(words[1]);
                     var range = words[0].equals("row") ? T.rows(key) : T.rowsBy(words[0].equals("a") ? A : B, key);
+                    if (words.length > 2) {
+                        var cursor = Optional.of(words[2]).filter(word -> !word.equals("first"));
+                        var page = (words[0].equals("row") ? T.rows() : range).page(view, cursor, 10);
+                        return Bytes.utf8(page.next().orElse(page.rows().toString()));
+                    }
                     return Bytes.utf8(range.list(view).stream().map(r -> r.id() + "=" + r.n()).toList().toString());
                 }
             }
