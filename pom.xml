@@ -464,7 +464,8 @@
                     <path><groupId>com.uber.nullaway</groupId><artifactId>nullaway</artifactId><version>${nullaway.version}</version></path>
                   </annotationProcessorPaths>
                   <compilerArgs>
-                    <arg>-Xlint:all,-processing,-serial</arg>
+                    <!-- deprecation is off because deprecated API stays supported, so tests must use it. -->
+                    <arg>-Xlint:all,-processing,-serial,-deprecation</arg>
                     <arg>-Werror</arg>
                     <arg>-XDcompilePolicy=simple</arg>
                     <arg>--should-stop=ifError=FLOW</arg>

@@ -1,35 +1,40 @@
 package io.pbft.examples.shop;
 
-import io.pbft.checkpoint.State;
-import io.pbft.checkpoint.StateView;
-import io.pbft.crypto.Bytes;
-import io.pbft.replica.Operation;
-import io.pbft.replica.service.TypedStateMachine;
+import io.pbft.protocol.service.Command;
+import io.pbft.protocol.service.Query;
+import io.pbft.protocol.service.TypedOperation;
+import io.pbft.replica.service.QueryContext;
+import io.pbft.replica.service.TypedService;
+import io.pbft.replica.table.Table;
+import java.util.List;
+import java.util.random.RandomGenerator;
 
 /** Counts the units sold of each item. */
-public final class Till extends TypedStateMachine<Order, Integer> {
+public final class Till extends TypedService {
+    public record Buy(String item, int count) implements Command<Integer> {}
+
+    public record Sold(String item) implements Query<Integer> {}
+
+    public record Total(String item, int count) {}
+
+    private static final Table<String, Total> TOTALS = Table.of("totals", Total.class, String.class, Total::item);
+
     public Till() {
-        super(Order.SHOP);
+        super("shop", TOTALS);
+        onCommand(Buy.class, (buy, tx) -> {
+            int count = sold(buy.item(), tx) + buy.count();
+            TOTALS.put(tx, new Total(buy.item(), count));
+            return count;
+        });
+        onQuery(Sold.class, (query, view) -> sold(query.item(), view));
+    }
+
+    private static int sold(String item, QueryContext view) {
+        return TOTALS.get(view, item).map(Total::count).orElse(0);
     }
 
     @Override
-    protected Integer apply(Order asked, Operation operation, State state) {
-        if (asked instanceof Order.Buy buy) {
-            int sold = sold(buy.thing(), state) + buy.count();
-            state.put(Bytes.utf8(buy.thing()), Bytes.utf8(Integer.toString(sold)));
-            return sold;
-        }
-        return query(asked, operation, state);
-    }
-
-    @Override
-    protected Integer query(Order asked, Operation operation, StateView state) {
-        return sold(((Order.Sold) asked).thing(), state);
-    }
-
-    private static int sold(String thing, StateView state) {
-        return state.get(Bytes.utf8(thing))
-                .map(count -> Integer.parseInt(count.toUtf8()))
-                .orElse(0);
+    protected List<TypedOperation<?>> samples(RandomGenerator random, List<String> organizations) {
+        return List.of(new Buy("tea", random.nextInt(9)), new Sold("tea"));
     }
 }

@@ -1,6 +1,8 @@
 package io.pbft.examples.shop;
 
-import io.pbft.client.service.ServiceClient;
+import io.pbft.client.service.TypedClient;
+import io.pbft.replica.kv.KvStateMachine;
+import io.pbft.replica.service.PinnedJar;
 import io.pbft.replica.service.Services;
 import io.pbft.simulator.junit.SimulatedCluster;
 import io.pbft.testing.TestCluster;
@@ -21,19 +23,18 @@ public final class Trial {
     private Trial() {}
 
     public static void main(String[] args) throws Exception {
-        SimulatedCluster.Summary summary = SimulatedCluster.of(Till::new)
-                .operations((number, random) -> Order.SHOP.encode(new Order.Buy("tea", random.nextInt(9))))
-                .reads(0.2, (number, random) -> Order.SHOP.encode(new Order.Sold("tea")))
+        SimulatedCluster.Summary summary = SimulatedCluster.ofJars(PinnedJar.of("shop", 1, Till::new))
                 .operationsPerSeed(12)
                 .check(1, 2);
         System.out.println("seeds " + summary.seeds());
-        try (TestCluster cluster = TestCluster.of(
-                        () -> Services.of(new Till()).with(TreeRequest.SERVICE, new TreeMachine()))
+        try (TestCluster cluster = TestCluster.of(() -> Services.of(new KvStateMachine())
+                        .with("shop", new Till().create())
+                        .with(TreeRequest.SERVICE, new TreeMachine()))
                 .withClients(2)
                 .withLiar(3, "lie-reply")
                 .start()) {
-            ServiceClient<Order, Integer> shop = new ServiceClient<>(cluster.client(), Order.SHOP);
-            System.out.println("sold " + shop.call(new Order.Buy("tea", 3)));
+            TypedClient shop = new TypedClient(cluster.client(), "shop");
+            System.out.println("sold " + shop.call(new Till.Buy("tea", 3)));
             InetSocketAddress anyPort = new InetSocketAddress(InetAddress.getLoopbackAddress(), 0);
             try (ZookeeperFrontEnd frontEnd = ZookeeperFrontEnd.start(cluster.clientConfig(1), anyPort)) {
                 String answer = ask(frontEnd);

@@ -86,12 +86,20 @@ public final class ServiceClient<Q, R> {
     /**
      * Schedules an operation of this client, and replaces its timer of that name. The service must be wrapped in the {@code
      * Timers} layer, which a pinned jar does in its provider.
+     *
+     * @deprecated Call an operation whose handler sets a timer with {@code Transaction.setTimer}.
      */
+    @Deprecated(since = "0.7.0")
     public Timer.Standing setTimer(String name, Duration after, Q operation) {
         return timers().call(new Timer.Set(name, after, service.operations().encode(operation)));
     }
 
-    /** Returns a client for the {@code Timers} layer around this service, which queries and cancels timers. */
+    /**
+     * Returns a client for the {@code Timers} layer around this service, which queries and cancels timers.
+     *
+     * @deprecated Let the service manage its own timers with {@code Transaction.timers}.
+     */
+    @Deprecated(since = "0.7.0")
     public ServiceClient<Timer, Timer.Standing> timers() {
         return new ServiceClient<>(
                 client, service.name().isEmpty() ? Timer.SERVICE : Timer.SERVICE.named(service.name()));

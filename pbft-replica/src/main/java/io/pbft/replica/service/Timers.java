@@ -46,6 +46,13 @@ public final class Timers implements StateMachine {
         this.inner = inner;
     }
 
+    /**
+     * Adds this layer to a state machine.
+     *
+     * @deprecated Use {@link Transaction#setTimer} or {@link State#timers}. They do not take over the waiting timers of
+     *     this layer, so keep the layer while it has any.
+     */
+    @Deprecated(since = "0.7.0")
     public static Timers over(StateMachine inner) {
         return new Timers(inner);
     }

@@ -12,7 +12,10 @@ import io.pbft.replica.StateMachine;
  *
  * @param <Q> the operation type
  * @param <R> the result type
+ * @deprecated Extend {@link TypedService}, or implement {@link StateMachine} if the operations are not JSON. In a
+ *     running cluster, switch only with a new version of the service.
  */
+@Deprecated(since = "0.7.0")
 public abstract class TypedStateMachine<Q, R> implements StateMachine {
     private final Service<Q, R> service;
 

@@ -93,7 +93,10 @@ public final class Table<K, V> {
      * Returns a copy for a table that is too large to check or index in an activation. The service calls {@link #buildIndexes}.
      * An activation then checks only the first rows, so rename an index whenever you change its function. It has no
      * effect in a jar that is activated at feature level 5, whose indexes pbft builds in the background.
+     *
+     * @deprecated Activate a pinned jar at feature level 5 that lists the table in its {@code tables()}.
      */
+    @Deprecated(since = "0.7.0")
     public Table<K, V> withDeferredIndexBuilds() {
         return new Table<>(this, format, true);
     }
@@ -190,7 +193,9 @@ public final class Table<K, V> {
      * works as usual, but reading an incomplete index fails. A jar of feature level 5 need not call this method.
      *
      * @param entriesMax the maximum number of rows and index entries to process
+     * @deprecated Activate a pinned jar at feature level 5, whose indexes pbft builds in the background.
      */
+    @Deprecated(since = "0.7.0")
     public boolean buildIndexes(State state, int entriesMax) {
         Optional<Pass> running = WorkMeter.hasJarLevels() && !WorkMeter.isRevisedMigration() && entriesMax > 0
                 ? layout.check(state).flatMap(stored -> Pass.read(state, layout.table))

@@ -77,7 +77,10 @@ public interface Format<T> {
      * new version of the service.
      *
      * @throws IllegalArgumentException naming a component that cannot be encoded and decoded
+     * @deprecated Use {@link #exactJson}. Its bytes and errors can differ, so switch only with a new version of the
+     *     service.
      */
+    @Deprecated(since = "0.7.0")
     static <T> Format<T> strictJson(Class<T> type) {
         return new EvolvingJsonFormat<>(type, false);
     }
@@ -88,14 +91,16 @@ public interface Format<T> {
      * interface or an unknown enum constant still fails.
      *
      * @throws IllegalArgumentException naming a component that cannot be encoded and decoded
+     * @deprecated Use {@link #tolerantExactJson}. Its bytes and errors can differ, so switch only with a new version of
+     *     the service.
      */
+    @Deprecated(since = "0.7.0")
     static <T> Format<T> tolerantJson(Class<T> type) {
         return new EvolvingJsonFormat<>(type, true);
     }
 
     /**
-     * Returns a JSON format for a record or a sealed interface of records. These records can never gain a component,
-     * so prefer {@link #exactJson} for new services.
+     * Returns a JSON format for a record or a sealed interface of records. These records can never gain a component.
      *
      * <p>Components may be primitives, strings, enums, arrays, lists, sets, maps, {@link Bytes}, {@link
      * java.util.Optional}, the {@code java.time} types without a time zone, other records and sealed interfaces. The
@@ -109,7 +114,10 @@ public interface Format<T> {
      * differently. In a running cluster, switch to it with a new version of the service.
      *
      * @throws IllegalArgumentException naming a component that cannot be encoded and decoded
+     * @deprecated Use {@link #exactJson}. Its bytes and errors can differ, so switch only with a new version of the
+     *     service.
      */
+    @Deprecated(since = "0.7.0")
     static <T> Format<T> canonicalJson(Class<T> type) {
         return JsonFormat.canonicalDialect(type);
     }
@@ -122,7 +130,10 @@ public interface Format<T> {
      * sets from {@link java.util.Set#of} and hash sets of enums are sorted.
      *
      * @throws IllegalArgumentException naming a component that cannot be encoded and decoded
+     * @deprecated Use {@link #exactJson}. Its bytes and errors can differ, so switch only with a new version of the
+     *     service.
      */
+    @Deprecated(since = "0.7.0")
     static <T> Format<T> json(Class<T> type) {
         return JsonFormat.legacyDialect(type);
     }
@@ -131,7 +142,11 @@ public interface Format<T> {
      * Returns the format of {@link #json} without checking the components of the type, so it may write values that it
      * cannot read. Use it only to upgrade a running cluster whose type {@code json} rejects: upgraded replicas then
      * produce the same results as their peers until you activate a service version that uses {@link #canonicalJson}.
+     *
+     * @deprecated Use {@link #exactJson}. Its bytes and errors can differ, so switch only with a new version of the
+     *     service.
      */
+    @Deprecated(since = "0.7.0")
     static <T> Format<T> uncheckedJson(Class<T> type) {
         return JsonFormat.uncheckedDialect(type);
     }

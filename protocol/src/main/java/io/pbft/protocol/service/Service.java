@@ -7,7 +7,7 @@ import java.util.regex.Pattern;
  * The definition of a service, shared by its state machine and its clients.
  *
  * <pre>{@code
- * Service<Move, Board> CHESS = Service.of(Format.strictJson(Move.class), Format.tolerantJson(Board.class));
+ * Service<Move, Board> CHESS = Service.of(Format.exactJson(Move.class), Format.tolerantExactJson(Board.class));
  * }</pre>
  *
  * @param <Q> the type of the operations

@@ -22,6 +22,7 @@ public sealed interface Timer {
      * Addresses a {@code Timers} layer around all services. To address the layer inside a named service, such as a pinned jar,
      * use {@code setTimer} and {@code timers} of that service's client.
      */
+    @SuppressWarnings("deprecation") // These results are replicated, so their format cannot change.
     Service<Timer, Standing> SERVICE =
             Service.of(new FunctionFormat<>("timer", Timer::encode, Timer::decode), Format.json(Standing.class));
 

@@ -62,6 +62,7 @@ public final class QuotaApplication implements Application {
     }
 
     @Override
+    @SuppressWarnings("deprecation") // Only the layer's timers count against a client's quota.
     public StateMachine newMachine(String node, boolean correct) {
         StateMachine timers = Timers.over(new Machine((operation, state) -> {
             Call call = decode(operation.payload()).orElseThrow();

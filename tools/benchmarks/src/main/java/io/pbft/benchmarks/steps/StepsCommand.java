@@ -33,6 +33,7 @@ import picocli.CommandLine.Spec;
         name = "steps",
         description = "Find the inputs for which formats, tables and events take the most CPU time per step.",
         mixinStandardHelpOptions = true)
+@SuppressWarnings("deprecation") // Jars can still use the older formats.
 public final class StepsCommand implements Runnable {
     private static final Format<Value> EXACT = Format.exactJson(Value.class);
     private static final Format<Value> STRICT = Format.strictJson(Value.class);

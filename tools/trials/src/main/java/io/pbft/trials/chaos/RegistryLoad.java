@@ -21,7 +21,7 @@ import java.util.function.Supplier;
 final class RegistryLoad {
     private static final int ASSETS = 50;
     private static final Service<Operation, Asset> REGISTRY = Service.of(
-                    Format.strictJson(Operation.class), Format.tolerantJson(Asset.class))
+                    Format.exactJson(Operation.class), Format.tolerantExactJson(Asset.class))
             .named("registry");
 
     /** The client's copy of the types of version 2. */
