@@ -42,6 +42,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.ServiceConfigurationError;
 import java.util.Set;
 import java.util.function.BiConsumer;
 import java.util.function.Consumer;
@@ -423,7 +424,12 @@ final class OperationRunner {
         return runActivation(context.client(), budgetMeter, events, view -> {
             Optional<JarRules> rules = settings.rulesFor(change);
             retryFailedTimers(view, change.next().service()::equals);
-            settings.setJars(retryWithJar(() -> services.change(settings.jars(), change, rules, context, view)));
+            try {
+                settings.setJars(retryWithJar(
+                        () -> services.change(settings.jars(), settings.rules(), change, rules, context, view)));
+            } catch (ServiceConfigurationError e) {
+                throw new Releases.MissingReleaseError(String.valueOf(e.getMessage()));
+            }
             rules.ifPresent(recorded -> settings.setRules(change.next().service(), recorded));
             return change.next().version();
         });

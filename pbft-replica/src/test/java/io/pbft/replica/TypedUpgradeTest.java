@@ -21,6 +21,7 @@ import io.pbft.replica.service.JarStore;
 import io.pbft.replica.service.MissingJarError;
 import io.pbft.replica.service.PinnedJar;
 import io.pbft.replica.service.PinnedServices;
+import io.pbft.replica.service.ServiceProvider;
 import io.pbft.replica.service.Services;
 import io.pbft.replica.service.Transaction;
 import io.pbft.replica.service.TypedService;
@@ -106,7 +107,12 @@ class TypedUpgradeTest {
     }
 
     private String activate(int version, Shop shop) {
-        ActivationTrial.Call call = replica.activate(install(version, shop), Optional.empty());
+        return activate(PinnedJar.of("shop", version, () -> shop));
+    }
+
+    private String activate(PinnedJar jar) {
+        jars.add(jar);
+        ActivationTrial.Call call = replica.activate(jar.version(), Optional.empty());
         steps = call.usage().steps();
         return call.failure().isEmpty() ? DONE : call.result().content().toUtf8();
     }
@@ -246,6 +252,54 @@ class TypedUpgradeTest {
         }
     }
 
+    private String activateWrapped(int version, int... declared) {
+        PinnedJar jar = PinnedJar.of("shop", version, () -> new ServiceProvider() {
+            @Override
+            public String name() {
+                return "shop";
+            }
+
+            @Override
+            public StateMachine create() {
+                return migrating(declared).create();
+            }
+        });
+        return activate(jar);
+    }
+
+    @Test
+    void wrapperThatHidesAMigrationIsRefused() {
+        begin(5, migrating());
+        assertThat(activateWrapped(2, 2)).contains("would not run", "typedService()");
+    }
+
+    @Test
+    void typesOutlastAVersionThatDeclaresNone() {
+        begin(5, new Shop(ROWS, Expire.class));
+        fill(1_200);
+        assertThat(activateWrapped(2)).isEqualTo(DONE);
+        assertThat(activate(3, new Shop(BARE, Expire.class))).contains("Bare.note was removed");
+    }
+
+    @Test
+    void retirementDoesNotHideASkippedMigration() {
+        replica.activate("pbft-features", 3, 4);
+        activate(2, migrating());
+        replica.activate("pbft-features", 4, 5);
+        replica.activate(JarVersion.retired("shop", 2), Optional.empty());
+        assertThat(activate(3, migrating(2))).contains("migration for version 2 has never run");
+    }
+
+    @Test
+    void predecessorThatDoesNotStartHereHaltsInsteadOfChangingTheResult() {
+        begin(4, migrating());
+        jars.add(PinnedJar.of("shop", 1, () -> {
+            throw new IllegalStateException("no licence file");
+        }));
+        assertThatThrownBy(() -> activate(2, migrating(2))).hasMessageContaining("cannot start version 1");
+        assertThat(migrations).isEmpty();
+    }
+
     @Test
     void missingPredecessorHaltsInsteadOfChangingTheResult() {
         JarVersion lost = new JarVersion("shop", 1, Digest.of(new byte[1]));
@@ -254,7 +308,7 @@ class TypedUpgradeTest {
         PinnedServices services =
                 Services.of(new KvStateMachine()).withJars(jars).pinnedServices().orElseThrow();
         Operation context = Operation.of(Bytes.EMPTY);
-        assertThatThrownBy(() -> services.change(List.of(lost), change, rules, context, store.state()))
+        assertThatThrownBy(() -> services.change(List.of(lost), Map.of(), change, rules, context, store.state()))
                 .isInstanceOf(MissingJarError.class);
         assertThat(migrations).isEmpty();
     }

@@ -205,7 +205,9 @@ final class Routes {
         after(exchange, Answer.refuseCommand(operations.client(), query), refusal -> {
             if (refusal.isEmpty()) {
                 after(exchange, send(exchange, key, query, true), respond);
-            } else if (!key.isEmpty() && refusal.get().kind() == Answer.Kind.REJECTED) {
+            } else if (!key.isEmpty()
+                    && refusal.get().kind() == Answer.Kind.REJECTED
+                    && refusal.get().code().isEmpty()) {
                 // A concurrent request with this key may pass the check.
                 respond.accept(new Answer(Answer.Kind.TIMED_OUT, refusal.get().error()));
             } else {

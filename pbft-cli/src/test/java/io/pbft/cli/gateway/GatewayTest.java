@@ -130,6 +130,9 @@ class GatewayTest {
         assertThat(post("echo/operations", "false"))
                 .startsWith("422 {\"outcome\":\"failed\",\"error\":\"that is not true\"");
         assertThat(post("echo/queries", "false")).startsWith("422 ");
+        assertThat(post("echo/queries?receipt=true", "{\"type\":\"Suspended\"}", KEY, "suspended"))
+                .startsWith("503 ")
+                .contains("\"code\":\"SUSPENDED_BY_REPAIR\"");
         assertThat(post("absent/operations", "1")).startsWith("422 ").contains("no service");
 
         assertThat(post("echo/operations", "{")).startsWith("400 {\"outcome\":\"rejected\"");

@@ -91,6 +91,9 @@ final class ShopCluster implements AutoCloseable {
 
         @Override
         public Bytes query(Operation operation, StateView state) {
+            if (operation.payload().toUtf8().equals("{\"type\":\"Suspended\"}")) {
+                throw new Rejection("SUSPENDED_BY_REPAIR", "a repair has suspended it");
+            }
             if (operation.payload().equals(Bytes.utf8("false"))) {
                 throw new IllegalArgumentException("that is not true");
             }

@@ -53,6 +53,8 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 import org.slf4j.LoggerFactory;
 import picocli.CommandLine;
 
@@ -83,7 +85,7 @@ class JarLifecycleTest {
         Path first = TestJars.pinned(temp.resolve("audit"), 1, "one");
         Path second = TestJars.pinned(temp.resolve("build"), 2, "two");
         Path a = temp.resolve("a");
-        found(first);
+        found(first, true);
         assertThat(call()).isEqualTo("one");
 
         Map<String, String> entries = TestJars.pinnedEntries(2, "native");
@@ -227,6 +229,29 @@ class JarLifecycleTest {
         assertReplays(dir, jars);
     }
 
+    @ParameterizedTest
+    @ValueSource(booleans = {true, false})
+    void jarThatIsLostOrDoesNotStartMustBeRetiredBeforeItIsReplaced(boolean isLost) throws IOException {
+        Path first = TestJars.write(temp.resolve("first.jar"), TestJars.pinnedEntries(TestJars.class, 1, ""));
+        found(first, !isLost);
+        Eventually.holds(
+                "all replicas report that they cannot run the jar",
+                () -> running.values().stream()
+                        .noneMatch(each -> each.status().services().missingJars().isEmpty()));
+        for (int id = 0; id < 4; id++) {
+            TestJars.pinned(jars(id), 2, "two");
+        }
+        Path second = jars(0).resolve("echo-2.jar");
+        assertThat(submit(propose("service", "activate", second)).err()).contains("retire the service first");
+        assertThat(submit(propose("service", "retire", "echo")).exit()).isZero();
+        Eventually.holds(
+                "all replicas have retired the service",
+                () -> running.values().stream()
+                        .allMatch(each -> each.status().services().missingJars().isEmpty()));
+        assertThat(submit(propose("service", "activate", second)).exit()).isZero();
+        assertThat(call()).isEqualTo("two");
+    }
+
     private void awaitConditions(int count) {
         Eventually.holds(
                 "all replicas report " + count + " conditions",
@@ -280,6 +305,10 @@ class JarLifecycleTest {
                 () -> call().equals("one") && running.get(3).status().halted() != null);
         awaitHalt(3, first);
         assertThat(run("status", "--dir", restored)).contains("lacks the jar with version 1 of the service echo");
+        TestJars.pinned(jars(0), 2, "two");
+        assertThat(CommandRun.of("service", "activate", "--dir", restored, TestJars.pinned(jars(3), 2, "two"))
+                        .err())
+                .contains("replica 3 lacks or cannot start the active jar");
         TestJars.pinned(jars(3), 1, "one");
         awaitCaughtUp(3);
     }
@@ -339,7 +368,7 @@ class JarLifecycleTest {
 
     @Test
     void learnerDoesNotWarnAboutTheJarOfTheGenesis() throws IOException {
-        found(TestJars.pinned(temp, 1, "one"));
+        found(TestJars.pinned(temp, 1, "one"), true);
         Path dir = temp.resolve("a");
         ReplicaFolder folder = ReplicaFolder.of(dir, 4);
         Files.createDirectory(folder.path());
@@ -399,7 +428,7 @@ class JarLifecycleTest {
     }
 
     /** Founds and starts a cluster of four organizations, and registers a client. */
-    private void found(Path jar) throws IOException {
+    private void found(Path jar, boolean installsJar) throws IOException {
         List<Integer> ports = List.copyOf(FreePorts.reserveOn("127.0.0.1", 4));
         List<Object> build =
                 new ArrayList<>(List.of("genesis", "build", "--threshold=3", "--parameter=ledger=1", "--service", jar));
@@ -422,7 +451,10 @@ class JarLifecycleTest {
             Path dir = temp.resolve(ORGANIZATIONS.get(id));
             run(Stream.concat(Stream.of("genesis", "install", "--dir", dir, genesis), approvals.stream())
                     .toArray());
-            TestJars.pinned(jars(id), 1, "one");
+            Files.createDirectories(jars(id));
+            if (installsJar) {
+                Files.copy(jar, jars(id).resolve("echo-1.jar"));
+            }
             start(dir, id, jars(id));
         }
         for (ReplicaServer replica : running.values()) {

@@ -155,7 +155,8 @@ class PinnedJarTest {
         Action.ChangeJar change = new Action.ChangeJar(jar.version(), Digest.ZERO);
         State state = new MemoryStateStore(new MemoryStateStore.Disk()).state();
         assertThatThrownBy(
-                        () -> services.change(List.of(), change, Optional.empty(), Operation.of(Bytes.EMPTY), state))
+                        () -> services.change(
+                                List.of(), Map.of(), change, Optional.empty(), Operation.of(Bytes.EMPTY), state))
                 .hasMessageEndingWith("constructor without parameters");
     }
 
@@ -190,6 +191,7 @@ class PinnedJarTest {
         pinned.use(
                 pinned.change(
                         List.of(JarVersion.retired("echo", 1)),
+                        Map.of(),
                         new Action.ChangeJar(jar.version(), Digest.ZERO),
                         Optional.empty(),
                         Operation.of(Bytes.EMPTY),

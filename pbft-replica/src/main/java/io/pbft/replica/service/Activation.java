@@ -76,7 +76,11 @@ public final class Activation {
         typed.ifPresent(service -> checkTimers(
                 before.flatMap(ServiceSchema::timers), next.timers().orElseThrow(), timersOf(service, own)));
         tables.activate(metered);
-        return typed.isPresent() ? next : new ServiceSchema(migrated.orElse(0), next.tables(), next.timers());
+        // A version that lists no tables at all keeps their rows, which a later version must be able to read.
+        return new ServiceSchema(
+                typed.isPresent() ? next.migration() : migrated.orElse(0),
+                (next.tables().isEmpty() ? before.orElse(next) : next).tables(),
+                next.timers());
     }
 
     /** Returns a state machine that also continues the changes of tables that {@link #run} has started. */

@@ -10,12 +10,23 @@ import java.util.function.Consumer;
  * migration for that version. The messages become replicated results, so they must not change.
  */
 final class Migrations {
+    /** Reveals the migrations of a typed service that a provider has created on this thread, but does not expose. */
+    static final ThreadLocal<Integer> LATEST_DECLARED = ThreadLocal.withInitial(() -> 0);
+
     private final NavigableMap<Integer, Consumer<Transaction>> byVersion = new TreeMap<>();
 
     void add(int version, Consumer<Transaction> migration) {
         TypedDispatcher.require(version > 1, "A migration needs a version above 1. Pass the version of its jar.");
         TypedDispatcher.require(
                 byVersion.put(version, migration) == null, "Version " + version + " has two migrations. Merge them.");
+        LATEST_DECLARED.set(Math.max(version, LATEST_DECLARED.get()));
+    }
+
+    static void requireNotHidden(ServiceProvider provider, int version) {
+        if (LATEST_DECLARED.get() >= version && provider.typedService().isEmpty()) {
+            throw new IllegalStateException("the migration for version " + LATEST_DECLARED.get() + " would not run,"
+                    + " because the jar's provider wraps its service. Override typedService() and tables()");
+        }
     }
 
     int latest() {

@@ -5,7 +5,6 @@ import io.pbft.checkpoint.StateView;
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Digest;
 import io.pbft.protocol.ConfigException;
-import io.pbft.protocol.MachineErrors;
 import io.pbft.protocol.governance.Action;
 import io.pbft.protocol.membership.Feature;
 import io.pbft.protocol.membership.FeatureLevel;
@@ -23,12 +22,16 @@ import java.util.Comparator;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.ServiceConfigurationError;
+import java.util.Set;
 import java.util.TreeMap;
+import java.util.concurrent.CopyOnWriteArraySet;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.Function;
 import java.util.stream.Stream;
 import org.jetbrains.annotations.ApiStatus;
 import org.jspecify.annotations.Nullable;
+import org.slf4j.LoggerFactory;
 
 /**
  * Runs the pinned jars that the replicated state names, for one replica or replay. Applications need this type only to write
@@ -47,6 +50,11 @@ public final class PinnedServices {
     /** The jars by service, which an activation may need although an operator has replaced the file with its successor. */
     private final Map<String, PinnedJar> lastLoaded = new TreeMap<>();
 
+    /** The jars whose last start has failed here. */
+    private final Set<JarVersion> broken = new CopyOnWriteArraySet<>();
+
+    private boolean isPreloaded;
+
     private volatile List<JarVersion> jarsInUse = List.of();
 
     private Map<String, JarRules> rulesInUse = Map.of();
@@ -63,6 +71,7 @@ public final class PinnedServices {
     @SuppressWarnings("exports")
     public List<JarVersion> availableJars() {
         return Stream.concat(jarsInUse.stream().filter(jar -> !jar.isRetired()), store.versions().stream())
+                .filter(jar -> !broken.contains(jar))
                 .distinct()
                 .toList();
     }
@@ -113,8 +122,26 @@ public final class PinnedServices {
             next.put(prefix, isLoaded ? known : new LoadedService(jar, own, load(jar, own)));
         }
         services = next;
+        broken.removeAll(active);
         jarsInUse = active;
         rulesInUse = rules;
+    }
+
+    /** Internal. Starts the active jars once, so that the status omits a broken jar before an activation needs it. */
+    @ApiStatus.Internal
+    @SuppressWarnings("exports")
+    public void preload(List<JarVersion> active, Map<String, JarRules> rules) {
+        for (JarVersion jar : isPreloaded || !jarsInUse.isEmpty() ? List.<JarVersion>of() : active) {
+            try {
+                use(Stream.concat(jarsInUse.stream(), Stream.of(jar)).toList(), rules);
+            } catch (MissingJarError e) {
+                // The status already reports a missing jar.
+            } catch (ConfigException | VirtualMachineError e) {
+                broken.add(jar);
+                LoggerFactory.getLogger(PinnedServices.class).warn("Cannot start {}", jar.describe(), e);
+            }
+        }
+        isPreloaded = true;
     }
 
     /** Internal. Sets whether {@link Services} executes the bundles for these jars, and whether errors mention repairs. */
@@ -146,11 +173,12 @@ public final class PinnedServices {
             return rules.isPresent() ? new LimitedMachine(machine, rules.get()) : machine;
         } catch (RuntimeException e) {
             // The jar has worked at its activation, so the cause may be local and must not become a result.
-            throw new ConfigException(
-                    "--service",
-                    "",
-                    "cannot start " + version.describe() + ": " + (e.getCause() == null ? e : e.getCause()));
+            throw new ConfigException("--service", "", describeFailedStart(version, e));
         }
+    }
+
+    private static String describeFailedStart(JarVersion version, RuntimeException e) {
+        return "cannot start " + version.describe() + ": " + (e.getCause() == null ? e : e.getCause());
     }
 
     /** A jar from a file sets its own class loader, which does not exist before this call. */
@@ -184,11 +212,13 @@ public final class PinnedServices {
      * @param context supplies the time, the organizations and the random values of a typed migration
      * @param state the state of all services
      * @throws MissingJarError if the change is valid but the store lacks a jar that it needs. The state is then unchanged
+     * @throws ServiceConfigurationError if the change needs the replaced jar, which does not start here
      */
     @ApiStatus.Internal
     @SuppressWarnings("exports")
     public List<JarVersion> change(
             List<JarVersion> active,
+            Map<String, JarRules> activeRules,
             Action.ChangeJar change,
             Optional<JarRules> rules,
             Operation context,
@@ -217,8 +247,9 @@ public final class PinnedServices {
         }
         if (jar != null && rules.isPresent() && rules.get().has(Feature.JAR_LEVELS)) {
             Optional<ServiceSchema> stored = ServiceSchema.read(state, next.service());
+            Optional<JarRules> oldRules = Optional.ofNullable(activeRules.get(next.service()));
             Optional<ServiceSchema> known =
-                    stored.or(() -> before.flatMap(old -> predecessorSchema(old, jar, rules.get())));
+                    stored.or(() -> before.flatMap(old -> predecessorSchema(old, oldRules, next, jar, rules.get())));
             ServiceSchema schema = withProvider(
                     next,
                     jar,
@@ -240,32 +271,39 @@ public final class PinnedServices {
     }
 
     /** Derives the schema of a jar that stored none, because it belongs to the genesis or to a level below 5. */
-    private Optional<ServiceSchema> predecessorSchema(JarVersion old, PinnedJar next, JarRules rules) {
+    private Optional<ServiceSchema> predecessorSchema(
+            JarVersion old, Optional<JarRules> oldRules, JarVersion next, PinnedJar nextJar, JarRules rules) {
         if (old.isRetired()
-                || deriveSchema(next, rules).filter(ServiceSchema::hasTypes).isEmpty()) {
-            return Optional.empty();
+                || !withProvider(next, nextJar, rules, Activation::schemaOf).hasTypes()) {
+            // The types are unknown, but no migration has run below level 5.
+            return oldRules.filter(own -> own.has(Feature.JAR_LEVELS)).isPresent()
+                    ? Optional.empty()
+                    : Optional.of(new ServiceSchema(0, Map.of(), Optional.empty()));
         }
         PinnedJar loaded = lastLoaded.get(old.service());
-        return deriveSchema(loaded != null && loaded.version().equals(old) ? loaded : store.require(old), rules);
-    }
-
-    private static Optional<ServiceSchema> deriveSchema(PinnedJar jar, JarRules rules) {
+        PinnedJar jar = loaded != null && loaded.version().equals(old) ? loaded : store.require(old);
+        ServiceProvider provider;
         try {
-            return Optional.of(withProvider(jar.version(), jar, rules, Activation::schemaOf));
+            provider = newProvider(jar, oldRules);
+            JarCode.run(provider.getClass().getClassLoader(), () -> create(old, jar, provider));
         } catch (RuntimeException e) {
-            // A jar that no longer starts must remain replaceable.
-            MachineErrors.rethrow(e);
-            return Optional.empty();
+            // As in load, the cause may be local and must not change the result.
+            throw new ServiceConfigurationError(describeFailedStart(old, e), e);
         }
+        ClassLoader loader = provider.getClass().getClassLoader();
+        return Optional.of(
+                WorkMeter.runMigration(rules, () -> JarCode.run(loader, () -> Activation.schemaOf(provider))));
     }
 
     /** Runs work within the limits of a migration, with classes that are discarded afterwards. */
     private static <T> T withProvider(
             JarVersion version, PinnedJar jar, JarRules rules, Function<ServiceProvider, T> work) {
         return WorkMeter.runMigration(rules, () -> {
+            Migrations.LATEST_DECLARED.remove();
             ServiceProvider provider = newProvider(jar, Optional.of(rules));
             return JarCode.run(provider.getClass().getClassLoader(), () -> {
                 create(version, jar, provider);
+                Migrations.requireNotHidden(provider, version.version());
                 return work.apply(provider);
             });
         });

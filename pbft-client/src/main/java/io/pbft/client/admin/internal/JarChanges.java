@@ -152,8 +152,14 @@ public final class JarChanges {
         if (!next.isRetired() && !report.jars().contains(Entry.of(next))) {
             return Optional.of("lacks the jar");
         }
+        // From level 5 on, an activation may need the types in the jar that it replaces. A retirement needs no jar.
+        List<Entry> missing = next.isRetired() ? List.of() : report.missingJars();
+        if (featureLevel() >= Feature.JAR_LEVELS.release().generation()
+                && missing.stream().anyMatch(jar -> jar.name().equals(next.service()))) {
+            return Optional.of("lacks or cannot start the active jar (restore it, or retire the service first)");
+        }
         // A replica that is already out of service leaves no margin for a replica without the jar.
-        boolean working = summary.serving() && report.missingJars().isEmpty();
+        boolean working = summary.serving() && missing.isEmpty();
         return working || !activeConfig.charter().exists() ? Optional.empty() : Optional.of("is not serving requests");
     }
 }

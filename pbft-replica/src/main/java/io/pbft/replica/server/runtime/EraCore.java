@@ -168,6 +168,7 @@ final class EraCore {
     private void readConditions(StateStore store) {
         if (driver.featureLevel() >= Feature.JAR_LEVELS.release().generation()
                 && driver.transferReport().isEmpty()) {
+            context.services.preload(driver.jars(), driver.jarRules());
             context.services.readConditions(store, driver.jars());
         }
     }

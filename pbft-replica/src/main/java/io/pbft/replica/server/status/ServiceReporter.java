@@ -59,6 +59,11 @@ public final class ServiceReporter {
         releases = List.copyOf(found);
     }
 
+    /** Finds the active jars that do not start. It runs on the core's thread. */
+    public void preload(List<JarVersion> pinned, Map<String, JarRules> rules) {
+        machine.pinnedServices().ifPresent(services -> services.preload(pinned, rules));
+    }
+
     /** Reads the conditions from a state at feature level 5 or later. It runs on the core's thread. */
     public void readConditions(StateStore store, List<JarVersion> pinned) {
         try {
