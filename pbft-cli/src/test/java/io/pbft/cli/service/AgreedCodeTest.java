@@ -31,7 +31,8 @@ import org.junit.jupiter.params.provider.ValueSource;
 class AgreedCodeTest {
     private static final int ALL_CALLS = 40;
     private static final String SOURCE = """
-            import io.pbft.replica.service.*; import java.util.*; import java.util.function.*; import java.util.stream.*;
+            import io.pbft.replica.service.*; import java.util.*;
+            import java.util.function.*; import java.util.stream.*;
             public class Sums extends TypedService {
                 public record Sum() implements io.pbft.protocol.service.Query<Integer> {}
                 enum Side { BUY, SELL }
@@ -121,7 +122,8 @@ class AgreedCodeTest {
                     public boolean equals(Object other) { return work(0) == 0; }
                     public String toString() { return "" + work(0); }
                 }""", """
-                NAMES.stream().sorted((a, b) -> work(a)).sorted(Comparator.comparingInt(name -> work(name))).toList();
+                NAMES.stream().sorted((a, b) -> work(a))
+                        .sorted(Comparator.comparingInt(name -> work(name))).toList();
                 ("" + Stream.of(new Key(1), new Key(2)).distinct().sorted().toList()).length()""");
         assertThat(JarScan.warnings(jar)).isEmpty();
         assertThat(callsPerTurn(jar, 5)).isEqualTo(ALL_CALLS);

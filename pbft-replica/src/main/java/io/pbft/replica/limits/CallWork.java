@@ -55,7 +55,7 @@ public final class CallWork {
         agreedSteps += steps;
     }
 
-    /** Adds the counts of a {@link WorkMeter}. A call that exceeds a limit may stop at different points, so its charge is fixed. */
+    /** Adds the counts of a {@link WorkMeter}. A call may exceed a limit at different points, so that charge is fixed. */
     void addMetered(long steps, long agreedPart, boolean hasExceededLimit) {
         meteredSteps += steps;
         agreedSteps += hasExceededLimit ? WorkBudget.STEPS : agreedPart;

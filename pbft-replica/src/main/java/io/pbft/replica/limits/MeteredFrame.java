@@ -20,7 +20,7 @@ public final class MeteredFrame {
     /** A method whose work may depend on the replica. */
     static final int VARIABLE = 2;
 
-    /** Is added to the kind of a method in {@link AgreedCode}. The sum needs no more bytecode than a released jar has room for. */
+    /** Is added to the kind of a method in {@link AgreedCode}. The sum still fits into a one-byte instruction. */
     static final int AGREED = 3;
 
     // A callee is in the jar, in a library, a state machine, which may be a layer around a handler, or a logger.

@@ -1,5 +1,12 @@
 package io.pbft.benchmarks.fairness;
 
+import java.util.zip.ZipOutputStream;
+import java.util.zip.ZipEntry;
+import java.nio.charset.StandardCharsets;
+import java.io.InputStream;
+import io.pbft.replica.service.TypedService;
+import io.pbft.replica.service.ServiceProvider;
+import io.pbft.protocol.service.Query;
 import io.pbft.benchmarks.compare.Ports;
 import io.pbft.benchmarks.compare.Subprocess;
 import io.pbft.benchmarks.compare.Verdict;
@@ -152,7 +159,7 @@ public final class FairnessCommand implements Callable<Integer> {
 
     private void startCluster() throws IOException, InterruptedException {
         Path jar = directory.resolve("sums.jar");
-        SumService.writeJar(jar);
+        writeJar(jar);
         int port = Ports.reserveConsecutive(4).get(0);
         run("init", "--services=kv", "--ledger", "--clients", attacks.size() + 2, "--base-port", port);
         for (int id = 0; id < 4; id++) {
@@ -175,6 +182,22 @@ public final class FairnessCommand implements Callable<Integer> {
         StringWriter text = new StringWriter();
         if (Main.run(new PrintWriter(text), new PrintWriter(text), command) != 0) {
             throw new IOException("pbft " + String.join(" ", command) + " failed: " + text);
+        }
+    }
+
+    private static void writeJar(Path file) throws IOException {
+        try (ZipOutputStream jar = new ZipOutputStream(Files.newOutputStream(file))) {
+            jar.putNextEntry(new ZipEntry("META-INF/MANIFEST.MF"));
+            jar.write("Pbft-Service: sums\nPbft-Service-Version: 1\n".getBytes(StandardCharsets.UTF_8));
+            jar.putNextEntry(new ZipEntry("META-INF/services/" + ServiceProvider.class.getName()));
+            jar.write(SumService.class.getName().getBytes(StandardCharsets.UTF_8));
+            for (Class<?> type : List.of(SumService.class, Sum.class)) {
+                String name = type.getName().replace('.', '/') + ".class";
+                jar.putNextEntry(new ZipEntry(name));
+                try (InputStream code = type.getResourceAsStream("/" + name)) {
+                    code.transferTo(jar);
+                }
+            }
         }
     }
 }

@@ -29,20 +29,4 @@ public final class SumService extends TypedService {
             return total;
         });
     }
-
-    static void writeJar(Path file) throws IOException {
-        try (ZipOutputStream jar = new ZipOutputStream(Files.newOutputStream(file))) {
-            jar.putNextEntry(new ZipEntry("META-INF/MANIFEST.MF"));
-            jar.write("Pbft-Service: sums\nPbft-Service-Version: 1\n".getBytes(StandardCharsets.UTF_8));
-            jar.putNextEntry(new ZipEntry("META-INF/services/" + ServiceProvider.class.getName()));
-            jar.write(SumService.class.getName().getBytes(StandardCharsets.UTF_8));
-            for (Class<?> type : List.of(SumService.class, Sum.class)) {
-                String name = type.getName().replace('.', '/') + ".class";
-                jar.putNextEntry(new ZipEntry(name));
-                try (InputStream code = type.getResourceAsStream("/" + name)) {
-                    code.transferTo(jar);
-                }
-            }
-        }
-    }
 }
