@@ -10,6 +10,9 @@ import java.nio.file.Path;
 public final class PageCache {
     private static final int POSIX_FADV_DONTNEED = 4;
 
+    /** The largest unit of the cache on a machine with pages of 4 KiB. */
+    private static final int FOLIO_BYTES = 2 << 20;
+
     private PageCache() {}
 
     /**
@@ -17,11 +20,16 @@ public final class PageCache {
      * POSIX lock that this process holds on the file.
      */
     public static void evict(Path file) {
+        evictFrom(file, 0);
+    }
+
+    /** Evicts the pages from slightly before {@code offset} on, because the kernel skips a partly covered folio. */
+    public static void evictFrom(Path file, long offset) {
         int descriptor = Libc.call("open", file, 0);
         if (descriptor >= 0) {
             // The kernel evicts only clean pages.
             Libc.call("fdatasync", descriptor);
-            Libc.call("posix_fadvise", descriptor, 0, 0, POSIX_FADV_DONTNEED);
+            Libc.call("posix_fadvise", descriptor, offset - offset % FOLIO_BYTES, 0, POSIX_FADV_DONTNEED);
             Libc.call("close", descriptor);
         }
     }

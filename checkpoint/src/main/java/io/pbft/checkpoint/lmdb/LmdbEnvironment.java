@@ -189,6 +189,10 @@ public final class LmdbEnvironment implements AutoCloseable {
         Path data = dir.resolve(DATA_FILE);
         try {
             LmdbFileCheck.check(data, values);
+            if (data.toFile().length() > 0) {
+                // The last process may have been killed before it could evict the new pages of a failed transaction.
+                PageCache.evictFrom(data, LmdbFileCheck.committedBytes(data));
+            }
         } catch (LmdbFileCheck.CorruptionException damage) {
             throw corruptionFailure(data, label, String.valueOf(damage.getMessage()));
         }
@@ -447,7 +451,7 @@ public final class LmdbEnvironment implements AutoCloseable {
                 cause.addSuppressed(e);
             }
         }
-        // Evicting a large state at every start would slow down each restart.
+        // A start evicts only the end of the file, because reading a large state from the disk takes long.
         hasFailedWrite = true;
         PageCache.evict(dataFile());
         return failure("cannot be written", displayName, directory, cause);

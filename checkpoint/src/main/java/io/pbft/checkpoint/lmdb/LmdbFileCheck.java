@@ -253,6 +253,15 @@ public final class LmdbFileCheck {
         return number[0];
     }
 
+    /** Returns the end of the committed pages in a checked file that is not being written. */
+    static long committedBytes(Path file) throws IOException, CorruptionException {
+        try (IntegrityCheckReader open = IntegrityCheckReader.openCached(file)) {
+            LmdbFileCheck look = new LmdbFileCheck(open, null);
+            long pages = look.newestMetaPage().getLong(META_LAST_PAGE_OFFSET) + 1;
+            return pages * look.pageBytes;
+        }
+    }
+
     private interface CheckAction {
         boolean run() throws IOException, CorruptionException;
     }

@@ -134,6 +134,7 @@ public final class ObserverCommand implements Callable<Integer> {
         Optional<Bytes> privateKey = keyFile.map(KeyFiles::readPrivate);
         List<LedgerSource> otherCopies =
                 locations.stream().map(LedgerOptions::open).toList();
+        DiskLedgerFiles.evictRecentFiles(data.resolve("ledger"));
         LedgerFiles files = DiskLedgerFiles.unreadableForOthers(data.resolve("ledger"));
         try (DirectoryLock lock = DirectoryLock.acquire(createDataDirectory(), "the observer's directory");
                 LedgerDirectory directory = new LedgerDirectory(files)) {

@@ -11,11 +11,14 @@ import io.pbft.checkpoint.journal.SegmentJournal;
 import io.pbft.crypto.Bytes;
 import io.pbft.replica.ledger.files.DiskLedgerFiles;
 import java.io.IOException;
+import java.nio.channels.FileChannel;
 import java.nio.file.Path;
+import java.nio.file.StandardOpenOption;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.LinkedBlockingQueue;
+import java.util.stream.IntStream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
@@ -92,6 +95,43 @@ class FailedSyncTest {
             disk.dropCache();
             assertThat(files.read("body", 0, VALUE.size())).isEqualTo(VALUE);
         }
+    }
+
+    /** Leaves the cache as a process does that is killed right after a failed fsync. */
+    private void appendWithoutEviction(Path file) throws IOException {
+        disk.fail();
+        try (FileChannel channel = FileChannel.open(file, StandardOpenOption.APPEND)) {
+            channel.write(VALUE.asReadOnlyBuffer());
+            assertThatThrownBy(() -> channel.force(false)).isInstanceOf(IOException.class);
+        }
+        disk.repair();
+    }
+
+    @Test
+    void ledgerSurvivesAKillAfterTheFailure() throws Exception {
+        try (DiskLedgerFiles files = new DiskLedgerFiles(disk.path())) {
+            files.sync("bodies/0/0");
+            appendWithoutEviction(disk.path().resolve("bodies/0/0"));
+            DiskLedgerFiles.evictRecentFiles(disk.path());
+            files.write("bodies/0/0", 0, VALUE);
+            files.sync("bodies/0/0");
+            disk.dropCache();
+            assertThat(files.read("bodies/0/0", 0, VALUE.size())).isEqualTo(VALUE);
+        }
+    }
+
+    @Test
+    void stateSurvivesAKillAfterTheFailure() throws Exception {
+        try (LmdbStateStore store = LmdbStateStore.open(disk.path(), callbacks::add, FailedSyncTest::halt)) {
+            IntStream.range(0, 30).forEach(key -> store.state().put(Bytes.utf8("old" + key), VALUE));
+            checkpoint(store, 1);
+        }
+        appendWithoutEviction(disk.path().resolve("state/data.mdb"));
+        try (LmdbStateStore store = LmdbStateStore.open(disk.path(), callbacks::add, FailedSyncTest::halt)) {
+            checkpoint(store, 2);
+        }
+        disk.dropCache();
+        assertThat(LmdbStateStore.inspect(disk.path()).problems()).isEmpty();
     }
 
     private void append(SegmentJournal journal, long seq) throws InterruptedException {

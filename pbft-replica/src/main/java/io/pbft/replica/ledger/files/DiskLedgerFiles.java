@@ -6,6 +6,7 @@ import io.pbft.checkpoint.io.PageCache;
 import io.pbft.checkpoint.io.UninterruptibleFile;
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.io.DurableFiles;
+import java.io.File;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.file.Files;
@@ -20,9 +21,13 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.stream.Stream;
 
 /** Stores a ledger in a directory. A file is open only from a write until its next sync. Thread-safe. */
 public final class DiskLedgerFiles implements LedgerFiles {
+    /** Exceeds the number of files that are usually written between two syncs. */
+    private static final int RECENT_FILES = 16;
+
     private final Path root;
     private final Map<String, UninterruptibleFile> unsynced = new HashMap<>();
 
@@ -44,6 +49,21 @@ public final class DiskLedgerFiles implements LedgerFiles {
     /** Returns a directory whose new files only their owner and group can read, whatever the umask is. */
     public static DiskLedgerFiles unreadableForOthers(Path root) {
         return new DiskLedgerFiles(root, false);
+    }
+
+    /** Evicts the newest files, because the previous writer may have been killed after a failed sync. */
+    public static void evictRecentFiles(Path root) {
+        Stream.of("index", "bodies", "heads")
+                .flatMap(kind -> children(root.resolve(kind).toFile()))
+                .flatMap(DiskLedgerFiles::children)
+                .map(file -> Map.entry(-file.lastModified(), file.toPath()))
+                .sorted(Map.Entry.comparingByKey())
+                .limit(RECENT_FILES)
+                .forEach(recent -> PageCache.evict(recent.getValue()));
+    }
+
+    private static Stream<File> children(File directory) {
+        return Stream.of(Objects.requireNonNullElse(directory.listFiles(), new File[0]));
     }
 
     @Override

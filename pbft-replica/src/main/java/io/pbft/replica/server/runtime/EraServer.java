@@ -19,6 +19,7 @@ import io.pbft.replica.StateMachine;
 import io.pbft.replica.core.Config;
 import io.pbft.replica.core.Recovered;
 import io.pbft.replica.core.ReplicaReport;
+import io.pbft.replica.ledger.files.DiskLedgerFiles;
 import io.pbft.replica.server.EraStore;
 import io.pbft.replica.server.ReplicaFolder;
 import io.pbft.replica.server.ReplicaServer;
@@ -95,7 +96,7 @@ public final class EraServer implements AutoCloseable {
             AtomicReference<Map<Integer, PublicKey>> served = new AtomicReference<>(Map.of());
             Verifier verifier = configuration.createVerifier(scheme, served::get);
             Config config = configuration.coreConfig(eras);
-            Optional<EraLedger> ledger = openLedger(config, scheme);
+            Optional<EraLedger> ledger = openLedger(config, scheme, before != null);
             this.eraStorage = new EraStorage(id, folder, before, context.inbox, context::halt);
             Recovered recovered = recover(config, verifier, storage, before != null);
             Storage.OpenStores disk = eraStorage.openStores();
@@ -137,9 +138,12 @@ public final class EraServer implements AutoCloseable {
     }
 
     /** Must precede the storage, so that it is closed after the state store, whose thread writes to it. */
-    private Optional<EraLedger> openLedger(Config config, Ed25519 scheme) {
+    private Optional<EraLedger> openLedger(Config config, Ed25519 scheme, boolean followsEra) {
         if (!config.parameters().hasLedger()) {
             return Optional.empty();
+        }
+        if (!followsEra) {
+            DiskLedgerFiles.evictRecentFiles(context.directory.ledger());
         }
         EraLedger opened = context.resources.add(new EraLedger(
                 context, config, scheme, (to, frame) -> network.transport().send(to, Lane.BULK, frame)));
