@@ -140,9 +140,11 @@ public final class Checkpoints {
         return divergenceRecovery.isProven();
     }
 
-    /** Returns whether the CHECKPOINT of {@code replica} has arrived for a sequence number above the stable one. */
-    public boolean hasVote(int replica, long seq) {
-        return votes.votesOf(replica, seq) != null;
+    /** Returns whether this replica has signed an unstable checkpoint, and lacks a matching vote of {@code peer}. */
+    public boolean lacksMatchingVote(int peer, long seq) {
+        Signed<Checkpoint> own = votes.votesOf(state.self, seq);
+        Signed<Checkpoint> other = votes.votesOf(peer, seq);
+        return own != null && (other == null || !other.statement().matches(own.statement()));
     }
 
     public void onCheckpoint(Signed<Checkpoint> vote, Effects out) {
@@ -498,7 +500,8 @@ public final class Checkpoints {
                 state.recordCheckpointSigned(vote.statement());
             }
         }
-        if (recovered.holdsStable()) {
+        // A rollback fetches a stable state that the store lacks, but a lost journal leaves that state unknown.
+        if (recovered.holdsStable() || !recovered.rejoining()) {
             divergenceRecovery.onStateLoaded(recovered.stateSeq());
         }
         boolean rootMismatch = state.lowWaterMark() > 0

@@ -26,6 +26,9 @@ public final class IdleCheckpointTrigger {
     /** Status intervals that client traffic gets to reach an awaited checkpoint before the primary pads the log. */
     public static final int WAIT_INTERVALS = 10;
 
+    /** This fraction of the window's last interval is left to repairs, because restarts renew the shares. */
+    private static final int REPAIR_RESERVE_DIVISOR = 8;
+
     private final ReplicaState state;
     private final long creditMax;
     private final int intervalTicks;
@@ -119,10 +122,12 @@ public final class IdleCheckpointTrigger {
         if (granteeBySeq.containsKey(seq)) {
             return true;
         }
-        if (seq >= state.eraBoundary()) {
+        int interval = state.parameters.checkpointInterval();
+        long end = DivergenceRecovery.proposalLimitSeq(state, state.highestKnownStableSeq()) + interval;
+        if (seq >= state.eraBoundary() || seq > end - interval / REPAIR_RESERVE_DIVISOR) {
             return false;
         }
-        int share = Math.max(1, state.parameters.checkpointInterval() / state.quorum.replicas());
+        int share = Math.max(1, interval / state.quorum.replicas());
         for (int replica = 0; replica < awaitedSeqs.length; replica++) {
             if (awaitedSeqs[replica] == seq && Collections.frequency(granteeBySeq.values(), replica) < share) {
                 granteeBySeq.put(seq, replica);

@@ -108,17 +108,18 @@ final class DelayAllowance {
     /** Returns whether missing checkpoints may be stopping or throttling a correct primary (rule: write throttle). */
     boolean awaitsCheckpoint() {
         int interval = state.parameters.checkpointInterval();
-        long unstable = state.lastExecuted() - state.lowWaterMark();
+        long next = state.config.checkpointFrom(state.lowWaterMark() + 1);
+        // The throttle counts checkpoints, so the short first interval after a repair counts as a whole one.
+        long unstable = state.lastExecuted() - next + interval;
         boolean isMissing = unstable >= Math.max(interval, (state.parameters.window() / interval - 2L) * interval)
                 || state.lastExecuted() >= DivergenceRecovery.proposalLimitSeq(state)
                 || (unstable >= interval && state.log.logSize().mayBeFullOnPrimary());
-        return isMissing && !mayPrimaryWithhold(state.config.checkpointFrom(state.lowWaterMark() + 1));
+        return isMissing && !mayPrimaryWithhold(next);
     }
 
-    /** A primary can block a checkpoint by keeping one backup behind and withholding its own CHECKPOINT. */
+    /** A primary can block a checkpoint by keeping one backup behind and withholding or falsifying its own CHECKPOINT. */
     private boolean mayPrimaryWithhold(long seq) {
-        return checkpoints.hasVote(state.self, seq)
-                && !checkpoints.hasVote(state.primary(), seq)
+        return checkpoints.lacksMatchingVote(state.primary(), seq)
                 && state.lastExecuted() >= seq + state.parameters.checkpointInterval()
                 && state.members.ids().stream()
                         .filter(replica -> replica != state.primary())

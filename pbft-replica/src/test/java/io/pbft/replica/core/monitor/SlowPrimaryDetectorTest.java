@@ -12,6 +12,7 @@ import io.pbft.protocol.Sealer;
 import io.pbft.protocol.membership.FeatureLevel;
 import io.pbft.protocol.membership.Registration;
 import io.pbft.protocol.message.Batch;
+import io.pbft.protocol.message.Checkpoint;
 import io.pbft.protocol.message.Proposal;
 import io.pbft.protocol.message.Signed;
 import io.pbft.protocol.message.StableProof;
@@ -404,10 +405,7 @@ class SlowPrimaryDetectorTest {
         assertThat(view()).isEqualTo(1);
     }
 
-    /** Replica 3 receives only STATUS messages, and the primary signs no checkpoint. */
-    @ParameterizedTest
-    @ValueSource(booleans = {false, true})
-    void checkpointThatThePrimaryBlocksDoesNotExcuseIt(boolean afterExtraCheckpoint) {
+    private void startWithFourIntervals(boolean afterExtraCheckpoint) {
         world = new CoreHarness(
                 4,
                 CoreHarness.PARAMETERS.toBuilder()
@@ -423,6 +421,26 @@ class SlowPrimaryDetectorTest {
             }
             world.tick(60);
             assertThat(world.nodes).allMatch(node -> node.report().stableCheckpoint() == 24);
+        }
+    }
+
+    @Test
+    void throttleInAWindowThatStartsBetweenCheckpointsIsNotBlamedOnPrimary() {
+        startWithFourIntervals(true);
+        world.link = letter -> letter.message().type() != MessageType.CHECKPOINT;
+        sendRequests(24, 1);
+        delayProposals(30);
+        sendRequests(6, 46);
+        assertNoComplaint();
+    }
+
+    /** Replica 3 receives only STATUS messages, and the primary signs no checkpoint or a false one. */
+    @ParameterizedTest
+    @CsvSource({"false, false", "true, false", "false, true"})
+    void checkpointThatThePrimaryBlocksDoesNotExcuseIt(boolean afterExtraCheckpoint, boolean signsFalseState) {
+        startWithFourIntervals(afterExtraCheckpoint);
+        if (signsFalseState) {
+            List.of(1, 2).forEach(to -> world.receive(to, 0, world.signed(0, new Checkpoint(16, Digest.ZERO, 0))));
         }
         world.link = letter -> letter.to() == 3
                 ? letter.message() instanceof Status

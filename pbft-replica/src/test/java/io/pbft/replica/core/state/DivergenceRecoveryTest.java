@@ -25,7 +25,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 
 /** Tests {@link DivergenceRecovery}, which applies if more than f replicas have a different state than the rest. */
 class DivergenceRecoveryTest {
-    private final CoreHarness world = new CoreHarness(4);
+    private CoreHarness world = new CoreHarness(4);
     private int operations;
 
     private void order(int count) {
@@ -246,6 +246,36 @@ class DivergenceRecoveryTest {
         world.crash(3);
     }
 
+    /** A store discards its earlier checkpoints when it installs a state that only f + 1 peers have signed. */
+    @Test
+    void replicaThatLacksTheStableCheckpointFetchesItToRollBack() {
+        splitWithoutThree();
+        world.node(2).snapshots.remove(4L);
+        run("", 1, 2);
+        agreesWithout(3);
+    }
+
+    @Test
+    void sharesThatRestartsRenewLeaveSequenceNumbersForARepair() {
+        world = new CoreHarness(
+                4,
+                CoreHarness.PARAMETERS.toBuilder()
+                        .checkpointInterval(24)
+                        .window(48)
+                        .build());
+        order(24);
+        setVersions("aabb");
+        order(24);
+        for (int round = 0; round < 6; round++) {
+            requestExtraCheckpoints(40);
+            run("a", 0, 1);
+            run("b", 2);
+        }
+        requestExtraCheckpoints(40);
+        assertThat(world.node(0).report().stableCheckpoint()).isEqualTo(24);
+        assertThat(world.node(0).report().lastExecuted()).isEqualTo(24 + 48 - 3);
+    }
+
     /** After its restart, the replica knows only the CHECKPOINTs that its peers resend. */
     @Test
     void replicaThatCrashesDuringExtraCheckpointRecovers() {
@@ -280,20 +310,25 @@ class DivergenceRecoveryTest {
         agreesWithout(3);
     }
 
-    @Test
-    void byzantineReplicaCannotConsumeReservedInterval() {
-        split();
-        for (int i = 0; i < 300; i++) {
+    /** Lets replica 3 request the next sequence number in each status interval, and propose it as the primary. */
+    private void requestExtraCheckpoints(int intervals) {
+        for (int i = 0; i < intervals; i++) {
             for (int to = 0; to < 3; to++) {
                 ReplicaReport report = world.node(to).report();
                 long next = report.lastExecuted() + 1;
-                world.receive(to, 3, new Status(report.view(), false, next - 1, 4, true, next));
+                world.receive(to, 3, new Status(report.view(), false, next - 1, report.stableCheckpoint(), true, next));
                 if (report.status() == ReplicaReport.Status.NORMAL && report.view() % 4 == 3) {
                     world.receive(to, 3, world.proposal(report.view(), next, Batch.NULL));
                 }
             }
             waitIntervals(1);
         }
+    }
+
+    @Test
+    void byzantineReplicaCannotConsumeReservedInterval() {
+        split();
+        requestExtraCheckpoints(300);
         world.crash(3);
         run("", 2);
         agreesWithout(3);
