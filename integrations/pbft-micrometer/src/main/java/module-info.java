@@ -5,6 +5,7 @@ module io.pbft.micrometer {
     requires transitive micrometer.observation;
     requires org.slf4j;
     requires static transitive io.pbft.replica;
+    requires static org.jetbrains.annotations;
     requires static transitive org.jspecify;
 
     exports io.pbft.micrometer;

@@ -6,6 +6,7 @@ import io.pbft.crypto.Bytes;
 import io.pbft.replica.service.PinnedServices;
 import java.util.List;
 import java.util.Optional;
+import org.jetbrains.annotations.ApiStatus;
 
 /**
  * The replicated application. Every replica runs the same operations in the same order on the same state, so {@link
@@ -50,5 +51,12 @@ public interface StateMachine {
      */
     default Optional<PinnedServices> pinnedServices() {
         return Optional.empty();
+    }
+
+    /** Internal. Returns the services other than pinned jars, with "" for the unnamed one, or none if unknown. */
+    @ApiStatus.Internal
+    @SuppressWarnings("exports")
+    default List<String> classPathServiceNames() {
+        return List.of();
     }
 }

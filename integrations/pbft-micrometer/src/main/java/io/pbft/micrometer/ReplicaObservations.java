@@ -16,6 +16,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.function.Function;
+import org.jetbrains.annotations.ApiStatus;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -65,6 +66,13 @@ public final class ReplicaObservations implements StateMachine {
     @Override
     public Bytes query(Operation operation, StateView state) {
         return runObserved(operation, "read", unwrapped -> inner.query(unwrapped, state));
+    }
+
+    @Override
+    @ApiStatus.Internal
+    @SuppressWarnings("exports")
+    public List<String> classPathServiceNames() {
+        return inner.classPathServiceNames();
     }
 
     @Override

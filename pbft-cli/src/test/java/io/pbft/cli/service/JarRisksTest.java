@@ -28,7 +28,13 @@ class JarRisksTest {
     private static List<String> risks(Action.ChangeJar change, JarRules... claims) {
         List<ServiceReport> reports = Stream.of(claims)
                 .map(rules -> new ServiceReport(
-                        List.of(Entry.of(ACTIVE)), List.of(), true, List.of(), List.of(), Map.of("bank", rules)))
+                        List.of(Entry.of(ACTIVE)),
+                        List.of(),
+                        true,
+                        List.of(),
+                        List.of(),
+                        Map.of("bank", rules),
+                        List.of()))
                 .toList();
         return JarRisks.of(change, JarRisks.save(reports, new Quorum(4), Json.object()));
     }

@@ -15,6 +15,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 import java.util.function.Function;
+import org.jetbrains.annotations.ApiStatus;
 
 /**
  * A layer that executes the operations of a {@link Bundle} atomically. Bundled queries all see the same state. Other
@@ -44,6 +45,13 @@ public final class Bundles implements StateMachine {
     @Override
     public Bytes query(Operation operation, StateView state) {
         return runEach(operation, single -> inner.query(single, state));
+    }
+
+    @Override
+    @ApiStatus.Internal
+    @SuppressWarnings("exports")
+    public List<String> classPathServiceNames() {
+        return inner.classPathServiceNames();
     }
 
     @Override

@@ -10,6 +10,7 @@ import io.pbft.replica.StateMachine;
 import io.pbft.replica.VersionedService;
 import java.util.List;
 import java.util.Optional;
+import org.jetbrains.annotations.ApiStatus;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -43,6 +44,13 @@ public final class Guard implements StateMachine {
     @Override
     public Bytes query(Operation operation, StateView state) {
         return inner.query(operation, new RestrictedState(operation, state, null));
+    }
+
+    @Override
+    @ApiStatus.Internal
+    @SuppressWarnings("exports")
+    public List<String> classPathServiceNames() {
+        return inner.classPathServiceNames();
     }
 
     @Override

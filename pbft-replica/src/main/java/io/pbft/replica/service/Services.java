@@ -18,6 +18,8 @@ import java.util.Objects;
 import java.util.Optional;
 import java.util.TreeMap;
 import java.util.function.Consumer;
+import java.util.stream.Stream;
+import org.jetbrains.annotations.ApiStatus;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -72,6 +74,15 @@ public final class Services implements StateMachine {
      */
     public Services withJars(JarStore store) {
         return new Services(unnamed, named, new PinnedServices(store));
+    }
+
+    @Override
+    @ApiStatus.Internal
+    @SuppressWarnings("exports")
+    public List<String> classPathServiceNames() {
+        Stream<String> names = named.keySet().stream()
+                .map(prefix -> prefix.view(2, prefix.size()).toUtf8());
+        return Stream.concat(Stream.of(""), names).toList();
     }
 
     @Override

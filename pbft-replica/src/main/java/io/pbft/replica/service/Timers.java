@@ -16,6 +16,7 @@ import io.pbft.replica.VersionedService;
 import io.pbft.replica.timer.TimerTable;
 import java.util.List;
 import java.util.Optional;
+import org.jetbrains.annotations.ApiStatus;
 
 /**
  * A layer that lets clients schedule operations with a {@link Timer}. Other operations pass through unchanged.
@@ -113,6 +114,13 @@ public final class Timers implements StateMachine {
             table.emittedBytes(operation.seq(), emitted);
         }
         return emitted;
+    }
+
+    @Override
+    @ApiStatus.Internal
+    @SuppressWarnings("exports")
+    public List<String> classPathServiceNames() {
+        return inner.classPathServiceNames();
     }
 
     @Override

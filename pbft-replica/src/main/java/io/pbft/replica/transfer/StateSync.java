@@ -177,6 +177,9 @@ public final class StateSync {
     /** The tick at which a stall will be reported. */
     private long stallReportTick;
 
+    /** Whether a stall was reported, and neither a node nor a new target has arrived since. */
+    private boolean isStalled;
+
     /** The earliest tick of the next probe. */
     private long nextProbeTick;
 
@@ -256,6 +259,7 @@ public final class StateSync {
             nextProbeTick = tick + timeoutTicks;
         }
         missingNodes.clear();
+        isStalled = false;
         stallReportTick = tick + stallTicks;
         // Checkpoint 0 has no votes, so its certificate contains no root.
         currentInstall = store.install(target.seq(), target.seq() == 0 ? StateStore.INITIAL_ROOT : target.state());
@@ -359,6 +363,7 @@ public final class StateSync {
             source.lastSuppliedSeq = current.seq();
             source.stillHasCheckpoint = true;
             stallReportTick = tick + stallTicks;
+            isStalled = false;
             nodesReceived++;
             nodeBytesReceived += node.content().size();
             source.bytesReceived += node.content().size();
@@ -467,6 +472,7 @@ public final class StateSync {
     private void reportLostNodes(StateInstall current, StateInstall.Gap gap) {
         long entries = current.progress().entries();
         stallReportTick = tick + stallRepeatTicks;
+        isStalled = true;
         eventListener.onEvent(
                 CoreEvent.STATE_PARTS_LOST,
                 current.seq(),
@@ -659,8 +665,8 @@ public final class StateSync {
         StateInstall.Progress progress = current.progress();
         TransferReport.Source[] byReplica = new TransferReport.Source[members.idLimit()];
         for (StateSource source : sources) {
-            byReplica[source.replica] =
-                    new TransferReport.Source(source.replica, source.statusLabel(tick), source.bytesReceived);
+            String label = isStalled && !installing && !source.banned ? "LACKS_IT" : source.statusLabel(tick);
+            byReplica[source.replica] = new TransferReport.Source(source.replica, label, source.bytesReceived);
         }
         return Optional.of(new TransferReport(
                 current.seq(),

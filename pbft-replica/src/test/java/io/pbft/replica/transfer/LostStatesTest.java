@@ -79,5 +79,11 @@ class LostStatesTest extends StateSyncFixture {
                         + (ENTRIES + 1) + " entries"))
                 .allMatch(note -> note.contains(": " + below + " whose places in the tree begin with 3."));
         assertThat(syncs).allMatch(sync -> sync.report().orElseThrow().entriesMissing() == below);
+
+        StateSync first = syncs.get(0);
+        assertThat(first.report().orElseThrow().sources()).extracting("state").containsOnly("LACKS_IT");
+        first.stop();
+        first.startOrRetarget(new CheckpointCertificate(SEQ, root, List.of()));
+        assertThat(first.report().orElseThrow().sources()).extracting("state").containsOnly("ASKED");
     }
 }

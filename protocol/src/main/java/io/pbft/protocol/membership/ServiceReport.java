@@ -23,6 +23,7 @@ import java.util.function.BinaryOperator;
  * @param withoutLimits the services whose active pinned jar has no work limits. Releases before 0.6.0 report none
  * @param conditions the suspensions, failed timers and table changes, from feature level 5 on
  * @param rules the rules of each service whose pinned jar has work limits. Releases before 0.7.0 report none
+ * @param classPath the services other than pinned jars, with "" for the unnamed one, or none if they are unknown
  */
 @JsonIgnoreProperties(ignoreUnknown = true)
 public record ServiceReport(
@@ -31,7 +32,8 @@ public record ServiceReport(
         boolean hostsJars,
         List<String> withoutLimits,
         List<ServiceCondition> conditions,
-        Map<String, JarRules> rules) {
+        Map<String, JarRules> rules,
+        List<String> classPath) {
     /** The report of a release before 0.5.0. */
     public static final ServiceReport NONE = new ServiceReport(List.of(), List.of(), false);
 
@@ -84,11 +86,14 @@ public record ServiceReport(
         withoutLimits = List.copyOf(Objects.requireNonNullElse(withoutLimits, List.of()));
         conditions = List.copyOf(Objects.requireNonNullElse(conditions, List.of()));
         rules = Collections.unmodifiableMap(new TreeMap<>(Objects.requireNonNullElse(rules, Map.of())));
+        classPath = Objects.requireNonNullElse(classPath, List.<String>of()).stream()
+                .filter(name -> name.matches("[a-z0-9-]{0,32}"))
+                .toList();
     }
 
     /** Creates a report without conditions or rules. */
     public ServiceReport(List<Entry> active, List<Entry> jars, boolean hostsJars, List<String> withoutLimits) {
-        this(active, jars, hostsJars, withoutLimits, List.of(), Map.of());
+        this(active, jars, hostsJars, withoutLimits, List.of(), Map.of(), List.of());
     }
 
     /** Creates a report that names no jar without work limits. */

@@ -6,6 +6,7 @@ import io.pbft.protocol.Era;
 import io.pbft.protocol.Quorum;
 import io.pbft.protocol.membership.Members;
 import io.pbft.protocol.membership.RecoveryPolicy;
+import io.pbft.replica.TransferReport;
 import io.pbft.replica.core.Concern;
 import io.pbft.replica.core.CoreEvent;
 import io.pbft.replica.server.ReplicaStatus;
@@ -254,12 +255,19 @@ public final class Diagnosis {
                 && status(seen).events().getOrDefault(CoreEvent.REPAIR.name(), 0L) > 0;
     }
 
+    /** The event may belong to an earlier transfer. Before release 0.7.0, the sources did not reveal a stall. */
+    private static boolean lacksLostParts(ProbeResult seen, TransferReport transfer) {
+        boolean isOld = seen.news() != null && seen.news().version().matches("0\\.[1-6]\\..*");
+        boolean isStalled =
+                transfer.sources().stream().allMatch(source -> source.state().matches("LACKS_IT|BANNED"));
+        return (isOld || isStalled) && status(seen).events().getOrDefault(CoreEvent.STATE_PARTS_LOST.name(), 0L) > 0;
+    }
+
     private void checkReplica(ProbeResult seen) {
         ReplicaStatus status = status(seen);
         if (isRemoved(seen)) {
             findings.add(replicaRemovedFinding(seen.id()));
-        } else if (status.transfer() != null
-                && status.events().getOrDefault(CoreEvent.STATE_PARTS_LOST.name(), 0L) > 0) {
+        } else if (status.transfer() != null && lacksLostParts(seen, status.transfer())) {
             addFinding(
                     false,
                     Kind.STATE_PARTS_LOST.summary(seen.id()),

@@ -6,6 +6,8 @@ import io.pbft.protocol.membership.ServiceReport;
 import io.pbft.replica.server.doctor.Finding.Kind;
 import io.pbft.replica.server.status.ProbeResult;
 import java.util.List;
+import java.util.Set;
+import java.util.TreeSet;
 import java.util.stream.Stream;
 
 /** Reports the problems of services on which f + 1 replicas agree. */
@@ -15,9 +17,37 @@ final class ServiceChecks {
     static List<Finding> of(Quorum quorum, List<ProbeResult> running) {
         List<ServiceReport> reports =
                 running.stream().map(seen -> Diagnosis.status(seen).services()).toList();
-        return ServiceCondition.confirmed(reports, quorum.weak()).stream()
-                .flatMap(ServiceChecks::check)
+        return Stream.concat(
+                        ServiceCondition.confirmed(reports, quorum.weak()).stream()
+                                .flatMap(ServiceChecks::check),
+                        running.stream().flatMap(seen -> checkClassPath(seen, reports, quorum.weak())))
                 .toList();
+    }
+
+    private static Stream<Finding> checkClassPath(ProbeResult seen, List<ServiceReport> reports, int needed) {
+        Set<String> own = Set.copyOf(Diagnosis.status(seen).services().classPath());
+        List<Set<String>> known = reports.stream()
+                .map(report -> Set.copyOf(report.classPath()))
+                .filter(names -> !names.isEmpty())
+                .toList();
+        Set<String> differing = new TreeSet<>();
+        known.forEach(differing::addAll);
+        differing.removeIf(name -> needed
+                > known.stream()
+                        .filter(other -> other.contains(name) != own.contains(name))
+                        .count());
+        // A pinned jar replaces the service of the same name.
+        ServiceReport.confirmed(reports, needed).stream()
+                .filter(service -> service.toJarVersion().isPresent())
+                .forEach(service -> differing.remove(service.name()));
+        if (own.isEmpty() || differing.isEmpty()) {
+            return Stream.empty();
+        }
+        return Stream.of(new Finding(
+                false,
+                Kind.SERVICE_MISMATCH.summary(seen.id()),
+                "Only some replicas have the services " + differing + ", so a call to them can cause a divergence.",
+                "Start all replicas with the same services before a client calls these."));
     }
 
     private static Stream<Finding> check(ServiceCondition condition) {

@@ -144,6 +144,7 @@ public final class ServiceReporter {
                 machine.pinnedServices().isPresent(),
                 withoutLimits,
                 conditions,
-                rules);
+                rules,
+                machine.machine().classPathServiceNames());
     }
 }

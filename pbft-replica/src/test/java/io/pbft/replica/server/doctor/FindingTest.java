@@ -10,15 +10,21 @@ import io.pbft.protocol.Era;
 import io.pbft.protocol.governance.Descriptor;
 import io.pbft.protocol.governance.Genesis;
 import io.pbft.protocol.membership.RecoveryPolicy;
+import io.pbft.protocol.service.JarVersion;
+import io.pbft.replica.StateMachine;
+import io.pbft.replica.kv.KvStateMachine;
 import io.pbft.replica.server.NewCluster;
 import io.pbft.replica.server.ReplicaStatus;
+import io.pbft.replica.server.config.JarServices;
 import io.pbft.replica.server.doctor.Finding.Kind;
 import io.pbft.replica.server.status.AbuseReport;
 import io.pbft.replica.server.status.HealthReport;
 import io.pbft.replica.server.status.ProbeResult;
 import io.pbft.replica.server.status.ReplacedPrimaries;
+import io.pbft.replica.server.status.ServiceReporter;
 import io.pbft.replica.server.status.SettingsStatus;
 import io.pbft.replica.server.status.Versions;
+import io.pbft.replica.service.Services;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.security.SecureRandom;
@@ -357,6 +363,35 @@ class FindingTest {
             assertThat(finding.how()).isNotBlank();
             assertThat(finding.todo()).isNotBlank();
         });
+    }
+
+    @Test
+    void partsThatAnEarlierTransferLackedAreReportedOnlyForOldReleases() {
+        String status = "'state':'NORMAL','events':{'STATE_PARTS_LOST':1},"
+                + TRANSFER.replace("[]", "[{'state':'LACKS_IT'},{'state':'ASKED'}]");
+        says(3, status);
+        assertThat(Diagnosis.of(cluster, seen)).extracting(Finding::code).containsExactly("STATE_TRANSFER");
+        seen.set(3, sighting(3, status, "0.6.0", List.of()));
+        assertThat(Diagnosis.of(cluster, seen)).extracting(Finding::code).contains("STATE_PARTS_LOST");
+    }
+
+    private void runs(int id, StateMachine machine, List<JarVersion> pinned) {
+        Object report = new ServiceReporter(JarServices.of(machine)).report(pinned, Map.of(), 1);
+        says(id, "'state':'NORMAL','services':" + new ObjectMapper().valueToTree(report));
+    }
+
+    /** Replica 2 does not report its services, like an earlier release. */
+    @Test
+    void serviceOnOnlySomeClassPathsIsReportedUnlessAJarReplacesIt() {
+        Services kv = Services.of(new KvStateMachine());
+        each(2, id -> runs(id, kv.with("bank", new KvStateMachine()), List.of()));
+        runs(3, kv.with("shop", new KvStateMachine()), List.of());
+        assertThat(Diagnosis.of(cluster, seen)).singleElement().satisfies(finding -> {
+            assertThat(finding.what()).isEqualTo(Kind.SERVICE_MISMATCH.summary(3).text());
+            assertThat(finding.how()).contains("[bank, shop]");
+        });
+        each(2, id -> runs(id, kv, List.of(new JarVersion("shop", 1, cluster.clusterId()))));
+        assertThat(Diagnosis.of(cluster, seen)).isEmpty();
     }
 
     @Test
