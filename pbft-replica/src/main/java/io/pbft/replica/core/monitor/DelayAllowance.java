@@ -117,7 +117,7 @@ final class DelayAllowance {
         return isMissing && !mayPrimaryWithhold(next);
     }
 
-    /** A primary can block a checkpoint by keeping one backup behind and withholding or falsifying its own CHECKPOINT. */
+    /** A primary can block a checkpoint by keeping one backup behind and sending no matching CHECKPOINT. */
     private boolean mayPrimaryWithhold(long seq) {
         return checkpoints.lacksMatchingVote(state.primary(), seq)
                 && state.lastExecuted() >= seq + state.parameters.checkpointInterval()
