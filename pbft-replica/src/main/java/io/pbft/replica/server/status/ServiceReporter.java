@@ -149,6 +149,7 @@ public final class ServiceReporter {
                 machine.pinnedServices().isPresent(),
                 withoutLimits,
                 conditions,
-                rules);
+                rules,
+                machine.machine().classPathServiceNames());
     }
 }
