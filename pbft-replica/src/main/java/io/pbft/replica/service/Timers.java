@@ -16,6 +16,7 @@ import io.pbft.replica.VersionedService;
 import io.pbft.replica.timer.TimerTable;
 import java.util.List;
 import java.util.Optional;
+import org.jetbrains.annotations.ApiStatus;
 
 /**
  * A layer that lets clients schedule operations with a {@link Timer}. Other operations pass through unchanged.
@@ -46,6 +47,13 @@ public final class Timers implements StateMachine {
         this.inner = inner;
     }
 
+    /**
+     * Adds this layer to a state machine.
+     *
+     * @deprecated Use {@link Transaction#setTimer} or {@link State#timers}. They do not take over the waiting timers of
+     *     this layer, so keep the layer while it has any.
+     */
+    @Deprecated(since = "0.7.0")
     public static Timers over(StateMachine inner) {
         return new Timers(inner);
     }
@@ -113,6 +121,13 @@ public final class Timers implements StateMachine {
             table.emittedBytes(operation.seq(), emitted);
         }
         return emitted;
+    }
+
+    @Override
+    @ApiStatus.Internal
+    @SuppressWarnings("exports")
+    public List<String> classPathServiceNames() {
+        return inner.classPathServiceNames();
     }
 
     @Override
