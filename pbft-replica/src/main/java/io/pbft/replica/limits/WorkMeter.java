@@ -347,6 +347,11 @@ public final class WorkMeter {
         return meter.exactDataSteps + meter.variableDataSteps;
     }
 
+    /** Returns the steps of the current call that are the same on every replica. */
+    public static long agreedSteps() {
+        return current().agreedSteps;
+    }
+
     private long totalSteps() {
         return exactSteps + variableSteps + exactDataSteps + variableDataSteps;
     }

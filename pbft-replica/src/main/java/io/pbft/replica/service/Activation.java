@@ -51,7 +51,7 @@ public final class Activation {
     /** Prepares the state of a new service, which runs no migration. */
     static ServiceSchema runFirst(ServiceProvider provider, int version, State own) {
         provider.typedService().ifPresent(typed -> typed.migrations.requireNoneAfter(version));
-        new TableChanges(provider.tables()).activate(MeteredState.of(own));
+        new TableChanges(provider.tables()).activate(MeteredState.of(own), false);
         return schemaOf(provider);
     }
 
@@ -75,7 +75,7 @@ public final class Activation {
         before.ifPresent(stored -> checkRows(stored, next, tables, metered));
         typed.ifPresent(service -> checkTimers(
                 before.flatMap(ServiceSchema::timers), next.timers().orElseThrow(), timersOf(service, own)));
-        tables.activate(metered);
+        tables.activate(metered, before.isPresent() && !before.get().tables().isEmpty());
         // A version that lists no tables at all keeps their rows, which a later version must be able to read.
         return new ServiceSchema(
                 typed.isPresent() ? next.migration() : migrated.orElse(0),

@@ -23,7 +23,7 @@ final class BuildStep<V> {
     /** Limits the bytes that a step reads and writes, so that it uses about 1% of the outcome budget. */
     private static final int BYTES_MAX = 256 << 10;
 
-    private static final int DECODING_STEPS_MAX = 600_000;
+    private static final int STEPS_MAX = 600_000;
 
     private record Decoded<V>(Bytes value, V row) {}
 
@@ -111,7 +111,7 @@ final class BuildStep<V> {
         return chunk.size();
     }
 
-    /** Replicas do not agree on the steps of code, so only a work limit can shorten a step with slow functions. */
+    /** If replicas do not agree on the steps of a jar's code, only a work limit can shorten a slow step. */
     private List<Visit> visitWithinLimit(List<Entry> rows) {
         return rows.size() <= 1
                 ? visitAll(rows)
@@ -122,9 +122,9 @@ final class BuildStep<V> {
 
     private List<Visit> visitAll(List<Entry> rows) {
         List<Visit> visits = new ArrayList<>();
-        long stepsMax = WorkMeter.dataSteps() + DECODING_STEPS_MAX;
+        long stepsMax = WorkMeter.agreedSteps() + STEPS_MAX;
         long bytes = 0;
-        while (visits.size() < rows.size() && bytes < BYTES_MAX && WorkMeter.dataSteps() < stepsMax) {
+        while (visits.size() < rows.size() && bytes < BYTES_MAX && WorkMeter.agreedSteps() < stepsMax) {
             Visit visit = visit(rows.get(visits.size()));
             visits.add(visit);
             bytes += visit.value.size() + visit.failure.length();

@@ -11,12 +11,14 @@ import org.jspecify.annotations.Nullable;
  */
 public final class Index<V> {
     final String name;
+    final Class<?> keyClass;
     final KeyType keyType;
     final Function<V, ? extends @Nullable Object> keyOf;
 
-    private Index(String name, KeyType keyType, Function<V, ? extends @Nullable Object> keyOf) {
+    private Index(String name, Class<?> keyClass, Function<V, ? extends @Nullable Object> keyOf) {
+        this.keyType = KeyType.of(keyClass);
+        this.keyClass = keyClass;
         this.name = Layout.requireName(name);
-        this.keyType = keyType;
         this.keyOf = keyOf;
     }
 
@@ -28,6 +30,6 @@ public final class Index<V> {
      *     literal and the function as a lambda or method reference in this call, or every activation rebuilds the index
      */
     public static <K, V> Index<V> of(String name, Class<K> keyType, Function<V, @Nullable K> keyOf) {
-        return new Index<>(name, KeyType.of(keyType), keyOf);
+        return new Index<>(name, keyType, keyOf);
     }
 }

@@ -54,6 +54,12 @@ final class IndexDigest {
     private static final Pattern CLASS_NAME = Pattern.compile("L([^;<:]+)[;<]");
     private static final List<String> CALLBACKS = List.of("<init>", "toString", "equals", "hashCode", "compareTo");
 
+    /** Matches the calls that may depend on the order of an enum's constants or on all components of a record. */
+    private static final Pattern INSPECTS = Pattern.compile("(?!java/(lang/[^EOR]|time|math)).*\\.(toString|hashCode)\\("
+            + "|(?!java/util/Optional|java/lang/Enum\\.valueOf"
+            + "|.*\\.(<init>|equals|requireNonNull|copyOf|contains|isEmpty|size)\\()"
+            + "[^)]*java/(util/(?!Locale|UUID)|lang/(Object|Enum|Comparable|Iterable))");
+
     private final ClassLoader loader;
     private final Map<String, ClassNode> classes = new TreeMap<>();
     private final Set<String> visited = new TreeSet<>();
@@ -81,6 +87,7 @@ final class IndexDigest {
                 return Bytes.EMPTY;
             }
             digest.addDataTypes(Type.getDescriptor(rowType));
+            digest.addKeyType(index.keyClass);
             return Bytes.utf8(rowVersion + ":" + digest.hash());
         } catch (RuntimeException unsupported) {
             return Bytes.EMPTY;
@@ -123,6 +130,20 @@ final class IndexDigest {
                     methods.add(declaration);
                 }
             }
+        }
+    }
+
+    /** The order and the accessors of a record's components determine the encoded key. */
+    private void addKeyType(Class<?> type) {
+        if (type.isRecord()) {
+            addClass(Type.getInternalName(type));
+            Stream.of(type.getRecordComponents()).forEach(component -> addKeyType(component.getType()));
+        }
+    }
+
+    private void addDataClassesIf(boolean isNeeded) {
+        if (isNeeded) {
+            List.copyOf(visited).forEach(other -> addClass(other.replaceFirst("^data ", "")));
         }
     }
 
@@ -175,6 +196,7 @@ final class IndexDigest {
         if (REFLECTION.matcher(owner + "." + name).matches()) {
             throw new IllegalArgumentException("the code uses reflection");
         }
+        addDataClassesIf(INSPECTS.matcher(owner + "." + name + descriptor).lookingAt());
         ClassNode type = load(owner);
         int singleTarget = Opcodes.ACC_STATIC | Opcodes.ACC_PRIVATE | Opcodes.ACC_FINAL;
         for (MethodNode method : type.methods) {
@@ -186,10 +208,8 @@ final class IndexDigest {
             }
         }
         addClass(owner);
-        if (!SUPPLIED.matcher(owner).matches() && (type.access & Opcodes.ACC_INTERFACE) != 0) {
-            // The row's types can implement an interface that does not list them.
-            List.copyOf(visited).forEach(other -> addClass(other.replaceFirst("^data ", "")));
-        }
+        // The row's types can implement an interface that does not list them.
+        addDataClassesIf((type.access & Opcodes.ACC_INTERFACE) != 0);
         return name;
     }
 
@@ -222,6 +242,7 @@ final class IndexDigest {
             }
             return List.of(field.owner, field.name, field.desc);
         } else if (node instanceof InvokeDynamicInsnNode call) {
+            addDataClassesIf(call.name.startsWith("makeConcat") && call.desc.matches(".*[(;A-Z]L(?!java/lang/S).*"));
             return List.of(
                     call.name,
                     call.desc,

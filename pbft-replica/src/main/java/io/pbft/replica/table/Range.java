@@ -25,6 +25,9 @@ public final class Range<V> {
     /** Ends a page early, so that one client's costly rows cannot make it fail for all readers. */
     private static final long PAGE_STEPS_MAX = 600_000;
 
+    /** Counts towards a page for each index entry that no longer belongs to a row. */
+    private static final long LEFTOVER_STEPS = 1_000;
+
     private final Table<?, V> table;
     private final @Nullable Index<V> index;
     private final Bytes prefix;
@@ -111,7 +114,7 @@ public final class Range<V> {
         List<V> rows = new ArrayList<>();
         long bytes = 0;
         long steps = 0;
-        // The cursor derives from the last returned row, so that it reveals no key that the client may not read.
+        // The cursor derives from the last visited row, so that it reveals no key that the client may not read.
         Bytes position = first;
         for (Scan scan = new Scan(view, prefix, prefix.concat(first)); scan.hasNext(); ) {
             Entry entry = scan.next();
@@ -124,21 +127,25 @@ public final class Range<V> {
             }
             Entry stored = rowOf(view, entry);
             if (stored == null) {
+                steps += LEFTOVER_STEPS;
+                position = Scan.after(suffix);
                 continue;
             }
-            long before = WorkMeter.dataSteps();
+            // A conversion may fill a cache, so the sizes limit it instead of its steps.
             Bytes value = table.convert(stored.key(), stored.value());
-            if (bytes + value.size() > bytesMax && !rows.isEmpty()) {
+            bytes += Math.max(value.size(), stored.value().size());
+            if (bytes > bytesMax && !position.equals(first)) {
                 return pageUntil(position, rows);
             }
+            long before = WorkMeter.dataSteps();
             V row = table.decode(stored.key(), value);
             steps += WorkMeter.dataSteps() - before;
             if (index != null && !table.entry(index, stored.key(), row).equals(Optional.of(entry.key()))) {
                 requireHarmless(view, index);
-                continue;
+                steps += LEFTOVER_STEPS;
+            } else {
+                rows.add(row);
             }
-            rows.add(row);
-            bytes += value.size();
             position = Scan.after(suffix);
         }
         return new Page<>(rows, Optional.empty());

@@ -47,6 +47,10 @@ record RowFormat<V>(Class<V> type, Format<V> json, int version, SortedMap<Intege
         if (conversion == null) {
             throw new IllegalArgumentException("The table has no conversion from row version " + found + ".");
         }
-        return encode(conversion.apply(stored));
+        Bytes converted = encode(conversion.apply(stored));
+        if (converted.size() > Table.ROW_BYTES_MAX) {
+            throw new IllegalArgumentException("The converted row has more than " + Table.ROW_BYTES_MAX + " bytes.");
+        }
+        return converted;
     }
 }

@@ -47,6 +47,9 @@ public final class Table<K, V> {
 
     private static final int CONVERSIONS_TRIED = 8;
 
+    /** Replaces a missing digest until the end of a migration, which therefore checks an index only once. */
+    private static final Bytes CHECKED = Bytes.utf8("checked");
+
     final Layout layout;
     final List<Index<V>> indexes;
     final boolean defersBuilds;
@@ -268,11 +271,22 @@ public final class Table<K, V> {
 
     void requireBuilt(StateView view, Index<V> index) {
         layout.requireBuilt(view, index);
-        // A migration runs before the activation starts the builds.
-        if (WorkMeter.isRevisedMigration()
-                && !view.get(layout.codeOf(index.name))
-                        .map(digest(index)::equals)
-                        .orElse(true)) {
+        if (!WorkMeter.isRevisedMigration()) {
+            return;
+        }
+        // A migration runs before the activation starts the builds. Without a digest, only the rows reveal a change.
+        Bytes stored = view.get(layout.codeOf(index.name)).orElse(Bytes.EMPTY);
+        if (stored.isEmpty()) {
+            new Scan(view, layout.rows(), Bytes.EMPTY).forEachRemaining(row -> {
+                Optional<Bytes> entry = entry(index, row.key(), decode(row.key(), row.value()));
+                if (entry.isPresent() && view.get(entry.get()).isEmpty()) {
+                    throw layout.building(index);
+                }
+            });
+            if (view instanceof State state) {
+                state.put(layout.codeOf(index.name), CHECKED);
+            }
+        } else if (!stored.equals(CHECKED) && !stored.equals(digest(index))) {
             throw layout.building(index);
         }
     }

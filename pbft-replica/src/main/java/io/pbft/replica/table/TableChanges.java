@@ -65,17 +65,17 @@ public final class TableChanges {
     }
 
     /** Takes the place of {@link Tables#migrate}. Its cost does not grow with the size of the tables. */
-    public void activate(State state) {
-        if (tables.isEmpty()) {
+    public void activate(State state, boolean hadTables) {
+        if (tables.isEmpty() && !hadTables) {
             return;
         }
         listed.requireAllListed(state);
         tables.values().forEach(table -> start(state, table));
         Deque<String> waiting = new ArrayDeque<>(unfinished(state));
         boolean hasLarge = waiting.removeIf(table -> !isSmall(state, table));
-        long stepsMax = WorkMeter.dataSteps() + WorkMeter.operationStepsMax();
+        long stepsMax = WorkMeter.agreedSteps() + WorkMeter.operationStepsMax();
         int left = ACTIVATION_STEPS_MAX;
-        while (left > 0 && !waiting.isEmpty() && WorkMeter.dataSteps() < stepsMax) {
+        while (left > 0 && !waiting.isEmpty() && WorkMeter.agreedSteps() < stepsMax) {
             String table = waiting.remove();
             if (!step(state, table)) {
                 waiting.add(table);
@@ -164,7 +164,7 @@ public final class TableChanges {
     private boolean step(State state, String name) {
         Table<?, ?> table = tables.get(name);
         if (table == null) {
-            // A version without any tables can omit a table with rows. Its pass restarts when it is listed again.
+            // A service can fill a table that it no longer lists. The pass restarts when it is listed again.
             return hasRows(state, name) ? state.delete(Layout.path(Layout.PASSES, name)) : BuildStep.drop(state, name);
         }
         Pass pass = new BuildStep<>(table, state).run(Pass.read(state, name).orElseThrow(), Integer.MAX_VALUE);
