@@ -378,7 +378,10 @@ class TableChangesTest {
     }
 
     @ParameterizedTest
-    @CsvSource({"state.delete(e.key())", "'state.put(e.key(), Bytes.utf8(e.value().toUtf8().replace(\"n\\\":\", \"n\\\":-\")))'"})
+    @CsvSource({
+        "state.delete(e.key())",
+        "'state.put(e.key(), Bytes.utf8(e.value().toUtf8().replace(\"n\\\":\", \"n\\\":-\")))'"
+    })
     void pagesAdvanceThroughLeftoverIndexEntries(String change) throws IOException {
         limits = Optional.of(new WorkLimits(1_000_000, 500));
         String migration = "state.scan(T.rows().prefix(), T.rows(1).prefix(), 4_998).forEach(e -> " + change + ");";

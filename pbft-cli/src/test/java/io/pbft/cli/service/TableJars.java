@@ -44,11 +44,11 @@ final class TableJars {
                 public Bytes apply(Operation op, State state) {
                     String[] words = op.payload().toUtf8().split(" ");
                     int[] n = Arrays.stream(words).skip(1).mapToInt(Integer::parseInt).toArray();
-                    switch (words[0]) {
-                        case "put" -> T.put(state, row(n[0], n[1]));
-                        case "fill" -> { for (int i = n[0]; i < n[1]; i++) T.insert(state, row(i, i)); }
-                        case "delete" -> T.delete(state, n[0]);
-                        case "build" -> T.buildIndexes(state, n[0]);
+                    switch (words[0].charAt(0)) {
+                        case 'p' -> T.put(state, row(n[0], n[1]));
+                        case 'f' -> { for (int i = n[0]; i < n[1]; i++) T.insert(state, row(i, i)); }
+                        case 'd' -> T.delete(state, n[0]);
+                        case 'b' -> T.buildIndexes(state, n[0]);
                         default -> state.timers().cancel("table changes");
                     }
                     return Bytes.EMPTY;

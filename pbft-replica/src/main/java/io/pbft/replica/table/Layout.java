@@ -147,8 +147,8 @@ final class Layout {
         if (WorkMeter.hasJarLevels() && Scan.any(view, failuresOf(index.name))) {
             throw new Rejection(
                     "INDEX_INCOMPLETE",
-                    "the index " + index.name + " of the table " + table + " lacks a failed row, which pbft status"
-                            + " names. Replace or delete that row, or activate a corrected version");
+                    "the index " + index.name + " of the table " + table + " lacks a failed row, which the replicas"
+                            + " have logged. Replace or delete that row, or activate a corrected version");
         }
     }
 
