@@ -301,7 +301,8 @@ class RegressionSeedsTest {
                         + "--change-parameters 296289us=checkpointInterval=5,window=12 --parameters batchBytesMax=141"
                         + ",batchOperationsMax=9,fairnessTimeoutMillis=680,pipelineDepth=5,requestTimeoutMillis=170,s"
                         + "tatusIntervalMillis=70,viewChangeTimeoutMaxMillis=1900,viewChangeTimeoutMillis=380,window="
-                        + "29 --feature-level 4").split(" ")));
+                        + "29 --feature-level 4")
+                .split(" ")));
         assertThat(Simulation.run(options, false).violations()).isEmpty();
     }
 

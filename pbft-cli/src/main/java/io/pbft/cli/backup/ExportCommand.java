@@ -117,7 +117,9 @@ public final class ExportCommand implements Callable<Integer> {
             if (changes || !prefix.isEmpty()) {
                 throw CliException.usage("--table accepts neither --changes nor a PREFIX");
             }
-            table.write(backup.isPresent() ? this::readBackup : this::readReplica, spec.commandLine().getErr());
+            table.write(
+                    backup.isPresent() ? this::readBackup : this::readReplica,
+                    spec.commandLine().getErr());
             return Exit.OK;
         }
         Bytes beginning = ArgumentBytes.toBytes(prefix);
@@ -140,7 +142,10 @@ public final class ExportCommand implements Callable<Integer> {
     private void readReplica(Consumer<StateEntry> sink) {
         ClusterDirectory directory = identity.clusterDirectory();
         BackupSource source = BackupSource.open(
-                directory, directory.readNewestConfig(), OptionalInt.empty(), spec.commandLine().getErr());
+                directory,
+                directory.readNewestConfig(),
+                OptionalInt.empty(),
+                spec.commandLine().getErr());
         try (StateSnapshot state = source.state()) {
             if (!source.risks().isEmpty()) {
                 throw CliException.unreachable("cannot export the table, because replica " + source.replica()

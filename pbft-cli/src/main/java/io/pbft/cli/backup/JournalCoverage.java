@@ -46,7 +46,8 @@ public record JournalCoverage(
                 members.quorum().quorum(),
                 fromDisk == 0,
                 origins.stream()
-                        .filter(origin -> origin.resumeSeq() > header.checkpoint().seq())
+                        .filter(origin ->
+                                origin.resumeSeq() > header.checkpoint().seq())
                         .toList());
     }
 

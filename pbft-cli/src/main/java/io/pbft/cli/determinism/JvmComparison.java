@@ -55,7 +55,9 @@ public record JvmComparison(
             Path directory = Files.createTempDirectory(workDirectory, "pbft-jvms-");
             try {
                 Files.write(directory.resolve("setup"), workload.setup);
-                Files.write(directory.resolve("steps"), workload.steps.stream().map(Step::line).toList());
+                Files.write(
+                        directory.resolve("steps"),
+                        workload.steps.stream().map(Step::line).toList());
                 List<String> failures = new ArrayList<>();
                 for (Jvm jvm : JVMS) {
                     if (!HashSalt.writePatch(directory.resolve(jvm.name()), jvm.salt())) {

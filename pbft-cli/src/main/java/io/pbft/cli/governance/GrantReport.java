@@ -90,7 +90,9 @@ public final class GrantReport {
 
     private static void compare(Rights before, Grant grant, ReviewText text) {
         List<Bytes> prefixes = grant.rights().prefixes();
-        if (prefixes.isEmpty() ? !before.prefixes().isEmpty() : !prefixes.stream().allMatch(before::cover)) {
+        if (prefixes.isEmpty()
+                ? !before.prefixes().isEmpty()
+                : !prefixes.stream().allMatch(before::cover)) {
             text.risk("The new grant opens " + (prefixes.isEmpty() ? "all" : "more") + " keys to "
                     + grant.organization() + ". To keep its present access, pass --prefix for each of "
                     + before.prefixes().stream().map(ReviewText::quote).toList() + ".");

@@ -43,8 +43,8 @@ record OnlineReview(AdminClient admin, ClusterConfig cluster, OrganizationDirect
             return risks;
         }
         try {
-            risks.addAll(
-                    ProposalReview.of(proposal, cluster, currentConfig(proposal)).risks());
+            risks.addAll(ProposalReview.of(proposal, cluster, currentConfig(proposal))
+                    .risks());
         } catch (IllegalArgumentException e) {
             // The submission will report why the proposal cannot be applied.
             return risks;

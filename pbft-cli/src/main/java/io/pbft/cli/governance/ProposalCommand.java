@@ -176,7 +176,8 @@ public final class ProposalCommand extends CommandGroup {
             Path keyFile = isAdministered
                     ? adminKey.orElse(own().directory().adminDirectory(0).resolve(ClientConfig.KEY_FILE))
                     : own().approvalKeyFile();
-            Approval approval = key.approve(signable, keyFile, spec.commandLine().getErr());
+            Approval approval =
+                    key.approve(signable, keyFile, spec.commandLine().getErr());
             risks.confirmReviewed(signable.review().risks());
             signable.result().apply(approval).print(spec);
             return Exit.OK;

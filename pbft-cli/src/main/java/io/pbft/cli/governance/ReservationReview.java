@@ -89,7 +89,8 @@ public record ReservationReview(ClusterConfig cluster, JsonNode lastConfig) {
                 + restore.identity()
                 + ", or that it was not expelled on purpose. Confirm both over a separate channel.");
         for (JsonNode client : lastConfig.path("registered")) {
-            if (client.path("served").asBoolean() && client.path("owner").asText().equals(name)) {
+            if (client.path("served").asBoolean()
+                    && client.path("owner").asText().equals(name)) {
                 text.risk(name + " already has clients, and anything that they have recorded for its present identity"
                         + " loses its owner. Transfer it first.");
             }

@@ -29,8 +29,7 @@ public record KeyChange(String service, Bytes key, Optional<Bytes> value) {
     public static List<KeyChange> of(List<StateWrite> writes) {
         Map<String, SortedMap<Bytes, StateWrite>> byService = new TreeMap<>();
         for (StateWrite write : writes) {
-            if (write.key().startsWith(TimerSchedule.KEY_PREFIX)
-                    || write.key().startsWith(ServiceSchema.KEY_PREFIX)) {
+            if (write.key().startsWith(TimerSchedule.KEY_PREFIX) || write.key().startsWith(ServiceSchema.KEY_PREFIX)) {
                 continue;
             }
             byService

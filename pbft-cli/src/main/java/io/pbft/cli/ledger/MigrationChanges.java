@@ -46,8 +46,7 @@ final class MigrationChanges {
 
     private void add(LmdbStateStore.Difference difference) {
         Bytes key = Service.withoutPrefix(difference.key());
-        if (key.equals(VersionedService.ACTIVE_VERSION_KEY)
-                || difference.key().startsWith(ServiceSchema.KEY_PREFIX)) {
+        if (key.equals(VersionedService.ACTIVE_VERSION_KEY) || difference.key().startsWith(ServiceSchema.KEY_PREFIX)) {
             return;
         }
         Tally tally = difference.before().isEmpty() ? added : difference.after().isEmpty() ? deleted : changed;

@@ -17,8 +17,7 @@ import javax.crypto.Mac;
 import javax.crypto.spec.SecretKeySpec;
 
 /** Signs requests for an S3 bucket with AWS Signature Version 4. The session token is empty for a permanent key. */
-record S3Credential(String region, String keyId, String secretKey, String sessionToken)
-        implements HttpCredential {
+record S3Credential(String region, String keyId, String secretKey, String sessionToken) implements HttpCredential {
     @Override
     public List<String> secrets() {
         return List.of(secretKey, sessionToken);

@@ -218,7 +218,9 @@ final class ServiceTrial {
     }
 
     private void reportSize(Run run, ClusterSettings after) {
-        long growth = run.changes().growthBytes() + after.stateBytes() - run.settings().stateBytes();
+        long growth = run.changes().growthBytes()
+                + after.stateBytes()
+                - run.settings().stateBytes();
         if (after.limitBytes() > 0 && after.stateBytes() > after.limitBytes() && growth > 0) {
             fault(
                     "SIZE_LIMIT",
@@ -284,8 +286,8 @@ final class ServiceTrial {
     private List<Answer> finishUpgrade(Run first, boolean compared) throws IOException {
         try (StateCopy copy = new StateCopy(directory)) {
             ActivationTrial trial = new ActivationTrial(cluster, copy.store(), jar.newMachine(cluster));
-            Usage migration =
-                    trial.activate(jar.pinned().orElseThrow().version(), jar.limits()).usage();
+            Usage migration = trial.activate(jar.pinned().orElseThrow().version(), jar.limits())
+                    .usage();
             trial.finishBuilds(build.name(), copy::afterBatch)
                     .ifPresent(reason -> fault("DATA", "the background work on the tables fails with " + reason));
             reportData(copy.store().state());

@@ -62,8 +62,10 @@ record LocalConsortium(Path path) {
                 .flatMap(Stream::of)
                 .map(this::directoryOf)
                 .filter(each -> Files.exists(each.path().resolve(file)) && each.hasConfig())
-                .filter(each -> each.readNewestConfig().clusterId().equals(genesis().clusterId()))
-                .max(Comparator.comparingLong(each -> each.readNewestConfig().era().number()));
+                .filter(each ->
+                        each.readNewestConfig().clusterId().equals(genesis().clusterId()))
+                .max(Comparator.comparingLong(
+                        each -> each.readNewestConfig().era().number()));
     }
 
     ClusterConfig genesis() {
@@ -75,7 +77,9 @@ record LocalConsortium(Path path) {
     }
 
     static List<String> names(ClusterConfig cluster) {
-        return cluster.charter().organizations().stream().map(Organization::name).toList();
+        return cluster.charter().organizations().stream()
+                .map(Organization::name)
+                .toList();
     }
 
     /** Registers the founders' clients by a vote, unless an earlier start has done so. */
@@ -90,7 +94,8 @@ record LocalConsortium(Path path) {
         if (owners.isEmpty()) {
             return;
         }
-        Bytes operatorKey = KeyFiles.readPrivate(directoryOf(names(cluster).get(0)).operatorKeyFile());
+        Bytes operatorKey =
+                KeyFiles.readPrivate(directoryOf(names(cluster).get(0)).operatorKeyFile());
         try (AdminClient admin = AdminClient.connectAsOperator(cluster, operatorKey, ClientConfig.DEADLINE)) {
             if (admin.clients().stream().noneMatch(client -> owners.containsKey(client.key()))) {
                 addClients(admin, owners);
@@ -98,7 +103,8 @@ record LocalConsortium(Path path) {
             for (RegisteredClient client : admin.clients()) {
                 String name = owners.get(client.key());
                 if (name != null) {
-                    DurableFiles.rename(unregisteredClient(name), directoryOf(name).clientDirectory(client.id()));
+                    DurableFiles.rename(
+                            unregisteredClient(name), directoryOf(name).clientDirectory(client.id()));
                 }
             }
         }

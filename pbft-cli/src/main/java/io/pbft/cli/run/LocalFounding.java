@@ -37,7 +37,9 @@ record LocalFounding(LocalConsortium consortium, CommandRunner commands) {
         for (Path jar : jars) {
             // The digest in the name keeps a later build with the same file name from replacing this jar.
             JarVersion version = ServiceFiles.readPinned(jar).version();
-            Path copy = consortium.jars().resolve(version.service() + "-" + version.digest().toHex() + ".jar");
+            Path copy = consortium
+                    .jars()
+                    .resolve(version.service() + "-" + version.digest().toHex() + ".jar");
             DurableFiles.create(copy, Files.readAllBytes(jar));
             build.add("--service=" + copy);
         }

@@ -182,7 +182,9 @@ public final class UpCommand implements Callable<Integer> {
     private List<Integer> replicaIds(ClusterDirectory directory, ClusterConfig cluster) {
         return IntStream.range(0, Limits.REPLICAS_MAX)
                 .filter(id -> cluster.replica(id).isPresent()
-                        || ReplicaFolder.of(directoryOf(directory, id).path(), id).joinsAt().isPresent())
+                        || ReplicaFolder.of(directoryOf(directory, id).path(), id)
+                                .joinsAt()
+                                .isPresent())
                 .boxed()
                 .toList();
     }
@@ -234,7 +236,8 @@ public final class UpCommand implements Callable<Integer> {
 
     private ClusterConfig checkCluster(ClusterDirectory directory, ClusterConfig cluster) {
         for (int id : cluster.era().members().ids()) {
-            if (cluster.charter().exists() && !Files.isDirectory(directoryOf(directory, id).replicaDirectory(id))) {
+            if (cluster.charter().exists()
+                    && !Files.isDirectory(directoryOf(directory, id).replicaDirectory(id))) {
                 throw CliException.usage("cannot start the whole cluster, because replica " + id + " is not in "
                         + directory.path() + ". Start each of your own replicas with: pbft replica --dir D --id I");
             }
@@ -317,7 +320,8 @@ public final class UpCommand implements Callable<Integer> {
     private Set<Integer> externalReplicas(ClusterDirectory directory, List<ReplicaProcess> children) {
         Set<Integer> external = new TreeSet<>();
         for (int id = 0; id < Limits.REPLICAS_MAX; id++) {
-            if (!isChild(children, id) && LocalReplicas.isRunning(directoryOf(directory, id).path(), id)) {
+            if (!isChild(children, id)
+                    && LocalReplicas.isRunning(directoryOf(directory, id).path(), id)) {
                 external.add(id);
             }
         }
@@ -342,15 +346,16 @@ public final class UpCommand implements Callable<Integer> {
         long alive = cluster.replicas().stream()
                 .map(ClusterConfig.ReplicaInfo::id)
                 .filter(member -> isChild(children, member)
-                        || LocalReplicas.isRunning(directoryOf(directory, member).path(), member))
+                        || LocalReplicas.isRunning(
+                                directoryOf(directory, member).path(), member))
                 .count();
         String report = "replica " + id + " " + exitText + "; " + alive + " of " + quorum.replicas()
                 + " live, and a quorum is " + quorum.quorum();
         if (alive < quorum.quorum()) {
             throw CliException.unreachable(report + ". Stopping the replicas that this command started.");
         }
-        printMessage(report + ". Start it again with: pbft replica --dir " + directoryOf(directory, id).path()
-                + " --id " + id + services.toCommandLine());
+        printMessage(report + ". Start it again with: pbft replica --dir "
+                + directoryOf(directory, id).path() + " --id " + id + services.toCommandLine());
     }
 
     private boolean announceIfReady(ClusterDirectory directory, ClusterConfig cluster, List<ReplicaProcess> running)

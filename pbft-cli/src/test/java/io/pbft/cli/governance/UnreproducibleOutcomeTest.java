@@ -388,7 +388,12 @@ class UnreproducibleOutcomeTest {
                 DataOutputStream out = new DataOutputStream(Files.newOutputStream(file))) {
             BackupFile.Header old = BackupFile.readHeader(in);
             BackupJournal journal = new BackupJournal(
-                    batches, services, List.of(), Optional.empty(), outcomes, old.journal().origin());
+                    batches,
+                    services,
+                    List.of(),
+                    Optional.empty(),
+                    outcomes,
+                    old.journal().origin());
             BackupFile.writeHeader(
                     out,
                     new BackupFile.Header(

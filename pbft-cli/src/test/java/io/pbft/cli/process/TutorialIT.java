@@ -101,8 +101,7 @@ class TutorialIT {
         Path dir = temp.resolve("cluster");
         int late = page.indexOf("Erie is late.");
         assertThat(followInCheckout(page.substring(0, late), dir)).isEqualTo(5);
-        String digest =
-                run("sha256sum < registry-2.jar | cut -c1-64\n", dir).strip();
+        String digest = run("sha256sum < registry-2.jar | cut -c1-64\n", dir).strip();
         PbftProcess erie = serverByDirectory.get("erie");
         erie.awaitErr(line -> line.contains(digest));
         assertThat(run("./pbft status --dir erie || true\n", dir)).contains("halted", digest);
@@ -114,8 +113,10 @@ class TutorialIT {
         stopServers();
         startServer("./pbft up --dir .\n", dir, "for org in acme birch cedar erie;");
         // The client of version 1 skips the field that version 2 has added.
-        assertThat(run("java -cp registry-1.jar:'" + System.getProperty("pbft.jar")
-                        + "' io.pbft.examples.registry.RegistryClient shop 4 get gold\n", dir))
+        assertThat(run(
+                        "java -cp registry-1.jar:'" + System.getProperty("pbft.jar")
+                                + "' io.pbft.examples.registry.RegistryClient shop 4 get gold\n",
+                        dir))
                 .isEqualTo("Asset[id=gold, owner=acme]\n");
     }
 

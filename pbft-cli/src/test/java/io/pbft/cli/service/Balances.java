@@ -14,7 +14,8 @@ public final class Balances extends TypedService {
 
     private static final Table<String, Account> ACCOUNTS = Table.of(
             "accounts", Account.class, String.class, Account::id, Index.of("owner", String.class, Account::owner));
-    private static final Table<String, Account> COPIES = Table.of("accounts2", Account.class, String.class, Account::id);
+    private static final Table<String, Account> COPIES =
+            Table.of("accounts2", Account.class, String.class, Account::id);
 
     public Balances() {
         super("bank", ACCOUNTS, COPIES);

@@ -38,14 +38,16 @@ class DevelopmentClusterIT {
         Path jar = TestJars.withNestedClasses(temp, Balances.class, "bank", 1);
         String port = "--base-port=" + ClusterFixture.reserveFourPorts();
         List<String> rows = new ArrayList<>();
-        try (PbftProcess up = PbftProcess.start("up", "--dir", dir, port, "--organizations=birch,acme", "--service", jar)) {
+        try (PbftProcess up =
+                PbftProcess.start("up", "--dir", dir, port, "--organizations=birch,acme", "--service", jar)) {
             up.awaitErr(line -> line.contains("proposal submit"));
             rows.add(open(dir, "acme"));
             Files.move(TestJars.withNestedClasses(temp, Balances.class, "bank", 2), temp.resolve("NEXT.jar"));
             followActivationAdvice(up.err());
             stop(up);
         }
-        assertThat(CommandRun.of("up", "--dir", dir, "--organizations=acme").err()).contains("has [acme, birch]");
+        assertThat(CommandRun.of("up", "--dir", dir, "--organizations=acme").err())
+                .contains("has [acme, birch]");
 
         // This is the state after a crash between the registration of a client and the installation of its key.
         Files.move(dir.resolve("birch/client-1"), dir.resolve("birch/new-client"));
@@ -85,7 +87,8 @@ class DevelopmentClusterIT {
     }
 
     private void followActivationAdvice(String log) throws Exception {
-        String commands = log.lines().filter(line -> line.matches("  (?!pbft call).*")).collect(Collectors.joining("\n"));
+        String commands =
+                log.lines().filter(line -> line.matches("  (?!pbft call).*")).collect(Collectors.joining("\n"));
         String pbft = "pbft() { '" + String.join("' '", TestJvm.command()) + "' \"$@\"; }\n";
         try (PbftProcess shell = PbftProcess.shell("set -e\ncd '" + temp + "'\n" + pbft + commands)) {
             PbftProcess.Result result = shell.result();

@@ -14,10 +14,11 @@ public final class DiceService extends TypedService {
         onQuery(Draw.class, (draw, view) -> switch (draw.how()) {
             case "default" -> RandomGenerator.getDefault().getClass().getSimpleName();
             case "all" -> "" + RandomGeneratorFactory.all().count();
-            case "reference" -> Optional.of("L64X128MixRandom")
-                    .map(RandomGeneratorFactory::of)
-                    .orElseThrow()
-                    .name();
+            case "reference" ->
+                Optional.of("L64X128MixRandom")
+                        .map(RandomGeneratorFactory::of)
+                        .orElseThrow()
+                        .name();
             default -> "" + RandomGeneratorFactory.of(draw.how()).create(42).nextInt(1000);
         });
     }

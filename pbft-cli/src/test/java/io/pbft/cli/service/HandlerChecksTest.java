@@ -95,7 +95,8 @@ class HandlerChecksTest {
                     run(0, "backup", "--dir", dir, temp.resolve("good"), "--json");
                 }
                 Bytes fill = TypedOperations.encode(new FillingService.Fill(from, from + 500));
-                long seq = PbftClient.await(client.submit(Service.prefix("app").concat(fill))).seq();
+                long seq = PbftClient.await(client.submit(Service.prefix("app").concat(fill)))
+                        .seq();
                 Eventually.holds(
                         "all replicas have the rows",
                         () -> replicas.stream().allMatch(it -> it.status().lastExecuted() >= seq));
@@ -104,7 +105,9 @@ class HandlerChecksTest {
         } finally {
             replicas.forEach(ReplicaServer::close);
         }
-        assertThat(attempt(0, ConvertingService.class, "good").at("/services/0/rowsAndTimers").asInt())
+        assertThat(attempt(0, ConvertingService.class, "good")
+                        .at("/services/0/rowsAndTimers")
+                        .asInt())
                 .isEqualTo(ROWS + 1);
         assertThat(attempt(1, ConvertingService.class, "bad").path("faults"))
                 .singleElement()

@@ -237,7 +237,8 @@ class JarLifecycleTest {
         Eventually.holds(
                 "all replicas report that they cannot run the jar",
                 () -> running.values().stream()
-                        .noneMatch(each -> each.status().services().missingJars().isEmpty()));
+                        .noneMatch(
+                                each -> each.status().services().missingJars().isEmpty()));
         for (int id = 0; id < 4; id++) {
             TestJars.pinned(jars(id), 2, "two");
         }

@@ -154,9 +154,8 @@ class PinnedJarTest {
                 .orElseThrow();
         Action.ChangeJar change = new Action.ChangeJar(jar.version(), Digest.ZERO);
         State state = new MemoryStateStore(new MemoryStateStore.Disk()).state();
-        assertThatThrownBy(
-                        () -> services.change(
-                                List.of(), Map.of(), change, Optional.empty(), Operation.of(Bytes.EMPTY), state))
+        assertThatThrownBy(() -> services.change(
+                        List.of(), Map.of(), change, Optional.empty(), Operation.of(Bytes.EMPTY), state))
                 .hasMessageEndingWith("constructor without parameters");
     }
 

@@ -46,18 +46,19 @@ public final class AgreedCode {
                     + "|io/pbft/replica/(StateMachine|service/(TypedService|ServiceProvider))");
 
     // These patterns match the start of a member in the form "owner.name(parameters)result".
-    private static final Pattern ALLOWED = Pattern.compile("(" + VALUES + "|\\[.*|java/nio/ByteBuffer|java/security/MessageDigest"
-            + "|java/lang/(Object|Record|Enum|Number|(Strict)?Math|StringBuilder|CharSequence|Comparable|Iterable"
-            + "|\\w*(Exception|Error))"
-            + "|java/util/(Objects|Optional\\w*|Arrays|Collections?|(Array|Linked)?List|(List)?Iterator|(Array)?Deque"
-            + "|Queue|(Tree|Sorted|Navigable|Enum|LinkedHash)?(Map|Set)|Map\\$Entry|BitSet|StringJoiner"
-            + "|\\w+Statistics|regex/Matcher|function/\\w+|stream/((Int|Long|Double)?Stream|Collectors))"
-            + "|io/pbft/(checkpoint/[\\w$]+|protocol/service/(Rejection|Page)"
-            + "|replica/(Operation|OperationRandom|service/(TypedService|Transaction|QueryContext|Guard))))\\."
-            + "|java/lang/(System\\.arraycopy|Class\\.(get(Simple)?Name|desiredAssertionStatus|isInstance|cast))\\("
-            + "|java/lang/Throwable\\.addSuppressed"
-+ "|java/util/random/RandomGenerator\\.next|io/pbft/protocol/service/Format\\.(exactJson|encode|decode)\\("
-            + "|org/slf4j/Logger(Factory)?\\.(getLogger|trace|debug|info|warn|error)\\(");
+    private static final Pattern ALLOWED =
+            Pattern.compile("(" + VALUES + "|\\[.*|java/nio/ByteBuffer|java/security/MessageDigest"
+                    + "|java/lang/(Object|Record|Enum|Number|(Strict)?Math|StringBuilder|CharSequence|Comparable|Iterable"
+                    + "|\\w*(Exception|Error))"
+                    + "|java/util/(Objects|Optional\\w*|Arrays|Collections?|(Array|Linked)?List|(List)?Iterator|(Array)?Deque"
+                    + "|Queue|(Tree|Sorted|Navigable|Enum|LinkedHash)?(Map|Set)|Map\\$Entry|BitSet|StringJoiner"
+                    + "|\\w+Statistics|regex/Matcher|function/\\w+|stream/((Int|Long|Double)?Stream|Collectors))"
+                    + "|io/pbft/(checkpoint/[\\w$]+|protocol/service/(Rejection|Page)"
+                    + "|replica/(Operation|OperationRandom|service/(TypedService|Transaction|QueryContext|Guard))))\\."
+                    + "|java/lang/(System\\.arraycopy|Class\\.(get(Simple)?Name|desiredAssertionStatus|isInstance|cast))\\("
+                    + "|java/lang/Throwable\\.addSuppressed"
+                    + "|java/util/random/RandomGenerator\\.next|io/pbft/protocol/service/Format\\.(exactJson|encode|decode)\\("
+                    + "|org/slf4j/Logger(Factory)?\\.(getLogger|trace|debug|info|warn|error)\\(");
     private static final Pattern VARIES = Pattern.compile("[^.]*\\.(hash|deepHash|parallel|unordered)"
             + "|java/time/[^.]*\\.(now|system|tick)|java/lang/\\w*Math\\.random|java/util/UUID\\.random"
             + "|java/util/Collections\\.shuffle|java/lang/\\w+\\.get(StackTrace|Boolean|Integer|Long)\\("
@@ -68,11 +69,12 @@ public final class AgreedCode {
             Pattern.compile("java/util/stream/\\w+\\.(find|\\w+Match|limit|takeWhile|iterator|spliterator)");
     private static final Pattern TAKES_SORT_KEY = Pattern.compile("java/util/Comparator\\.\\w+\\(Ljava/util/function/");
 
-    private static final Pattern READS_MESSAGE = Pattern.compile("java/.*(Exception|Error)\\.(get\\w*Message|toString)");
+    private static final Pattern READS_MESSAGE =
+            Pattern.compile("java/.*(Exception|Error)\\.(get\\w*Message|toString)");
 
     /** The methods that cannot influence the path of a call, because no checked code may call them. */
-    private static final Pattern UNCHECKED = Pattern.compile("hashCode\\(\\)|main\\(\\[|lambda\\$(main|sample(s|Operation|Query))\\$"
-            + "|sample(s|Operation|Query)\\(");
+    private static final Pattern UNCHECKED = Pattern.compile(
+            "hashCode\\(\\)|main\\(\\[|lambda\\$(main|sample(s|Operation|Query))\\$" + "|sample(s|Operation|Query)\\(");
 
     /** The methods that libraries call an unspecified number of times. */
     private static final Pattern UNCOUNTED = Pattern.compile(
@@ -111,7 +113,9 @@ public final class AgreedCode {
 
     /** @param method a name followed by its descriptor */
     boolean includes(String owner, String method) {
-        return obstacle == null && classes.containsKey(owner) && !UNCOUNTED.matcher(method).lookingAt()
+        return obstacle == null
+                && classes.containsKey(owner)
+                && !UNCOUNTED.matcher(method).lookingAt()
                 && !comparators.contains(withOverrides(owner, method));
     }
 
@@ -165,7 +169,8 @@ public final class AgreedCode {
             boolean isSetup = method.name.equals("<clinit>")
                     || (method.name.equals("<init>") && retained.contains(type.name))
                     || method.desc.matches(".*\\)L(java/util/function|io/pbft/replica)/.*");
-            if (obstacle == null && !UNCHECKED.matcher(method.name + method.desc).lookingAt()) {
+            if (obstacle == null
+                    && !UNCHECKED.matcher(method.name + method.desc).lookingAt()) {
                 method.instructions.forEach(node -> check(node, type.name + "." + method.name, isSetup));
             }
         }
@@ -174,8 +179,10 @@ public final class AgreedCode {
     private void check(AbstractInsnNode node, String location, boolean isSetup) {
         if (node instanceof MethodInsnNode call) {
             checkCall(call.owner, call.name + call.desc, location);
-            require(!READS_MESSAGE.matcher(call.owner + "." + call.name).matches() || onlyQuotes(node.getNext()),
-                    location, " examines the message of an exception");
+            require(
+                    !READS_MESSAGE.matcher(call.owner + "." + call.name).matches() || onlyQuotes(node.getNext()),
+                    location,
+                    " examines the message of an exception");
             if (TAKES_SORT_KEY.matcher(call.owner + "." + call.name + call.desc).lookingAt()) {
                 excludeComparator(Type.getArgumentCount(call.desc) == 1 ? node.getPrevious() : node, location);
             }
@@ -186,8 +193,7 @@ public final class AgreedCode {
                 excludeComparator(lambda, location);
             }
             // A handler, or a lambda of a constant, outlives the call together with the values that it captures.
-            if (isSetup
-                    || lambda.bsmArgs[2].toString().matches("\\(.*Lio/pbft/replica/.*\\).*")) {
+            if (isSetup || lambda.bsmArgs[2].toString().matches("\\(.*Lio/pbft/replica/.*\\).*")) {
                 Stream.of(Type.getArgumentTypes(lambda.desc))
                         .forEach(captured -> requireImmutable(captured, "a lambda in " + location));
             }
@@ -246,15 +252,18 @@ public final class AgreedCode {
             if (isStatic == areStatic && !(isStatic && (field.access & Opcodes.ACC_SYNTHETIC) != 0)) {
                 String subject = "the field " + type.name + "." + field.name;
                 require((field.access & Opcodes.ACC_FINAL) != 0, subject, " is not final");
-                boolean isFixedList = fixedLists.contains(field.name) && String.valueOf(field.signature).matches("[^<]*<L[^<]*;>;");
-                requireImmutable(Type.getType(isFixedList ? field.signature.replaceAll(".*<|>;", "") : field.desc), subject);
+                boolean isFixedList = fixedLists.contains(field.name)
+                        && String.valueOf(field.signature).matches("[^<]*<L[^<]*;>;");
+                requireImmutable(
+                        Type.getType(isFixedList ? field.signature.replaceAll(".*<|>;", "") : field.desc), subject);
             }
         }
     }
 
     /** Checks a type whose instances outlive a call. It does not recurse, because the stack's size differs between JVMs. */
     private void requireImmutable(Type value, String subject) {
-        if (value.getSort() < Type.ARRAY || IMMUTABLE.matcher(value.getInternalName()).matches()) {
+        if (value.getSort() < Type.ARRAY
+                || IMMUTABLE.matcher(value.getInternalName()).matches()) {
             return;
         }
         ClassNode type = classes.get(value.getInternalName());

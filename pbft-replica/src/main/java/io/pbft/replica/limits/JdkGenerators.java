@@ -69,8 +69,10 @@ public final class JdkGenerators {
         }
         JdkGenerators.class.getModule().addExports(JdkGenerators.class.getPackageName(), loader.getUnnamedModule());
         try {
-            return ClassRewriter.rewrite(classFile, type -> List.copyOf(type.methods)
-                    .forEach(method -> method.instructions.forEach(node -> redirect(type, node))));
+            return ClassRewriter.rewrite(
+                    classFile,
+                    type -> List.copyOf(type.methods)
+                            .forEach(method -> method.instructions.forEach(node -> redirect(type, node))));
         } catch (RuntimeException malformed) {
             return classFile;
         }
@@ -85,10 +87,10 @@ public final class JdkGenerators {
             call.itf = guarded.isInterface();
         } else if (node instanceof InvokeDynamicInsnNode call) {
             Arrays.asList(call.bsmArgs)
-                    .replaceAll(argument -> argument instanceof Handle it
-                                    && (it.getOwner() + "." + it.getName()).matches(LOOKUP)
-                            ? guard(type, it)
-                            : argument);
+                    .replaceAll(argument ->
+                            argument instanceof Handle it && (it.getOwner() + "." + it.getName()).matches(LOOKUP)
+                                    ? guard(type, it)
+                                    : argument);
         }
     }
 

@@ -115,7 +115,8 @@ public final class NewApi {
         }
         NewApi.class.getModule().addExports(NewApi.class.getPackageName(), loader.getUnnamedModule());
         return ClassRewriter.rewrite(classFile, type -> {
-            // An earlier release never calls the override of a new method, such as State.timers in a wrapper of the state.
+            // An earlier release never calls the override of a new method, such as State.timers in a wrapper of the
+            // state.
             type.methods.removeIf(
                     method -> isNewClass(Type.getReturnType(method.desc).getClassName())
                             && names.stream().anyMatch(name -> name.endsWith("." + method.name + " " + method.desc)));

@@ -21,8 +21,8 @@ import java.util.Optional;
  */
 public record ServiceSchema(int migration, Map<String, Map<Integer, TypeSchema>> tables, Optional<TypeSchema> timers) {
     /** Precedes the name of the service. No service can access these keys. */
-    public static final Bytes KEY_PREFIX = Bytes.wrap(new byte[] {Service.NAMED, Service.NAMED, Service.NAMED})
-            .concat(Bytes.utf8("pbft.schemas/"));
+    public static final Bytes KEY_PREFIX =
+            Bytes.wrap(new byte[] {Service.NAMED, Service.NAMED, Service.NAMED}).concat(Bytes.utf8("pbft.schemas/"));
 
     private static final Format<ServiceSchema> FORMAT = Format.exactJson(ServiceSchema.class);
 

@@ -92,8 +92,8 @@ public final class Activation {
         next.tables().forEach((table, types) -> {
             Map<Integer, TypeSchema> stored = before.tables().getOrDefault(table, Map.of());
             Optional<String> change = types.entrySet().stream()
-                    .flatMap(type ->
-                            Optional.ofNullable(stored.get(type.getKey()))
+                    .flatMap(
+                            type -> Optional.ofNullable(stored.get(type.getKey()))
                                     .flatMap(type.getValue()::findIncompatibility)
                                     .stream())
                     .findFirst();

@@ -82,8 +82,9 @@ final class JarClassLoader extends ClassLoader {
         this.content = limited ? new JarContent(entries) : null;
         this.entries = content == null ? entries : content.entries();
         this.domain = limited ? new ProtectionDomain(JarContent.codeSource(), null, this, null) : null;
-        this.agreedCode =
-                new AgreedCode(provider, name -> level > JarRules.FIRST_LEVEL && isInJar(name) ? this.entries.get(entryName(name)) : null);
+        this.agreedCode = new AgreedCode(
+                provider,
+                name -> level > JarRules.FIRST_LEVEL && isInJar(name) ? this.entries.get(entryName(name)) : null);
         // Otherwise a replica that runs with -ea would compute different results.
         clearAssertionStatus();
     }
@@ -121,7 +122,8 @@ final class JarClassLoader extends ClassLoader {
                 ? SHARED.matcher(name).matches()
                 : SHARED_PACKAGES.stream().anyMatch(name::startsWith);
         List<NewApi> hidden = NewApi.hiddenAt(level);
-        Optional<NewApi> hiding = hidden.stream().filter(api -> api.isNewClass(name)).findFirst();
+        Optional<NewApi> hiding =
+                hidden.stream().filter(api -> api.isNewClass(name)).findFirst();
         if (hiding.isPresent()) {
             if (code == null) {
                 throw new ClassNotFoundException(name + " needs a jar that was activated at feature level "

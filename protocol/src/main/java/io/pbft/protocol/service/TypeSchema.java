@@ -33,8 +33,8 @@ public record TypeSchema(List<Type> types) {
     private static final String ENUM = "enum";
 
     /** In each list, a kind can read all values of the kinds before it. */
-    private static final List<List<String>> WIDENINGS = List.of(
-            List.of("Byte", "Short", "Integer", "Long", "BigInteger", "BigDecimal"), List.of("Set", "List"));
+    private static final List<List<String>> WIDENINGS =
+            List.of(List.of("Byte", "Short", "Integer", "Long", "BigInteger", "BigDecimal"), List.of("Set", "List"));
 
     /** The parts are fields, records, constants or type arguments. The name appears only in messages. */
     public record Type(String kind, String name, Map<String, Part> parts) {}

@@ -375,8 +375,8 @@ final class UserApplication implements Application {
             if (userPayload(call.operation()).isPresent()) {
                 anySucceeded |= outcome.failure().isEmpty();
                 firstFailure = firstFailure.or(() -> outcome.failure()
-                        .map(failure -> "all operations failed, " + ValueText.of(operation.payload())
-                                + " of client " + operation.client() + " first: " + failure));
+                        .map(failure -> "all operations failed, " + ValueText.of(operation.payload()) + " of client "
+                                + operation.client() + " first: " + failure));
             }
             if (!meter.tryCharge(call.client(), outcome.replyBytes())) {
                 return Optional.empty();

@@ -27,7 +27,10 @@ public final class ValueText {
         String quote = value.startsWith(Bytes.utf8("{\"")) ? "" : "\"";
         StringBuilder text = new StringBuilder(start > 0 ? "..." : "").append(quote);
         for (byte b : value.slice(start, end).toByteArray()) {
-            text.append(b >= ' ' && b <= '~' ? Character.toString(b) : "\\x" + HexFormat.of().toHexDigits(b));
+            text.append(
+                    b >= ' ' && b <= '~'
+                            ? Character.toString(b)
+                            : "\\x" + HexFormat.of().toHexDigits(b));
         }
         return text + quote + (end < value.size() ? "..." : "");
     }

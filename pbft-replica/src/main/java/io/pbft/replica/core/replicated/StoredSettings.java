@@ -101,8 +101,7 @@ public record StoredSettings(
     }
 
     public StoredSettings withSettings(ClusterSettings next) {
-        return new StoredSettings(
-                next, nextUnmeasuredKey, layerChecksActivated, jars, featureLevel, rules, suspended);
+        return new StoredSettings(next, nextUnmeasuredKey, layerChecksActivated, jars, featureLevel, rules, suspended);
     }
 
     public StoredSettings withJars(List<JarVersion> next) {

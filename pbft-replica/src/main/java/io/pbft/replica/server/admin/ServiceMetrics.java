@@ -47,7 +47,8 @@ public final class ServiceMetrics {
     }
 
     private Counters register(Labels labels) {
-        Tags tags = Tags.of("service", labels.service, "kind", labels.kind.name().toLowerCase(Locale.ROOT));
+        Tags tags =
+                Tags.of("service", labels.service, "kind", labels.kind.name().toLowerCase(Locale.ROOT));
         return new Counters(
                 counter("pbft.service.operations", "Calls of a named service", tags),
                 counter("pbft.service.rejections", "Calls of a named service that failed", tags),

@@ -100,7 +100,8 @@ class FindingTest {
         says(3, status + condition + "','count':99}," + condition + "','count':99}]}");
         assertThat(Diagnosis.of(cluster, seen)).isEmpty();
         says(2, status + condition + "','count':1}]}");
-        assertThat(Diagnosis.of(cluster, seen)).noneMatch(finding -> finding.how().contains("99"));
+        assertThat(Diagnosis.of(cluster, seen))
+                .noneMatch(finding -> finding.how().contains("99"));
         return new Object[] {"bank"};
     }
 
@@ -387,7 +388,8 @@ class FindingTest {
         each(2, id -> runs(id, kv.with("bank", new KvStateMachine()), List.of()));
         runs(3, kv.with("shop", new KvStateMachine()), List.of());
         assertThat(Diagnosis.of(cluster, seen)).singleElement().satisfies(finding -> {
-            assertThat(finding.what()).isEqualTo(Kind.SERVICE_MISMATCH.summary(3).text());
+            assertThat(finding.what())
+                    .isEqualTo(Kind.SERVICE_MISMATCH.summary(3).text());
             assertThat(finding.how()).contains("[bank, shop]");
         });
         each(2, id -> runs(id, kv, List.of(new JarVersion("shop", 1, cluster.clusterId()))));

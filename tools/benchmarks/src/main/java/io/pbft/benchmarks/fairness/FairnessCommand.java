@@ -1,12 +1,5 @@
 package io.pbft.benchmarks.fairness;
 
-import java.util.zip.ZipOutputStream;
-import java.util.zip.ZipEntry;
-import java.nio.charset.StandardCharsets;
-import java.io.InputStream;
-import io.pbft.replica.service.TypedService;
-import io.pbft.replica.service.ServiceProvider;
-import io.pbft.protocol.service.Query;
 import io.pbft.benchmarks.compare.Ports;
 import io.pbft.benchmarks.compare.Subprocess;
 import io.pbft.benchmarks.compare.Verdict;
@@ -19,9 +12,12 @@ import io.pbft.client.ReadMode;
 import io.pbft.client.kv.KvClient;
 import io.pbft.client.service.TypedClient;
 import io.pbft.crypto.Bytes;
+import io.pbft.replica.service.ServiceProvider;
 import java.io.IOException;
+import java.io.InputStream;
 import java.io.PrintWriter;
 import java.io.StringWriter;
+import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -31,6 +27,8 @@ import java.util.concurrent.Callable;
 import java.util.concurrent.CompletableFuture;
 import java.util.stream.LongStream;
 import java.util.stream.Stream;
+import java.util.zip.ZipEntry;
+import java.util.zip.ZipOutputStream;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 

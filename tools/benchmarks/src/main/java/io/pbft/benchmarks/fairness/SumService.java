@@ -2,16 +2,7 @@ package io.pbft.benchmarks.fairness;
 
 import io.pbft.crypto.Bytes;
 import io.pbft.protocol.service.Query;
-import io.pbft.replica.service.ServiceProvider;
 import io.pbft.replica.service.TypedService;
-import java.io.IOException;
-import java.io.InputStream;
-import java.nio.charset.StandardCharsets;
-import java.nio.file.Files;
-import java.nio.file.Path;
-import java.util.List;
-import java.util.zip.ZipEntry;
-import java.util.zip.ZipOutputStream;
 
 /** A correct service whose caller chooses the amount of work. */
 public final class SumService extends TypedService {
