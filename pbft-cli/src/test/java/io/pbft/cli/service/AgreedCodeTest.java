@@ -95,7 +95,8 @@ class AgreedCodeTest {
             strings = {
                 "switch (Side.valueOf(\"BUY\")) { case BUY -> work(0); default -> {} }",
                 "NAMES.stream().sorted(Comparator.comparing(String::length)).map(Sums::work).toList()",
-                "NAMES.stream().flatMap(Stream::of).collect(Collectors.toMap(n -> n, Sums::work, Math::max, TreeMap::new))",
+                "NAMES.stream().flatMap(Stream::of)"
+                        + ".collect(Collectors.toMap(n -> n, Sums::work, Math::max, TreeMap::new))",
                 "IntStream.range(0, 2_000).forEach(i -> view.get(io.pbft.crypto.Bytes.utf8(\"key\")))",
                 "byte[] buffer = new byte[3_000_000]"
             })

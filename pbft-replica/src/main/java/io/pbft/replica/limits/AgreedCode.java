@@ -48,16 +48,20 @@ public final class AgreedCode {
     // These patterns match the start of a member in the form "owner.name(parameters)result".
     private static final Pattern ALLOWED =
             Pattern.compile("(" + VALUES + "|\\[.*|java/nio/ByteBuffer|java/security/MessageDigest"
-                    + "|java/lang/(Object|Record|Enum|Number|(Strict)?Math|StringBuilder|CharSequence|Comparable|Iterable"
+                    + "|java/lang/(Object|Record|Enum|Number|(Strict)?Math"
+                    + "|StringBuilder|CharSequence|Comparable|Iterable"
                     + "|\\w*(Exception|Error))"
-                    + "|java/util/(Objects|Optional\\w*|Arrays|Collections?|(Array|Linked)?List|(List)?Iterator|(Array)?Deque"
+                    + "|java/util/(Objects|Optional\\w*|Arrays|Collections?"
+                    + "|(Array|Linked)?List|(List)?Iterator|(Array)?Deque"
                     + "|Queue|(Tree|Sorted|Navigable|Enum|LinkedHash)?(Map|Set)|Map\\$Entry|BitSet|StringJoiner"
                     + "|\\w+Statistics|regex/Matcher|function/\\w+|stream/((Int|Long|Double)?Stream|Collectors))"
                     + "|io/pbft/(checkpoint/[\\w$]+|protocol/service/(Rejection|Page)"
                     + "|replica/(Operation|OperationRandom|service/(TypedService|Transaction|QueryContext|Guard))))\\."
-                    + "|java/lang/(System\\.arraycopy|Class\\.(get(Simple)?Name|desiredAssertionStatus|isInstance|cast))\\("
+                    + "|java/lang/(System\\.arraycopy"
+                    + "|Class\\.(get(Simple)?Name|desiredAssertionStatus|isInstance|cast))\\("
                     + "|java/lang/Throwable\\.addSuppressed"
-                    + "|java/util/random/RandomGenerator\\.next|io/pbft/protocol/service/Format\\.(exactJson|encode|decode)\\("
+                    + "|java/util/random/RandomGenerator\\.next"
+                    + "|io/pbft/protocol/service/Format\\.(exactJson|encode|decode)\\("
                     + "|org/slf4j/Logger(Factory)?\\.(getLogger|trace|debug|info|warn|error)\\(");
     private static final Pattern VARIES = Pattern.compile("[^.]*\\.(hash|deepHash|parallel|unordered)"
             + "|java/time/[^.]*\\.(now|system|tick)|java/lang/\\w*Math\\.random|java/util/UUID\\.random"
@@ -77,8 +81,8 @@ public final class AgreedCode {
             "hashCode\\(\\)|main\\(\\[|lambda\\$(main|sample(s|Operation|Query))\\$" + "|sample(s|Operation|Query)\\(");
 
     /** The methods that libraries call an unspecified number of times. */
-    private static final Pattern UNCOUNTED = Pattern.compile(
-            "(equals|compare|compareTo)\\(Ljava/lang/Object;|(hashCode|toString|getMessage|getCause)\\(\\)|values\\(\\)\\[");
+    private static final Pattern UNCOUNTED = Pattern.compile("(equals|compare|compareTo)\\(Ljava/lang/Object;"
+            + "|(hashCode|toString|getMessage|getCause)\\(\\)|values\\(\\)\\[");
 
     private final Map<String, ClassNode> classes = new LinkedHashMap<>();
     private final Set<String> retained = new TreeSet<>();
