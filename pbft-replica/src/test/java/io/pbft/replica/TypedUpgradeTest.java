@@ -274,11 +274,11 @@ class TypedUpgradeTest {
     }
 
     @Test
-    void typesOutlastAVersionThatDeclaresNone() {
+    void wrapperCannotHideATableWithRows() {
         begin(5, new Shop(ROWS, Expire.class));
         fill(1_200);
-        assertThat(activateWrapped(2)).isEqualTo(DONE);
-        assertThat(activate(3, new Shop(BARE, Expire.class))).contains("Bare.note was removed");
+        assertThat(activateWrapped(2)).contains("the new version omits it");
+        assertThat(activate(2, new Shop(BARE, Expire.class))).contains("Bare.note was removed");
     }
 
     @Test

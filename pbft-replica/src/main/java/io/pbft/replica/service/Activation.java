@@ -76,11 +76,7 @@ public final class Activation {
         typed.ifPresent(service -> checkTimers(
                 before.flatMap(ServiceSchema::timers), next.timers().orElseThrow(), timersOf(service, own)));
         tables.activate(metered, before.isPresent() && !before.get().tables().isEmpty());
-        // A version that lists no tables at all keeps their rows, which a later version must be able to read.
-        return new ServiceSchema(
-                typed.isPresent() ? next.migration() : migrated.orElse(0),
-                (next.tables().isEmpty() ? before.orElse(next) : next).tables(),
-                next.timers());
+        return typed.isPresent() ? next : new ServiceSchema(migrated.orElse(0), next.tables(), next.timers());
     }
 
     /** Returns a state machine that also continues the changes of tables that {@link #run} has started. */

@@ -55,7 +55,8 @@ final class IndexDigest {
     private static final List<String> CALLBACKS = List.of("<init>", "toString", "equals", "hashCode", "compareTo");
 
     /** Matches the calls that may depend on the order of an enum's constants or on all components of a record. */
-    private static final Pattern INSPECTS = Pattern.compile("(?!java/(lang/[^EOR]|time|math)).*\\.(toString|hashCode)\\("
+    private static final Pattern INSPECTS = Pattern.compile("(?!java/(lang/[^EOR]|time|math))"
+            + ".*\\.(toString|hashCode)\\("
             + "|(?!java/util/Optional|java/lang/Enum\\.valueOf"
             + "|.*\\.(<init>|equals|requireNonNull|copyOf|contains|isEmpty|size)\\()"
             + "[^)]*java/(util/(?!Locale|UUID)|lang/(Object|Enum|Comparable|Iterable))");
