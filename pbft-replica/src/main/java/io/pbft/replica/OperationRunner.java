@@ -125,7 +125,7 @@ final class OperationRunner {
     }
 
     /**
-     * Loads the pinned jars that the state names. Only calls that can reach a service need them, so administrators can replace
+     * Loads the pinned jars that the state names. Only calls that can reach a service need them, so administrators can retire
      * a jar that is lost or no longer starts.
      *
      * @throws MissingJarError if this machine lacks one

@@ -225,6 +225,18 @@ class PinnedServicesTest {
     }
 
     @Test
+    void brokenJarThatArrivesAfterTheStartIsNotAvailable() {
+        PinnedJar late = PinnedJar.of("late", 1, () -> {
+            throw new IllegalStateException("no licence");
+        });
+        var services = machine.pinnedServices().orElseThrow();
+        services.preload(List.of(first.version(), late.version()), Map.of());
+        jars.add(late);
+        services.preload(List.of(first.version(), late.version()), Map.of());
+        assertThat(services.availableJars()).contains(first.version()).doesNotContain(late.version());
+    }
+
+    @Test
     void activationBuildsANewIndexAndRefusesAnUnlistedTable() {
         Index<Word> byLength =
                 Index.of("length", Integer.class, word -> word.text().length());

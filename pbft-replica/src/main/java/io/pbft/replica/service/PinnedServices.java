@@ -53,8 +53,6 @@ public final class PinnedServices {
     /** The jars whose last start has failed here. */
     private final Set<JarVersion> broken = new CopyOnWriteArraySet<>();
 
-    private boolean isPreloaded;
-
     private volatile List<JarVersion> jarsInUse = List.of();
 
     private Map<String, JarRules> rulesInUse = Map.of();
@@ -131,9 +129,12 @@ public final class PinnedServices {
     @ApiStatus.Internal
     @SuppressWarnings("exports")
     public void preload(List<JarVersion> active, Map<String, JarRules> rules) {
-        for (JarVersion jar : isPreloaded || !jarsInUse.isEmpty() ? List.<JarVersion>of() : active) {
+        for (JarVersion jar : active) {
+if (jarsInUse.contains(jar) || broken.contains(jar)) {
+continue;
+}
             try {
-                use(Stream.concat(jarsInUse.stream(), Stream.of(jar)).toList(), rules);
+                use(active.stream().filter(other -> other.equals(jar) || jarsInUse.contains(other)).toList(), rules);
             } catch (MissingJarError e) {
                 // The status already reports a missing jar.
             } catch (ConfigException | VirtualMachineError e) {
@@ -141,7 +142,6 @@ public final class PinnedServices {
                 LoggerFactory.getLogger(PinnedServices.class).warn("Cannot start {}", jar.describe(), e);
             }
         }
-        isPreloaded = true;
     }
 
     /** Internal. Sets whether {@link Services} executes the bundles for these jars, and whether errors mention repairs. */

@@ -69,7 +69,7 @@ public final class Readiness {
             return "it is fetching the state of checkpoint " + local.transfer().seq();
         }
         if (!local.services().missingJars().isEmpty()) {
-            return "it lacks the jar with "
+            return "it lacks or cannot start the jar with "
                     + local.services().missingJars().get(0).describe();
         }
         if (local.state().equals("JOINING")) {
