@@ -98,7 +98,8 @@ class AgreedCodeTest {
                 "NAMES.stream().flatMap(Stream::of)"
                         + ".collect(Collectors.toMap(n -> n, Sums::work, Math::max, TreeMap::new))",
                 "IntStream.range(0, 2_000).forEach(i -> view.get(io.pbft.crypto.Bytes.utf8(\"key\")))",
-                "byte[] buffer = new byte[3_000_000]"
+                "switch (NAMES.get(0)) { case \"b\" -> work(0); default -> {} }",
+"byte[] buffer = new byte[3_000_000]"
             })
     void computationEndsATurnFromLevelFive(String body) throws IOException {
         Path jar = build("", body);
