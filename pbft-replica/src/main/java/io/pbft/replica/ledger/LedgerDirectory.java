@@ -1,5 +1,6 @@
 package io.pbft.replica.ledger;
 
+import io.pbft.checkpoint.StorageFailure;
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Digest;
 import io.pbft.protocol.MalformedMessage;
@@ -37,6 +38,10 @@ public final class LedgerDirectory implements AutoCloseable {
 
     /** Serializes the methods that fsync, and guards the next two fields. It is acquired before the monitor. */
     private final Object syncLock = new Object();
+
+    /** A later sync could succeed, and would then list lost entries as stored. Guarded by {@link #syncLock}. */
+    private @Nullable StorageFailure failedSync;
+
 
     private Inventory durableInventory;
 
@@ -132,7 +137,15 @@ public final class LedgerDirectory implements AutoCloseable {
                 unsyncedFiles.clear();
                 current = inventory;
             }
-            written.forEach(files::sync);
+            if (failedSync != null) {
+                throw new StorageFailure("an earlier sync of the ledger has failed: " + failedSync.getMessage(), failedSync);
+            }
+            try {
+                written.forEach(files::sync);
+            } catch (StorageFailure e) {
+                failedSync = e;
+                throw e;
+            }
             if (!current.equals(durableInventory)) {
                 files.replace(LedgerLayout.RANGES, current.encode());
                 durableInventory = current;

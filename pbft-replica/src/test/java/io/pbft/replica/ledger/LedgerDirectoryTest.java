@@ -1,5 +1,6 @@
 package io.pbft.replica.ledger;
 
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.pbft.checkpoint.StorageFailure;
@@ -20,6 +21,17 @@ import org.junit.jupiter.api.io.TempDir;
 class LedgerDirectoryTest {
     private final SignedHistory history = new SignedHistory().execute(5, "a").checkpoint();
     private final MemoryLedgerFiles files = new MemoryLedgerFiles();
+
+    @Test
+    void failedSyncIsNotFollowedByASuccessfulOne() {
+        AtomicInteger operations = new AtomicInteger(Integer.MAX_VALUE);
+        LedgerDirectory directory = new LedgerDirectory(new FailingFiles(files, operations));
+        history.append(directory, 0, 5);
+        operations.set(0);
+        assertThatThrownBy(directory::sync).isInstanceOf(StorageFailure.class);
+        operations.set(Integer.MAX_VALUE);
+        assertThatThrownBy(directory::sync).hasMessageContaining("an earlier sync");
+    }
 
     @Test
     void entriesOnDiskSurviveAReopenAcrossSegments(@TempDir Path dir) {
