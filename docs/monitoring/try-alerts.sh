@@ -310,7 +310,7 @@ scrape_configs:
 END
 promtool check config "$dir/prometheus.yml" >/dev/null
 
-"$pbft" init --dir "$dir/c" --base-port "$port" >/dev/null
+"$pbft" init --accept-risks --dir "$dir/c" --base-port "$port" >/dev/null
 for id in 0 1 2 3; do start $id; done
 ready 0 1 2 3
 prometheus --config.file="$dir/prometheus.yml" --storage.tsdb.path="$dir/data" \

@@ -87,7 +87,7 @@ int clock_gettime(clockid_t clock, struct timespec *now) {
 END
 
 addresses=(--replica 10.77.0.2:7000 --replica 10.77.1.2:7000 --replica 10.77.2.2:7000 --replica 10.77.3.2:7000)
-"$pbft" init --dir "$dir/c" "${addresses[@]}" >/dev/null
+"$pbft" init --accept-risks --dir "$dir/c" "${addresses[@]}" >/dev/null
 for id in 0 1 2 3; do start $id; done
 "$pbft" bench --dir "$dir/c" --rate 20 --warm-up 0 --seconds 3600 >"$dir/load.log" 2>&1 &
 echo "nothing is wrong"
@@ -124,7 +124,7 @@ says "Replica 3 has a skewed clock."
 stop 3
 
 echo "another cluster's replica has its address"
-"$pbft" init --dir "$dir/other" "${addresses[@]}" >/dev/null
+"$pbft" init --accept-risks --dir "$dir/other" "${addresses[@]}" >/dev/null
 in=other start 3
 says "Replica 3 is unreachable." "the process there has a key that does not match cluster.json"
 stop 3

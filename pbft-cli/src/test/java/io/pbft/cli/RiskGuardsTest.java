@@ -36,7 +36,7 @@ class RiskGuardsTest {
         CommandRun run = run(line + " --strict");
 
         assertThat(run.err()).contains(warning, "--accept-risks");
-        assertThat(run.exit()).isEqualTo(Exit.NEGATIVE_RESULT);
+        assertThat(run.exit()).isEqualTo(line.startsWith("init") ? Exit.NEGATIVE_RESULT : 2);
         assertThat(temp).isEmptyDirectory();
     }
 

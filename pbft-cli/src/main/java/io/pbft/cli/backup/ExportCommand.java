@@ -12,6 +12,7 @@ import io.pbft.cli.support.EntryDigests;
 import io.pbft.cli.support.Exit;
 import io.pbft.cli.support.InputFile;
 import io.pbft.cli.support.Json;
+import io.pbft.cli.support.RiskOptions;
 import io.pbft.cli.support.StandardOutput;
 import io.pbft.cli.text.ArgumentBytes;
 import io.pbft.client.ClientConfig;
@@ -74,6 +75,9 @@ public final class ExportCommand implements Callable<Integer> {
 
     @Spec
     private CommandSpec spec;
+
+    @Mixin
+    private RiskOptions risks;
 
     @Mixin
     private ClientIdentityOptions identity;
@@ -171,10 +175,14 @@ public final class ExportCommand implements Callable<Integer> {
                 printChanges(new DataInputStream(in), known, work, out, err);
                 return;
             }
-            new BackupCheck.Reader(Optional.of(known), journal, work, err)
+            List<String> warnings = new BackupCheck.Reader(Optional.of(known), journal, work, err)
                     .read(in, "exported", sink::accept)
-                    .warnings()
-                    .forEach(warning -> err.println("pbft: warning: " + warning));
+                    .warnings();
+            if (table != null || risks.isStrict()) {
+                risks.confirm(warnings);
+            } else {
+                warnings.forEach(warning -> err.println("pbft: warning: " + warning));
+            }
         } catch (BackupFile.InvalidBackupException e) {
             out.flush();
             throw CliException.failed(

@@ -71,6 +71,6 @@ public record JournalCoverage(
         return "Only the backups of " + quorum + " replicas, taken after they stopped, are certain to hold every"
                 + " acknowledged write, but you passed the complete journals of " + (replicas.size() + unnamed)
                 + (replicas.isEmpty() ? "" : " (replica IDs: " + replicas + ")")
-                + ". Add the backup of every other survivor with --other-backup.";
+                + ". Add the backup of every other survivor with --other-backup, and omit none of the current files.";
     }
 }

@@ -161,6 +161,7 @@ public final class RestoreCommand implements Callable<Integer> {
             if (entry.system()
                     && (SystemEntry.SETTINGS.matches(entry.key())
                             || SystemEntry.REGISTRATION.matches(entry.key())
+                            || RestoredClients.isQuota(entry.key())
                             || SystemEntry.find(entry.key()).isEmpty())) {
                 system.add(new StateView.Entry(entry.key(), entry.value()));
             }
@@ -178,6 +179,7 @@ public final class RestoreCommand implements Callable<Integer> {
                     + " all organizations. To keep the charter, found a successor with 'pbft genesis build --backup'.");
         }
         clients.risk(source, planned).ifPresent(found::add);
+        clients.quotaRisk().ifPresent(found::add);
         timers.checkDecision(clients).ifPresent(found::add);
         risks.confirm(found);
         return source;

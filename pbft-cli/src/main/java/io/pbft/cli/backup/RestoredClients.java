@@ -17,6 +17,7 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.TreeMap;
 import java.util.function.BiConsumer;
+import java.util.stream.Stream;
 import picocli.CommandLine.Option;
 
 /** Prevents a restore from giving an old client's ID, and the data that services store for it, to a different client. */
@@ -30,8 +31,16 @@ final class RestoredClients {
     /** The old clients, by the keys of their system entries. */
     private final Map<Bytes, Registration> registered = new TreeMap<>();
 
+    private boolean hasQuotas;
+
+    static boolean isQuota(Bytes key) {
+        return Stream.of(SystemEntry.QUOTA, SystemEntry.PENDING_QUOTA, SystemEntry.SHARED_QUOTA)
+                .anyMatch(entry -> entry.matches(key));
+    }
+
     /** Receives each verified system entry of the backup, before the other methods are called. */
     void inspect(Bytes key, Bytes value) {
+        hasQuotas |= isQuota(key);
         if (SystemEntry.REGISTRATION.matches(key)) {
             Registration old = Registration.read(new WireReader(value));
             if (!old.isAdministrator()) {
@@ -62,6 +71,12 @@ final class RestoredClients {
                 : Optional.of("The client IDs below " + oldCount(source) + " will be assigned again, without their"
                         + " restrictions and revocations. Their new holders will own any data that a service stores for"
                         + " these IDs. Pass --keep-clients.");
+    }
+
+    Optional<String> quotaRisk() {
+        return hasQuotas
+                ? Optional.of("A restore drops the clients' quotas. Set them again before you hand out the new keys.")
+                : Optional.empty();
     }
 
     Layout addTo(Layout planned, ClusterConfig source) {

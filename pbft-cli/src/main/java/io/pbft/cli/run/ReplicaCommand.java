@@ -158,8 +158,8 @@ public final class ReplicaCommand implements Callable<Integer> {
     @Override
     public Integer call() throws Exception {
         if (rejoin && supervised) {
-            risks.confirm(List.of("With --rejoin in a service definition, every restart counts as a lost disk, and a"
-                    + " restart of more than f replicas stops the cluster. Pass --rejoin once, without --supervised."));
+            risks.confirmStart("With --rejoin in a service definition, every restart counts as a lost disk, and a"
+                    + " restart of more than f replicas stops the cluster. Pass --rejoin once, without --supervised.");
         }
         NativeProvider.register();
         HeapTrimmer.start();

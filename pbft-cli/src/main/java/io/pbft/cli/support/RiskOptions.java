@@ -17,12 +17,15 @@ import picocli.CommandLine.Spec;
  * the default is only a warning, because scripts for earlier releases must keep working.
  */
 public final class RiskOptions {
+    private static final String REFUSAL =
+            "stopped because of the warning above. Nothing was changed. Remove its cause, or add --accept-risks";
+
     @Spec(Spec.Target.MIXEE)
     private CommandSpec spec;
 
     @Option(
             names = "--strict",
-            description = "Exit with 1 if the command finds a risk to data, availability or access control (default:"
+            description = "Fail if the command finds a risk to data, availability or access control (default:"
                     + " warn, and ask on a terminal).")
     private boolean strict;
 
@@ -36,19 +39,30 @@ public final class RiskOptions {
      * @throws CliException with {@code --strict}, or if the user declines
      */
     public void confirm(List<String> risks) {
-        PrintWriter err = spec.commandLine().getErr();
-        risks.forEach(risk -> err.println("Warning: " + TerminalText.escapeLine(risk)));
-        err.flush();
+        print(risks);
         if (!risks.isEmpty()) {
             confirmPrinted();
         }
     }
 
+    /** Never asks, because a server's terminal may be unattended. It refuses with 2, which a supervisor does not retry. */
+    public void confirmStart(String risk) {
+        print(List.of(risk));
+        if (strict && !accepted) {
+            throw CliException.usage(REFUSAL);
+        }
+    }
+
+    private void print(List<String> risks) {
+        PrintWriter err = spec.commandLine().getErr();
+        risks.forEach(risk -> err.println("Warning: " + TerminalText.escapeLine(risk)));
+        err.flush();
+    }
+
     /** Works like {@link #confirm}, for a risk that the command has already printed. */
     public void confirmPrinted() {
         if (!accepted && (strict || (mayAsk() && !isConfirmedByUser()))) {
-            throw CliException.failed("stopped because of the warning above. Nothing was changed. Remove its cause, or"
-                    + " add --accept-risks");
+            throw CliException.failed(REFUSAL);
         }
     }
 
@@ -64,13 +78,18 @@ public final class RiskOptions {
     public void confirmListening(InetSocketAddress address, String access) {
         InetAddress host = new InetSocketAddress(address.getHostString(), 0).getAddress();
         if (host != null && !host.isLoopbackAddress()) {
-            confirm(List.of("Anyone who can reach " + Addresses.format(address) + " can " + access
-                    + " without authentication. Listen on 127.0.0.1, or restrict the port with a firewall."));
+            confirmStart("Anyone who can reach " + Addresses.format(address) + " can " + access
+                    + " without authentication. Listen on 127.0.0.1, or restrict the port with a firewall.");
         }
+    }
+
+    public boolean isStrict() {
+        return strict;
     }
 
     private boolean mayAsk() {
         return TerminalText.isInteractive()
+                && !spec.commandLine().getParseResult().hasMatchedOption("--json")
                 && !spec.commandLine().getParseResult().matchedOptionValue("--dry-run", false);
     }
 

@@ -67,6 +67,13 @@ class RestoreRisksTest {
     }
 
     @Test
+    void strictExportOfOneStoppedReplicaFails() {
+        assertRefused(
+                CommandRun.of("export", "--strict", "--dir", old, "--backup", old.resolve("stopped-3")),
+                "journals of 1 ");
+    }
+
+    @Test
     void strictBackupOfAStoppedReplicaWritesNothing() {
         assertRefused(CommandRun.of("backup", "--strict", "--dir", old, restored.resolve("stale")), "may lack");
         assertRefused(CommandRun.of("backup", "--strict", "--dir", old, "-"), "may lack");
@@ -117,6 +124,12 @@ class RestoreRisksTest {
                 .anyMatch(line -> line.contains("former") && line.contains("revoked"));
         run("client", "add", "--dir", restored);
         run("put", "--dir", restored, "--client", 3, "new", "1");
+
+        run("client", "quota", "--dir", restored, 1, "1MiB");
+        run("backup", "--dir", restored, old.resolve("limited"));
+        assertThat(CommandRun.of("restore", "--dir", old.resolve("again"), old.resolve("limited"))
+                        .err())
+                .contains("drops the clients' quotas");
     }
 
     private void assertRefused(CommandRun command, String warning) {

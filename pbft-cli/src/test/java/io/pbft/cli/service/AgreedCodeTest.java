@@ -99,7 +99,7 @@ class AgreedCodeTest {
                         + ".collect(Collectors.toMap(n -> n, Sums::work, Math::max, TreeMap::new))",
                 "IntStream.range(0, 2_000).forEach(i -> view.get(io.pbft.crypto.Bytes.utf8(\"key\")))",
                 "switch (NAMES.get(0)) { case \"b\" -> work(0); default -> {} }",
-"byte[] buffer = new byte[3_000_000]"
+                "byte[] buffer = new byte[3_000_000]"
             })
     void computationEndsATurnFromLevelFive(String body) throws IOException {
         Path jar = build("", body);

@@ -358,7 +358,9 @@ class TableChangesTest {
     @Test
     void versionWithoutAnyTablesCannotAbandonRows() throws IOException {
         start(5, 100);
-        assertThat(tryActivate("Tables.of(T)", "Tables.of()", "% 7", "% 11").failure().orElseThrow())
+        assertThat(tryActivate("Tables.of(T)", "Tables.of()", "% 7", "% 11")
+                        .failure()
+                        .orElseThrow())
                 .hasMessageContaining("the new version omits it");
     }
 

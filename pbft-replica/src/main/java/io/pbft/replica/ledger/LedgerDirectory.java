@@ -42,7 +42,6 @@ public final class LedgerDirectory implements AutoCloseable {
     /** A later sync could succeed, and would then list lost entries as stored. Guarded by {@link #syncLock}. */
     private @Nullable StorageFailure failedSync;
 
-
     private Inventory durableInventory;
 
     private final HeadLog headLog;
@@ -138,7 +137,8 @@ public final class LedgerDirectory implements AutoCloseable {
                 current = inventory;
             }
             if (failedSync != null) {
-                throw new StorageFailure("an earlier sync of the ledger has failed: " + failedSync.getMessage(), failedSync);
+                throw new StorageFailure(
+                        "an earlier sync of the ledger has failed: " + failedSync.getMessage(), failedSync);
             }
             try {
                 written.forEach(files::sync);

@@ -63,11 +63,12 @@ public final class AgreedCode {
                     + "|java/util/random/RandomGenerator\\.next"
                     + "|io/pbft/protocol/service/Format\\.(exactJson|encode|decode)\\("
                     + "|org/slf4j/Logger(Factory)?\\.(getLogger|trace|debug|info|warn|error)\\(");
-    private static final Pattern VARIES = Pattern.compile("(?!java/lang/String\\.)[^.]*\\.(hash|deepHash|parallel|unordered)"
-            + "|java/time/[^.]*\\.(now|system|tick)|java/lang/\\w*Math\\.random|java/util/UUID\\.random"
-            + "|java/util/Collections\\.shuffle|java/lang/\\w+\\.get(StackTrace|Boolean|Integer|Long)\\("
-            + "|java/util/(Set|Map)\\.(of|copyOf)(?!\\(\\))|(io/pbft|java/time)/.*\\)Ljava/util/(Set|Map);"
-            + "|java/util/stream/Collectors\\.(to\\w*(Set|Map)|groupingBy)(?!.*Supplier)");
+    private static final Pattern VARIES =
+            Pattern.compile("(?!java/lang/String\\.)[^.]*\\.(hash|deepHash|parallel|unordered)"
+                    + "|java/time/[^.]*\\.(now|system|tick)|java/lang/\\w*Math\\.random|java/util/UUID\\.random"
+                    + "|java/util/Collections\\.shuffle|java/lang/\\w+\\.get(StackTrace|Boolean|Integer|Long)\\("
+                    + "|java/util/(Set|Map)\\.(of|copyOf)(?!\\(\\))|(io/pbft|java/time)/.*\\)Ljava/util/(Set|Map);"
+                    + "|java/util/stream/Collectors\\.(to\\w*(Set|Map)|groupingBy)(?!.*Supplier)");
     private static final Pattern FLATTENS = Pattern.compile("java/util/stream/\\w+\\.(flatMap|mapMulti)");
     private static final Pattern STOPS_EARLY =
             Pattern.compile("java/util/stream/\\w+\\.(find|\\w+Match|limit|takeWhile|iterator|spliterator)");

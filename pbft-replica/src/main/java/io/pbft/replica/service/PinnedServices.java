@@ -130,11 +130,15 @@ public final class PinnedServices {
     @SuppressWarnings("exports")
     public void preload(List<JarVersion> active, Map<String, JarRules> rules) {
         for (JarVersion jar : active) {
-if (jarsInUse.contains(jar) || broken.contains(jar)) {
-continue;
-}
+            if (jarsInUse.contains(jar) || broken.contains(jar)) {
+                continue;
+            }
             try {
-                use(active.stream().filter(other -> other.equals(jar) || jarsInUse.contains(other)).toList(), rules);
+                use(
+                        active.stream()
+                                .filter(other -> other.equals(jar) || jarsInUse.contains(other))
+                                .toList(),
+                        rules);
             } catch (MissingJarError e) {
                 // The status already reports a missing jar.
             } catch (ConfigException | VirtualMachineError e) {

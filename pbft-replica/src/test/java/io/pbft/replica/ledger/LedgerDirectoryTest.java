@@ -1,7 +1,7 @@
 package io.pbft.replica.ledger;
 
-import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.pbft.checkpoint.StorageFailure;
 import io.pbft.crypto.Bytes;
