@@ -244,6 +244,8 @@ class RepairCommandTest {
                 .contains("changed when a restart");
         assertThat(run("repair", "prepare", "--dir", dir, "--id", 1, "--allow-loss", repair))
                 .doesNotContain("Dropped operations");
+        assertThat(failure("proposal", "approve", "--strict", "--dir", dir, repair))
+                .contains("permits the loss");
         completeRepair();
     }
 
