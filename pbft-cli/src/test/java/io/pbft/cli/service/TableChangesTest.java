@@ -188,6 +188,28 @@ class TableChangesTest {
     }
 
     @Test
+    void timerThatNeedsAnUnfinishedIndexFiresAfterTheBuild() throws IOException {
+        start(5, LARGE);
+        activate("% 7", "% 11");
+        apply("timer");
+        apply("cancel");
+        assertThat(query("row 3")).isEqualTo("[3=3]");
+        finish();
+        apply("cancel");
+        assertThat(query("row 3")).isEqualTo("[]");
+    }
+
+    /** The digest is replicated, so this value must never change. */
+    @Test
+    void digestOfAnIndexFunctionIsFixed() throws IOException {
+        start(5, 100);
+        assertThat(store.state()
+                        .get(Service.prefix("shop").concat(Bytes.utf8("_code#t#a#")))
+                        .map(Bytes::toUtf8))
+                .contains("1:d124438418c3fa76e6eb5728a7d376040dd356f89b9ac50659dcea027d07634d");
+    }
+
+    @Test
     void workOfActivationsAndStepsDoesNotGrowWithTheTable() throws IOException {
         start(5, LARGE);
         long steps = activate();

@@ -47,6 +47,8 @@ final class TableJars {
                     switch (words[0].charAt(0)) {
                         case 'p' -> T.put(state, row(n[0], n[1]));
                         case 'f' -> { for (int i = n[0]; i < n[1]; i++) T.insert(state, row(i, i)); }
+                        case 't' -> state.timers().set("sweep", 0, Bytes.utf8("sweep"));
+                        case 's' -> T.delete(state, T.rowsBy(A, 3).list(state).get(0).id());
                         case 'd' -> T.delete(state, n[0]);
                         case 'b' -> T.buildIndexes(state, n[0]);
                         default -> state.timers().cancel("table changes");

@@ -10,6 +10,7 @@ import io.pbft.replica.StateMachine;
 import io.pbft.replica.limits.MeteredState;
 import io.pbft.replica.limits.WorkMeter;
 import io.pbft.replica.table.TableChanges;
+import io.pbft.replica.timer.TimerSchedule;
 import java.util.function.Supplier;
 
 /** Passes the timer of {@link TableChanges} to a jar's tables, and every other call to its state machine. */
@@ -23,7 +24,11 @@ record BuildingMachine(StateMachine inner, ServiceProvider provider, JarRules ru
         String previous =
                 payload.view(TableChanges.ROUTE.size(), payload.size()).toUtf8();
         Supplier<Bytes> step = () -> {
-            new TableChanges(provider.tables()).onTimer(MeteredState.of(state), previous);
+            if (new TableChanges(provider.tables()).onTimer(MeteredState.of(state), previous)
+                    && state.timers() instanceof TimerSchedule schedule) {
+                // A timer may have failed only because its index was not complete yet.
+                schedule.retryFailed();
+            }
             return Bytes.EMPTY;
         };
         // A step limits itself, and must outlast a row that uses up the limit of an operation.

@@ -142,15 +142,21 @@ public final class TableChanges {
         return versions;
     }
 
-    /** Runs one step for the timer. The tables take turns, so a small one does not wait for a large one. */
-    public void onTimer(State state, String previous) {
+    /**
+     * Runs one step for the timer, and returns whether a pass has ended. The tables take turns, so a small one does not wait
+     * for a large one.
+     */
+    public boolean onTimer(State state, String previous) {
         TreeSet<String> waiting = unfinished(state);
-        if (!waiting.isEmpty()) {
-            String table = Objects.requireNonNullElse(waiting.higher(previous), waiting.first());
-            if (!step(state, table) || waiting.size() > 1) {
-                schedule(state, table);
-            }
+        if (waiting.isEmpty()) {
+            return true;
         }
+        String table = Objects.requireNonNullElse(waiting.higher(previous), waiting.first());
+        boolean hasEnded = step(state, table);
+        if (!hasEnded || waiting.size() > 1) {
+            schedule(state, table);
+        }
+        return hasEnded;
     }
 
     private static TreeSet<String> unfinished(StateView view) {

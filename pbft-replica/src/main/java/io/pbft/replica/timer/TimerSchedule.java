@@ -73,6 +73,12 @@ public record TimerSchedule(
         put(new ScheduledTimer(route, name, dueMillis, payer, false, payload, Optional.empty()));
     }
 
+    /** Makes the failed timers of this route's service due again. */
+    public void retryFailed() {
+        onChange.run();
+        FailedTimers.retry(state, ScheduledTimer.serviceOf(route)::equals);
+    }
+
     void recordFailure(ScheduledTimer timer, Bytes text, boolean keepsPayload) {
         remove(timer);
         if (keepsPayload) {
