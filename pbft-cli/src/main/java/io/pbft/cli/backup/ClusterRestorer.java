@@ -53,7 +53,7 @@ import org.jspecify.annotations.Nullable;
  *
  * <p>Not thread-safe. Each instance is used once.
  */
-final class ClusterRestorer implements AutoCloseable {
+public final class ClusterRestorer implements AutoCloseable {
     /** The bytes written per intermediate checkpoint, which bounds the changes held in memory. */
     private static final long BYTES_PER_CHECKPOINT = 16L << 20;
 
@@ -69,7 +69,7 @@ final class ClusterRestorer implements AutoCloseable {
     private long bytesSinceCheckpoint;
 
     /** Starts a restore into {@code directory}, whose replica directories must contain keys but no data. */
-    ClusterRestorer(Path directory, ClusterConfig cluster) {
+    public ClusterRestorer(Path directory, ClusterConfig cluster) {
         this.directory = directory;
         this.cluster = cluster;
         this.store = LmdbStateStore.open(replicaDirectory(0).path(), completions, completions::onFailure);
@@ -80,7 +80,7 @@ final class ClusterRestorer implements AutoCloseable {
     }
 
     /** Copies an entry of the backup, or skips it if it belongs to the old cluster. */
-    void addEntry(StateEntry entry) {
+    public void addEntry(StateEntry entry) {
         if (!entry.system()) {
             store.state().put(entry.key(), entry.value());
             bytesSinceCheckpoint += entry.key().size() + entry.value().size();
@@ -102,7 +102,7 @@ final class ClusterRestorer implements AutoCloseable {
     }
 
     /** Returns the application's entries that have been copied so far, for a few changes before {@link #finish}. */
-    State state() {
+    public State state() {
         return store.state();
     }
 
@@ -121,7 +121,7 @@ final class ClusterRestorer implements AutoCloseable {
      * @param former the sequence number of the backup's checkpoint; the application never sees a lower one again
      * @return the sequence number at which the new cluster starts
      */
-    long finish(long former) throws IOException {
+    public long finish(long former) throws IOException {
         long interval = cluster.parameters().checkpointInterval();
         long unused = Predecessor.firstUnusedSeq(System.currentTimeMillis());
         long begins = (Math.max(Math.max(former, checkpointCount + 1), unused) + interval - 1) / interval * interval;
