@@ -78,7 +78,9 @@ class RecoverCommandTest {
         ClusterFixture.awaitEra(servers.values(), 1);
         assertThat(CommandRun.of(enable.subList(0, enable.size() - 2).toArray()).err())
                 .contains("replica 3 has no recovery key");
-        run(enable.toArray());
+        CommandRun frequent = CommandRun.of(enable.toArray());
+        assertThat(frequent.exit()).as(frequent.err()).isZero();
+        assertThat(frequent.err()).contains("recoveries can overlap");
         ClusterConfig enabled = operator.readNewestConfig();
 
         for (int id = 0; id < 4; id++) {
@@ -115,7 +117,7 @@ class RecoverCommandTest {
 
         CommandRun risky = CommandRun.of("recover", "enable", "--dir", dir, "--key-lifetime", "2s");
         assertThat(risky.exit()).as(risky.err()).isZero();
-        assertThat(risky.err()).contains("recoveries can overlap", "all clients stop");
+        assertThat(risky.err()).contains("all clients stop");
         assertThatThrownBy(() -> incrementUntilFailure(operator.readNewestConfig(), clientKey))
                 .isInstanceOf(PbftException.class);
         run("recover", "disable", "--dir", dir);

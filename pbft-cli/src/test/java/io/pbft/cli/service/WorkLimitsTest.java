@@ -137,7 +137,7 @@ class WorkLimitsTest {
         replica.apply(request("loop in the migration"));
         assertThat(text(replica.activate(second.version(), Optional.empty())))
                 .startsWith(EXCEEDED + "100000000 steps")
-                .contains("--max-steps", "withConversion");
+                .contains("--max-steps", level == 4 ? "withDeferredIndexBuilds" : "withConversion");
         assertThat(replica.activeJar("echo")).contains(first.version());
         assertThat(text(replica.query(request("keys")))).doesNotContain("migrated");
     }
