@@ -45,7 +45,7 @@ public final class RiskOptions {
         }
     }
 
-    /** Never asks, because a server's terminal may be unattended. It refuses with 2, which a supervisor does not retry. */
+    /** Warns without a prompt, because a server may be unattended. A refusal exits with 2, so systemd does not retry. */
     public void confirmStart(String risk) {
         print(List.of(risk));
         if (strict && !accepted) {

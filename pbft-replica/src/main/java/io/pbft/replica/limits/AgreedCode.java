@@ -124,7 +124,7 @@ public final class AgreedCode {
                 && !comparators.contains(withOverrides(owner, method));
     }
 
-    /** Returns a key that also covers the methods that may override this one. */
+    /** Returns a key that a method shares with all its possible overrides. */
     private static String withOverrides(String owner, String method) {
         return method.startsWith("lambda$") ? owner + "." + method : method;
     }

@@ -60,7 +60,7 @@ public final class WorkMeter {
     private long exactDataSteps;
     private long variableDataSteps;
 
-    /** The part of the four counts that the batch budget uses: the exact data, and all work of {@link AgreedCode}. */
+    /** The steps for the batch budget, which consist of the exact data and the work of {@link AgreedCode}. */
     private long agreedSteps;
 
     private long writtenBytes;
