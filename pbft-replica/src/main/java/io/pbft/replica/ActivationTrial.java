@@ -135,7 +135,7 @@ public final class ActivationTrial {
                 GrantedClients.NONE);
         this.seq = store.durableSeq();
         this.timeMillis = Execution.agreedTimeMillis(store.systemEntries());
-        runner.useActiveJars();
+        runner.versions.useActiveJars();
     }
 
     private static Ownership storedOwnership(ClusterConfig era, StateStore store) {

@@ -10,19 +10,14 @@ import io.pbft.protocol.Administrators;
 import io.pbft.protocol.ConfigException;
 import io.pbft.protocol.Limits;
 import io.pbft.protocol.Outcome;
-import io.pbft.protocol.governance.Action;
 import io.pbft.protocol.governance.GrantedClients;
 import io.pbft.protocol.ledger.FiredTimer;
 import io.pbft.protocol.membership.AdminOperation;
 import io.pbft.protocol.membership.AdminResult;
 import io.pbft.protocol.membership.Feature;
-import io.pbft.protocol.membership.FeatureLevel;
-import io.pbft.protocol.membership.JarRules;
-import io.pbft.protocol.membership.LayerChecks;
 import io.pbft.protocol.membership.ServiceChange;
 import io.pbft.protocol.membership.TimerCancellation;
 import io.pbft.protocol.repair.KeptState;
-import io.pbft.protocol.service.JarVersion;
 import io.pbft.replica.core.Effect;
 import io.pbft.replica.core.Input;
 import io.pbft.replica.core.ResultBudget;
@@ -30,10 +25,7 @@ import io.pbft.replica.limits.CallWork;
 import io.pbft.replica.limits.WorkBudget;
 import io.pbft.replica.outcome.BatchOutcome;
 import io.pbft.replica.outcome.OutcomeChecksum;
-import io.pbft.replica.service.MissingJarError;
-import io.pbft.replica.service.PinnedServices;
 import io.pbft.replica.timer.DueTimers;
-import io.pbft.replica.timer.FailedTimers;
 import io.pbft.replica.timer.ScheduledTimer;
 import io.pbft.replica.timer.StateWithTimers;
 import io.pbft.replica.timer.TimerAdministration;
@@ -42,11 +34,9 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
-import java.util.ServiceConfigurationError;
 import java.util.Set;
 import java.util.function.BiConsumer;
 import java.util.function.Consumer;
-import java.util.function.Predicate;
 import java.util.function.Supplier;
 import java.util.function.ToIntFunction;
 import org.jspecify.annotations.Nullable;
@@ -63,15 +53,11 @@ final class OperationRunner {
     private static final int RESULT_BYTES_PER_STEP = 4;
 
     final OutcomeChecksum checksum = new OutcomeChecksum();
+    final ServiceVersions versions;
     private final StateMachine stateMachine;
     private final StateStore store;
     private final ActiveSettings settings;
     private final Consumer<OperationFailure> onFailure;
-
-    private final @Nullable PinnedServices pinned;
-
-    /** Returns true once a missing jar may have arrived, or false to halt. */
-    private Predicate<MissingJarError> awaitJar = missing -> false;
 
     /** The sequence number of the current batch or query. */
     private long seq;
@@ -116,54 +102,7 @@ final class OperationRunner {
         this.onFailure = onFailure;
         this.stateMachine = stateMachine;
         this.store = store;
-        this.pinned = stateMachine.pinnedServices().orElse(null);
-    }
-
-    /** Lets a replay wait for a missing jar. A replica cannot wait here, because it would block its network. */
-    void setJarWaiter(Predicate<MissingJarError> waiter) {
-        awaitJar = waiter;
-    }
-
-    /**
-     * Loads the pinned jars that the state names. Only calls that can reach a service need them, so administrators can retire
-     * a jar that is lost or no longer starts.
-     *
-     * @throws MissingJarError if this machine lacks one
-     */
-    void useActiveJars() {
-        if (pinned != null || !settings.jars().isEmpty()) {
-            retryWithJar(() -> {
-                requirePinnedServices().use(settings.jars(), settings.rules());
-                requirePinnedServices()
-                        .setFeatures(
-                                settings.isActive(Feature.JAR_BUNDLES), settings.isActive(Feature.SUSPENSION_TEXT));
-                return true;
-            });
-        }
-    }
-
-    private PinnedServices requirePinnedServices() {
-        if (pinned == null) {
-            throw new ConfigException(
-                    "this build",
-                    "",
-                    "the cluster uses pinned jars, but this state machine cannot run them. Build it with"
-                            + " Services.withJars, and let each layer around that forward pinnedServices()");
-        }
-        return pinned;
-    }
-
-    /** Repeats work that changes nothing before it reports a missing jar. */
-    private <T> T retryWithJar(Supplier<T> work) {
-        while (true) {
-            try {
-                return work.get();
-            } catch (MissingJarError missing) {
-                if (!awaitJar.test(missing)) {
-                    throw missing;
-                }
-            }
-        }
+        this.versions = new ServiceVersions(stateMachine, settings);
     }
 
     /** Reports the writes of each successful call, with its position in the batch. The positions of timers count down from -1. */
@@ -250,7 +189,7 @@ final class OperationRunner {
                 timersChanged = true;
                 continue;
             }
-            useActiveJars();
+            versions.useActiveJars();
             if (work == null) {
                 CallWork.ofThisThread().reset();
             } else if (!work.tryBegin(call.client())) {
@@ -310,7 +249,7 @@ final class OperationRunner {
                     timer.route().concat(timer.content()));
             position = -1 - index;
             // Only a replica that has just started loads the jars here, so that work must not count.
-            CallWork.ofThisThread().runUncounted(this::useActiveJars);
+            CallWork.ofThisThread().runUncounted(versions::useActiveJars);
             OperationView view = openView(timer.payer(), events);
             // The result is only hashed for the ledger, so it counts against no budget.
             return closeView(view, runCatching(OperationFailure.Kind.TIMER, FiredTimer.CLIENT, () -> work.apply(view)));
@@ -369,14 +308,19 @@ final class OperationRunner {
             ResultBudget.Meter budgetMeter,
             OperationView.EventBudget events) {
         AdminOperation adminOperation = AdminOperation.decode(call.operation());
-        if (adminOperation instanceof AdminOperation.ActivateService) {
-            return activateServiceVersion(call, budgetMeter, events);
+        if (adminOperation instanceof AdminOperation.ActivateService activate) {
+            ServiceChange change = activate.change().change();
+            return runActivation(call.client(), budgetMeter, events, view -> versions.activate(change, view));
         }
         if (adminOperation instanceof AdminOperation.ChangeJar jar) {
             Operation context = newOperation(batch, call, Limits.RESULT_BYTES_MAX)
                     .withPayload(Bytes.EMPTY)
                     .nested(position);
-            return changeJar(context, jar.change().change().action(), budgetMeter, events);
+            return runActivation(
+                    call.client(),
+                    budgetMeter,
+                    events,
+                    versions.jarActivation(context, jar.change().change().action()));
         }
         // The results of these three operations are too short to count against the result budget.
         if (adminOperation instanceof AdminOperation.ReadSettings) {
@@ -392,7 +336,7 @@ final class OperationRunner {
                     Outcome.EXECUTED, settings.applyChange(change.change()).encode());
         }
         if (!(adminOperation instanceof AdminOperation.ListQuotas)) {
-            useActiveJars();
+            versions.useActiveJars();
         }
         OperationView view = openView(call.client(), events);
         TimerAdministration timers = new TimerAdministration(stateMachine, withTimers(view, call.client()));
@@ -414,70 +358,6 @@ final class OperationRunner {
                 view, budgetMeter.tryCharge(call.client(), result.content().size()) ? result : RESULTS_FULL);
     }
 
-    private Input.Result changeJar(
-            Operation context,
-            Action.ChangeJar change,
-            ResultBudget.Meter budgetMeter,
-            OperationView.EventBudget events) {
-        PinnedServices services = requirePinnedServices();
-        ServiceCallTracker.ofThisThread().beginMigration(change.next().service());
-        return runActivation(context.client(), budgetMeter, events, view -> {
-            Optional<JarRules> rules = settings.rulesFor(change);
-            retryFailedTimers(view, change.next().service()::equals);
-            try {
-                settings.setJars(retryWithJar(
-                        () -> services.change(settings.jars(), settings.rules(), change, rules, context, view)));
-            } catch (ServiceConfigurationError e) {
-                throw new Releases.MissingReleaseError(String.valueOf(e.getMessage()));
-            }
-            rules.ifPresent(recorded -> settings.setRules(change.next().service(), recorded));
-            return change.next().version();
-        });
-    }
-
-    /** Activates a version of a service for an administrator, or reads the active version. */
-    private Input.Result activateServiceVersion(
-            Effect.OperationCall call, ResultBudget.Meter budgetMeter, OperationView.EventBudget events) {
-        return runActivation(call.client(), budgetMeter, events, view -> {
-            AdminOperation.ActivateService adminOperation =
-                    (AdminOperation.ActivateService) AdminOperation.decode(call.operation());
-            ServiceChange change = adminOperation.change().change();
-            ServiceCallTracker.ofThisThread().beginMigration(change.service());
-            if (change.fromVersion() == 0 && !(stateMachine instanceof Releases)) {
-                // Clients of 0.2.0 may send this during a rolling upgrade; see ServiceChange.query.
-                throw VersionedService.unversionedException();
-            }
-            if (namesActivation(change, FeatureLevel.SERVICE) && settings.applyLevelChange(change)) {
-                return settings.featureLevel();
-            }
-            if (namesActivation(change, LayerChecks.SERVICE) && settings.applyLayerChange(change)) {
-                return LayerChecks.CHECKED_VERSION;
-            }
-            if (!change.isVersionQuery()) {
-                // A Releases may wrap several services, and its name need not be one of theirs.
-                retryFailedTimers(
-                        view, name -> JarVersion.find(settings.jars(), name).isEmpty());
-            }
-            return VersionedService.find(unpinnedServices(), change.service())
-                    .activation()
-                    .activate(change.fromVersion(), change.toVersion(), view);
-        });
-    }
-
-    private static void retryFailedTimers(State view, Predicate<String> services) {
-        if (view.timers() instanceof TimerSchedule schedule) {
-            FailedTimers.retry(schedule.state(), services);
-        }
-    }
-
-    /** Omits the services that have moved to pinned jars, because only some replicas may still have their old code. */
-    private List<VersionedService> unpinnedServices() {
-        return stateMachine.versionedServices().stream()
-                .filter(service ->
-                        JarVersion.find(settings.jars(), service.name()).isEmpty())
-                .toList();
-    }
-
     /** @param activation returns the version that is active afterwards */
     private Input.Result runActivation(
             int client,
@@ -495,12 +375,6 @@ final class OperationRunner {
             result = new Input.Result(result.outcome(), truncateMessage(result.content()));
         }
         return closeView(view, result);
-    }
-
-    private boolean namesActivation(ServiceChange change, String service) {
-        return change.service().equals(service)
-                && stateMachine.versionedServices().stream()
-                        .noneMatch(own -> own.name().equals(service));
     }
 
     /** Cuts a message at a character boundary, to a length that always fits into the result budget. */
@@ -593,7 +467,7 @@ final class OperationRunner {
 
     private Input.Result runQuery(Effect.RunQuery query) {
         seq = query.seq();
-        useActiveJars();
+        versions.useActiveJars();
         CallWork.ofThisThread().reset();
         Operation operation = new Operation(
                 query.operation(),

@@ -210,7 +210,7 @@ public final class ReplayDriver {
 
     /** @param waiter returns true once a missing jar may have arrived, or false to let {@link #execute} throw the error */
     public void setJarWaiter(Predicate<MissingJarError> waiter) {
-        operationRunner.setJarWaiter(waiter);
+        operationRunner.versions.setJarWaiter(waiter);
     }
 
     /** Reports each operation that throws an exception from now on. */

@@ -399,7 +399,7 @@ public final class ReplicaDriver {
             responder.sendReplies(e);
         } else if (effect instanceof Effect.SubmitRequest e) {
             // A learner must not report that it is ready while it could execute nothing.
-            operationRunner.useActiveJars();
+            operationRunner.versions.useActiveJars();
             dependencies.outbox().broadcast(learnerSealer.seal(e.request()).message());
         } else if (effect instanceof Effect.RunQuery e) {
             runOrQueueQuery(e);
