@@ -26,6 +26,10 @@ import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
+import org.objectweb.asm.ClassReader;
+import org.objectweb.asm.ClassWriter;
+import org.objectweb.asm.Opcodes;
+import org.objectweb.asm.tree.ClassNode;
 
 /** Tests whose computation uses up the batch budget. The numbers of calls are replicated, so they must never change. */
 class AgreedCodeTest {
@@ -106,6 +110,26 @@ class AgreedCodeTest {
         assertThat(JarScan.warnings(jar)).isEmpty();
         assertThat(callsPerTurn(jar, 5)).isEqualTo(8);
         assertThat(callsPerTurn(jar, 4)).isEqualTo(ALL_CALLS);
+    }
+
+    @ParameterizedTest
+    @CsvSource({"$SWITCH_TABLE$Side, 0", "$cache, 1"})
+    void cacheThatACompilerGeneratesIsNeverCounted(String name, int warnings) throws IOException {
+        String members = "static int @; static int @() { return new int[3_000_000].length; }";
+        Path jar = build(members.replace("@", name), name + "()");
+        try (FileSystem zip = FileSystems.newFileSystem(jar)) {
+            Path file = zip.getPath("Sums.class");
+            ClassNode type = new ClassNode();
+            new ClassReader(Files.readAllBytes(file)).accept(type, 0);
+            type.fields.forEach(field -> field.access |= field.name.equals(name) ? Opcodes.ACC_SYNTHETIC : 0);
+            ClassWriter writer = new ClassWriter(0);
+            type.accept(writer);
+            Files.write(file, writer.toByteArray());
+        }
+
+        assertThat(callsPerTurn(jar, 5)).isEqualTo(ALL_CALLS);
+        assertThat(JarScan.warnings(jar).stream().filter(text -> text.contains("cannot count")))
+                .hasSize(warnings);
     }
 
     @Test

@@ -81,9 +81,12 @@ public final class AgreedCode {
     private static final Pattern UNCHECKED = Pattern.compile(
             "hashCode\\(\\)|main\\(\\[|lambda\\$(main|sample(s|Operation|Query))\\$" + "|sample(s|Operation|Query)\\(");
 
-    /** The methods that libraries call an unspecified number of times. */
+    /** The Eclipse compiler fills the table of an enum switch on first use. Its field and method have this prefix. */
+    private static final String SWITCH_TABLE = "$SWITCH_TABLE$";
+
+    /** The methods that libraries call an unspecified number of times, or whose first call costs more. */
     private static final Pattern UNCOUNTED = Pattern.compile("(equals|compare|compareTo)\\(Ljava/lang/Object;"
-            + "|(hashCode|toString|getMessage|getCause)\\(\\)|values\\(\\)\\[");
+            + "|(hashCode|toString|getMessage|getCause)\\(\\)|values\\(\\)\\[|" + Pattern.quote(SWITCH_TABLE));
 
     private final Map<String, ClassNode> classes = new LinkedHashMap<>();
     private final Set<String> retained = new TreeSet<>();
@@ -254,7 +257,9 @@ public final class AgreedCode {
         }
         for (FieldNode field : type.fields) {
             boolean isStatic = (field.access & Opcodes.ACC_STATIC) != 0;
-            if (isStatic == areStatic && !(isStatic && (field.access & Opcodes.ACC_SYNTHETIC) != 0)) {
+            boolean isGeneratedConstant = (field.access & Opcodes.ACC_SYNTHETIC) != 0
+                    && ((field.access & Opcodes.ACC_FINAL) != 0 || field.name.startsWith(SWITCH_TABLE));
+            if (isStatic == areStatic && !(isStatic && isGeneratedConstant)) {
                 String subject = "the field " + type.name + "." + field.name;
                 require((field.access & Opcodes.ACC_FINAL) != 0, subject, " is not final");
                 boolean isFixedList = fixedLists.contains(field.name)
