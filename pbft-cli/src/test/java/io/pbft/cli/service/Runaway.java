@@ -332,7 +332,7 @@ public final class Runaway implements ServiceProvider, StateMachine {
                     : () -> kind.equals("newType") ? WorkLimits.DEFAULT : operation.newRandom();
             return use.get() == null ? "null" : "ok";
         } catch (LinkageError | ClassNotFoundException e) {
-            return e.getClass().getSimpleName();
+            return e instanceof NoSuchMethodError ? e.toString() : e.getClass().getSimpleName();
         }
     }
 }

@@ -243,9 +243,9 @@ class WorkLimitsTest {
         assertThat(replica.apply(Bundle.of(List.of(half, half, half))).failure())
                 .isEmpty();
         List<String> uses = List.of("newMethod", "newReference", "newType", "testKit");
+        String released = "java.lang.NoSuchMethodError: this API needs a jar that was activated at feature level 4";
         assertThat(uses.stream().map(use -> text(replica.apply(request(use)))))
-                .containsExactly(
-                        "NoSuchMethodError", "NoSuchMethodError", "NoClassDefFoundError", "ClassNotFoundException");
+                .containsExactly(released, released, "NoClassDefFoundError", "ClassNotFoundException");
 
         replica.activate(second.version(), Optional.empty());
         assertThat(uses.stream().map(use -> text(replica.apply(request(use))))).containsOnly("ok");

@@ -32,7 +32,8 @@ public final class NewApi {
     /** The API that release 0.6.0 lacks. */
     public static final NewApi LEVEL_5 = new NewApi(5, "new-api-5.txt");
 
-    private static final String ADVICE = "this API needs a jar that was activated at a higher feature level";
+    /** A jar can catch the error and store its message, so the text must not change. */
+    private static final String ADVICE = "this API needs a jar that was activated at feature level ";
 
     // The tags in the constant pool: a class, and the range of references to fields and methods.
     private static final int CLASS = 7;
@@ -127,7 +128,7 @@ public final class NewApi {
                         method.instructions.insertBefore(
                                 node,
                                 new MethodInsnNode(
-                                        Opcodes.INVOKESTATIC, Type.getInternalName(NewApi.class), name, "()V"));
+                                        Opcodes.INVOKESTATIC, Type.getInternalName(NewApi.class), name + level, "()V"));
                     }
                 }
             }
@@ -145,11 +146,19 @@ public final class NewApi {
                         argument instanceof Handle it ? it.getOwner() + "." + it.getName() + " " + it.getDesc() : "");
     }
 
-    public static void missingMethod() {
-        throw new NoSuchMethodError(ADVICE);
+    public static void missingMethod4() {
+        throw new NoSuchMethodError(ADVICE + 4);
     }
 
-    public static void missingField() {
-        throw new NoSuchFieldError(ADVICE);
+    public static void missingField4() {
+        throw new NoSuchFieldError(ADVICE + 4);
+    }
+
+    public static void missingMethod5() {
+        throw new NoSuchMethodError(ADVICE + 5);
+    }
+
+    public static void missingField5() {
+        throw new NoSuchFieldError(ADVICE + 5);
     }
 }
