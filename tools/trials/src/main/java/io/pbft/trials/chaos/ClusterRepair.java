@@ -26,16 +26,17 @@ import java.util.jar.JarFile;
 import java.util.zip.ZipEntry;
 import java.util.zip.ZipOutputStream;
 
-/** Stops the cluster with a bug of {@link BuggyService}, and then follows docs/how-to/repair-a-cluster.md. */
+/** Stops the cluster with a bug of {@link BuggyService}, and then follows docs/how-to/troubleshoot.md. */
 final class ClusterRepair {
     static final List<Bug> STOPPING = List.copyOf(EnumSet.range(Bug.SET_ORDER, Bug.STUCK_COMMAND));
 
     /**
-     * The findings that the trial itself causes at any time. Its agents run only in episodes, its disks are small, and its
-     * replicas share the CPUs. {@link Cluster#checkIntact} decides whether a replica may find corrupt data.
+     * The findings that the trial itself causes at any time. Its agents run only in episodes, its disks are small, its
+     * replicas share the CPUs, and one timer always fails. {@link Cluster#checkIntact} decides whether a replica may find
+     * corrupt data.
      */
-    private static final List<String> TRIAL_FINDINGS =
-            List.of("RECOVERY_OVERDUE", "LEDGER_FILLS_DISK", "SLOW_PRIMARY", "DISK_FAILING", "LEDGER_CORRUPT");
+    private static final List<String> TRIAL_FINDINGS = List.of(
+            "RECOVERY_OVERDUE", "LEDGER_FILLS_DISK", "SLOW_PRIMARY", "DISK_FAILING", "LEDGER_CORRUPT", "TIMERS_FAILED");
 
     private final Settings settings;
     private final Cluster cluster;
@@ -103,6 +104,7 @@ final class ClusterRepair {
             needsEveryMember |= run(machine, "proposal show", repair).contains("Every replica must apply");
         }
         apply(repair, needsEveryMember ? cluster.members : present);
+        activateCorrectedJar(bug);
         Set<String> findings = new HashSet<>();
         try {
             await("the doctor finds nothing new", () -> {
@@ -113,7 +115,6 @@ final class ClusterRepair {
         } catch (Violation e) {
             throw new Violation(e.check(), e.getMessage() + ": " + findings);
         }
-        activateCorrectedJar(bug);
         repaired.add(BuggyLoad.label(bug) + " in era " + era);
     }
 
@@ -154,7 +155,9 @@ final class ClusterRepair {
             }
         }
         Path repair = cluster.operators.newMail();
-        run(machine, "repair prepare", repair);
+        // One disk cannot show which jar has diverged if the batch also called the registry.
+        String suspect = diverged && settings.jarUpgrade() ? " --suspend " + BuggyService.NAME : "";
+        run(machine, "repair prepare" + suspect, repair);
         return repair;
     }
 
@@ -211,8 +214,11 @@ final class ClusterRepair {
         load.allowSuspension(false);
         try (PbftClient client = cluster.operators.connect(0, settings.catchUpLimit())) {
             TypedClient service = new TypedClient(client, BuggyService.NAME);
-            // The application submits the dropped command again. The timer has waited.
-            if (bug != Bug.STUCK_TIMER) {
+            if (bug == Bug.STUCK_TIMER) {
+                // The activation retries the endless timer, which can use up the timers' budget of this batch.
+                service.call(new BuggyService.Read(bug));
+            } else {
+                // The application submits the dropped command again.
                 service.call(new BuggyService.Increment(bug));
             }
             expectCount(service, bug, 1);
