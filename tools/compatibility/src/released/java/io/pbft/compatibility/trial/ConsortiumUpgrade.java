@@ -23,7 +23,7 @@ import java.util.stream.Stream;
 /**
  * Upgrades a consortium under load, one replica at a time. The release founds it with a ledger and a pinned jar. The
  * organizations set a budget while the builds are mixed, and then activate the next jar. Both builds audit the ledger, and
- * the organizations finally activate the features of the current build.
+ * the organizations finally activate the features of the current build and a jar with confirmed outcomes.
  */
 final class ConsortiumUpgrade {
     /** Contains both versions of the registry example, as release 0.5.0 built them. */
@@ -69,7 +69,6 @@ final class ConsortiumUpgrade {
         }
         submit(today, activation);
         step("next jar activated");
-        processes.endLoad(file("acme"), 0);
         pbft(today, "call --dir @acme --client 0 --service registry"
                 + " {\"type\":\"Pledge\",\"id\":\"load-0-0-1\",\"lender\":\"birch\"}");
         audit(awaitCommonState("upgraded.backup"));
@@ -79,7 +78,10 @@ final class ConsortiumUpgrade {
     /** Runs after the audit, because the released build cannot replay the ledger past this activation. */
     private void activateFeatures() throws Exception {
         submit(today, propose(today, "features", "upgrade activate --service pbft-features=" + FEATURE_LEVEL));
-        pbft(today, "put --dir @acme --client 0 activated yes");
+        step("feature level activated");
+        submit(today, propose(today, "confirming", "service activate @jars/registry-3.jar"));
+        step("jar with confirmed outcomes activated");
+        processes.endLoad(file("acme"), 0);
         long seq = awaitCommonState("activated.backup");
         checkLedger(today, "ledger replay --service @jars --work-dir @.", 0, seq);
         System.out.println("Feature level " + FEATURE_LEVEL + " is active, and the ledger replays.");
@@ -91,6 +93,11 @@ final class ConsortiumUpgrade {
             for (String jar : List.of("jars/registry-1.jar", "jars/registry-2.jar")) {
                 Files.copy(archive.getPath(jar), file(jar));
             }
+        }
+        Path third = Files.copy(file("jars/registry-2.jar"), file("jars/registry-3.jar"));
+        try (FileSystem jar = FileSystems.newFileSystem(third)) {
+            Path manifest = jar.getPath("META-INF/MANIFEST.MF");
+            Files.writeString(manifest, Files.readString(manifest).replace("Service-Version: 2", "Service-Version: 3"));
         }
         for (int id = 0; id < REPLICAS; id++) {
             String org = FOUNDERS.get(id);
