@@ -62,13 +62,22 @@ public final class OrderCheck {
         Execution first = firstExecutions.get(seq);
         if (first != null) {
             checkSameBatch(first, replica, batch);
-        } else if (seq == 1 || firstExecutions.containsKey(seq - 1) || skippedToSeqs.contains(seq - 1)) {
+        } else if (hasPredecessor(seq)) {
             firstExecutions.put(seq, new Execution(replica, batch));
             Execution next;
             while ((next = firstExecutions.get(agreedLog.size() + 1L)) != null) {
                 appendToAgreedLog(next.replica, next.batch);
             }
-        } else {
+        }
+    }
+
+    private boolean hasPredecessor(long seq) {
+        return seq == 1 || firstExecutions.containsKey(seq - 1) || skippedToSeqs.contains(seq - 1);
+    }
+
+    /** Reports a gap before the batch runs, so that it is listed before its consequences. */
+    public void onExecutionStarted(int replica, long seq) {
+        if (!hasPredecessor(seq)) {
             findings.report(
                     Check.AGREEMENT,
                     "replica " + replica + " executed sequence number " + seq + " before any correct replica executed "

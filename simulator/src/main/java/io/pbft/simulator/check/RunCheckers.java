@@ -319,6 +319,7 @@ public final class RunCheckers implements RunObserver {
         }
         findings.markActive(Check.AGREEMENT, Check.VALIDITY, Check.EXACTLY_ONCE);
         findings.markActiveIf(world.hasReplicatedRegistry(), Check.ACCESS);
+        orderCheck.onExecutionStarted(replica, batch.seq());
         runningBatches.put(replica, batch);
         long ahead = batch.timeMillis() - latestClockMillis() - maxParameters.clockSkewMillis();
         if (ahead > 0) {

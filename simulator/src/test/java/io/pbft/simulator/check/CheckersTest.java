@@ -100,6 +100,7 @@ class CheckersTest {
     @Test
     void agreementIsCheckedBeyondAnAllowedGap() {
         order.allowGapUpTo(8);
+        order.onExecutionStarted(2, 9);
         order.onExecuted(2, batch(9, 2));
         assertThat(findings.isEmpty()).isTrue();
         order.onExecuted(3, batch(9, 2, put(0, "k", "x")));
@@ -108,7 +109,7 @@ class CheckersTest {
 
     @Test
     void agreementFindsAGap() {
-        order.onExecuted(0, batch(2, 0));
+        order.onExecutionStarted(0, 2);
         found(Check.AGREEMENT);
     }
 
