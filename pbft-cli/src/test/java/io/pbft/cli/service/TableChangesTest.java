@@ -396,6 +396,8 @@ class TableChangesTest {
         activate(edits);
         String cold = query("row 0 first");
         assertThat(query("row 0 first")).isEqualTo(cold);
+        // The old jar converts the first rows before the next activation, so only a new conversion fills the cache.
+        edits[3] = converting("o.n()", "cached(o.n())")[1];
         activate(edits);
         apply("cancel");
         assertThat(progress().get(0).processed()).isGreaterThan(100);
