@@ -26,6 +26,10 @@ public final class TimerScenario implements ServiceProvider, StateMachine {
                 .run(options);
     }
 
+    public static SimResult runWithUpgrade(SimOptions options) {
+        return withUpgrade().run(options);
+    }
+
     static SimulatedCluster withUpgrade() {
         return SimulatedCluster.ofJars(
                 PinnedJar.of("deadlines", 1, TimerScenario::new), PinnedJar.of("deadlines", 2, TimerScenario::new));

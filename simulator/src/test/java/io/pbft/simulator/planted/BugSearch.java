@@ -5,6 +5,7 @@ import io.pbft.simulator.BatchBudgetScenario;
 import io.pbft.simulator.CharterScenario;
 import io.pbft.simulator.ConfirmationDelay;
 import io.pbft.simulator.LedgerBudgetScenario;
+import io.pbft.simulator.NodeFault;
 import io.pbft.simulator.OutcomeScenario;
 import io.pbft.simulator.RepairScenario;
 import io.pbft.simulator.SimOptions;
@@ -51,7 +52,7 @@ public final class BugSearch implements LongFunction<String> {
      * @param options the command-line options that all runs share. If they include the word {@code exactly},
      *     no faults or parameters are generated. The word {@code charter} selects {@link CharterScenario}, {@code rollout}
      *     selects the service of {@link RolloutScenario}, {@code budget} selects {@link LedgerBudgetScenario},
-     *     {@code timers} selects the service of {@link TimerScenario},
+     *     {@code timers} selects the service of {@link TimerScenario}, which {@code rollout} then upgrades,
      *     {@code work} selects {@link BatchBudgetScenario},
      *     {@code repair} selects {@link RepairScenario}, {@code outcomes} selects {@link OutcomeScenario},
      *     {@code exclusion} selects {@link ConfirmationDelay}, and
@@ -116,11 +117,13 @@ public final class BugSearch implements LongFunction<String> {
         boolean tooMany = !exactly
                 && !base.byzantineReplicas().isEmpty()
                 && options.faultyReplicas().size() > options.quorum().faulty();
-        if (tooMany || !aim.matcher(options.toCommandLine()).find()) {
+        // The replay cannot predict the results of a user's service under a quota.
+        boolean isUncheckable = (rollout || timers) && options.hasFault(NodeFault.Kind.SET_QUOTA);
+        if (tooMany || isUncheckable || !aim.matcher(options.toCommandLine()).find()) {
             return "";
         }
         SimResult result = timers
-                ? TimerScenario.run(options)
+                ? (rollout ? TimerScenario.runWithUpgrade(options) : TimerScenario.run(options))
                 : rollout ? RolloutScenario.run(options) : Simulation.run(options, false);
         if (result.verdict() == SimResult.Verdict.OK) {
             return "";
