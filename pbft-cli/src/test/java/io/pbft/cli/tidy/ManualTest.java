@@ -31,6 +31,7 @@ class ManualTest {
     private static final Pattern FINDING_SECTION = Pattern.compile("(?m)^### ([A-Z_]+)$");
     private static final Pattern ALERT_ROW = Pattern.compile("(?m)^\\| (Pbft\\w+) \\|");
     private static final Pattern ALERT_RULE = Pattern.compile("- alert: (\\w+)");
+    private static final Pattern CITATION = Pattern.compile("\\\\\"([^\"]+)\\\\\" in the manual");
 
     private static String page(String path) {
         return REPOSITORY.files().get(path);
@@ -121,6 +122,22 @@ class ManualTest {
             }
         });
         assertThat(broken).isEmpty();
+    }
+
+    /** Page titles do not count, because a page that only forwards to its replacement keeps its title. */
+    @Test
+    void everySectionThatAMessageCitesExists() {
+        List<String> sections = REPOSITORY.files().keySet().stream()
+                .filter(path -> path.startsWith("docs/") && path.endsWith(".md"))
+                .flatMap(path -> matches(Pattern.compile("(?m)^##+ (.+)$"), path).stream())
+                .toList();
+        List<String> cited = REPOSITORY.sources().stream()
+                .filter(source -> !source.isTest())
+                .map(source -> source.text().replaceAll("\"\\s+\\+ \"", ""))
+                .flatMap(joined -> CITATION.matcher(joined).results())
+                .map(citation -> citation.group(1))
+                .toList();
+        assertThat(cited).isNotEmpty().allMatch(sections::contains);
     }
 
     private static String withoutListings(String text) {

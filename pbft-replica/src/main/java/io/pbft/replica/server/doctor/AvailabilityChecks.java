@@ -52,7 +52,7 @@ final class AvailabilityChecks {
                         + " stack to the service's developers. A restart executes an ordered call again, and clients"
                         + " resend an unanswered query as an ordered call. If the replicas stay stuck, run pbft"
                         + " repair prepare. If a repair has already resumed the cluster, only restart this replica."
-                        + " See \"Repair a stopped cluster\" in the manual.");
+                        + " See \"Repair the cluster\" in the manual.");
     }
 
     /** Returns findings for missing connections between running replicas. */

@@ -17,11 +17,11 @@ final class DivergenceChecks {
     private static final String OUTCOMES_REMEDY = " The replicas hold all replies from this batch on, and a restart"
             + " does not change their outcomes. To see the operation and the keys, run pbft doctor on a replica's"
             + " machine as the replica's user. Start any offline replica, because its vote may complete a quorum."
-            + " Otherwise run: pbft repair prepare --dir D FILE. See \"Repair a stopped cluster\" in the manual.";
+            + " Otherwise run: pbft repair prepare --dir D FILE. See \"Repair the cluster\" in the manual.";
     private static final String STATES_REMEDY = " Stop the clients, but do not stop or restart a replica, because it"
             + " would execute acknowledged operations again, possibly with different results. First run: pbft repair"
-            + " prepare --dir D FILE. Its review lists the differing keys on each replica's machine. See \"Recover from"
-            + " diverged states\" in the manual.";
+            + " prepare --dir D FILE. Its review lists the differing keys on each replica's machine. See"
+            + " \"Repair the cluster\" in the manual.";
 
     private DivergenceChecks() {}
 
