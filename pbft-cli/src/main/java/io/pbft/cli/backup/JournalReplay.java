@@ -15,6 +15,7 @@ import io.pbft.crypto.Digest;
 import io.pbft.protocol.governance.RecoveredBatches;
 import io.pbft.protocol.ledger.LedgerEntry;
 import io.pbft.protocol.message.PreparedBatch;
+import io.pbft.protocol.service.Rejection;
 import io.pbft.replica.OperationFailure;
 import io.pbft.replica.ReplayDriver;
 import io.pbft.replica.StateMachine;
@@ -54,6 +55,9 @@ public final class JournalReplay {
 
     /** The batches since the last certified outcome whose chained outcome was computed again. */
     private final List<PreparedBatch> uncertified = new ArrayList<>();
+
+    /** The batches that may have run a jar, and whose outcomes the replicas never compared. */
+    private final List<PreparedBatch> unchained = new ArrayList<>();
 
     private Optional<String> difference = Optional.empty();
     private JournalOutcomes outcomes;
@@ -131,7 +135,13 @@ public final class JournalReplay {
             for (PreparedBatch prepared : plan.executed()) {
                 Digest parent = driver.lastOutcome();
                 outcomes.certifiedAt(prepared.certificate().seq()).ifPresent(driver::addOutcome);
+                boolean hadJar = hasJar(files, driver);
                 execute(driver, prepared, work);
+                if ((hadJar || hasJar(files, driver))
+                        && outcomes.needsService(prepared)
+                        && parent.equals(driver.lastOutcome())) {
+                    unchained.add(prepared);
+                }
                 compareOutcome(prepared, parent, driver.lastOutcome());
                 if (onBatch != null) {
                     onBatch.accept(prepared.certificate().seq(), driver.details());
@@ -149,6 +159,10 @@ public final class JournalReplay {
             }
             return store.durableRoot();
         }
+    }
+
+    private static boolean hasJar(ServiceFiles files, ReplayDriver driver) {
+        return !files.releasesJars().isEmpty() || driver.jars().stream().anyMatch(jar -> !jar.isRetired());
     }
 
     /** An outcome without a certificate could be forged, so it is never applied. See spec/recovery.md. */
@@ -288,11 +302,20 @@ public final class JournalReplay {
                     + ", so the service ran again. Unless it is deterministic, the results may differ from"
                     + " acknowledged ones. Add the backup of every other survivor with --other-backup.");
         }
+        if (!unchained.isEmpty() && onBatch == null) {
+            warnings.add("The replicas did not confirm the outcomes of "
+                    + RecoveredBatches.describe(JournalPlan.summaries(unchained))
+                    + ", so these batches ran again. If a jar is not deterministic, the state may contradict earlier"
+                    + " replies. In that case, check its data and correct the jar before its clients resume.");
+        }
         difference.ifPresent(text -> warnings.add("The batch at " + text + "."));
-        if (!failures.isEmpty()) {
-            warnings.add(Failures.pluralize(failures.size(), "operation") + " of the journal failed, the first at"
-                    + " sequence number " + failures.get(0).seq() + " with "
-                    + printable(failures.get(0).cause())
+        List<OperationFailure> unexpected = failures.stream()
+                .filter(failure -> !(failure.cause() instanceof Rejection))
+                .toList();
+        if (!unexpected.isEmpty()) {
+            warnings.add(Failures.pluralize(unexpected.size(), "operation") + " of the journal failed, the first at"
+                    + " sequence number " + unexpected.get(0).seq() + " with "
+                    + printable(unexpected.get(0).cause())
                     + ". If the replicas had a different result, --replay-service lacks some of their code.");
         }
         return warnings;

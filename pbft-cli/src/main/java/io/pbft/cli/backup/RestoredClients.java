@@ -61,16 +61,24 @@ final class RestoredClients {
                 .toList();
     }
 
-    /** Returns a warning if an old ID would be free, or would have more permissions than before. */
+    /** Returns a warning if an old ID would be free, gain permissions or lose its organization. */
     Optional<String> risk(ClusterConfig source, Layout planned) {
         boolean isSame = planned.clientCount() >= oldCount(source)
                 && registered.values().stream()
                         .allMatch(old -> old.active() && old.rights().equals(Rights.ALL));
         return areKept || isSame
-                ? Optional.empty()
+                ? ownerRisk()
                 : Optional.of("The client IDs below " + oldCount(source) + " will be assigned again, without their"
                         + " restrictions and revocations. Their new holders will own any data that a service stores for"
                         + " these IDs. Pass --keep-clients.");
+    }
+
+    private Optional<String> ownerRisk() {
+        return registered.values().stream().anyMatch(old -> !old.owner().isEmpty())
+                ? Optional.of("The clients will belong to no organization, so services will see callers such as"
+                        + " client:3 and may deny them access. Found a successor instead, or run 'pbft org adopt' with"
+                        + " the old names and have each organization propose 'pbft key rotate' for its clients.")
+                : Optional.empty();
     }
 
     Optional<String> quotaRisk() {

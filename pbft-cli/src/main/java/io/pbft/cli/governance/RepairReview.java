@@ -67,14 +67,10 @@ final class RepairReview {
         describePermission();
         listDropped();
         for (LocalHistory replica : replicas) {
-            replica.problem(file)
-                    .ifPresent(problem -> text.warn(
-                            "Replica " + replica.id() + " cannot accept this repair, because " + problem + "."));
-            replica.loss(file)
-                    .ifPresent(loss -> text.warn(
-                            repair.permittedLoss() == Repair.Loss.KNOWN
-                                    ? "The repair loses data, because " + loss + "."
-                                    : "Replica " + replica.id() + " cannot accept this repair, because " + loss + "."));
+            String refusal = "Replica " + replica.id() + " cannot accept this repair, because ";
+            String onLoss = repair.permittedLoss() == Repair.Loss.KNOWN ? "The repair loses data, because " : refusal;
+            replica.problem(file).ifPresent(problem -> text.risk(refusal + problem + "."));
+            replica.loss(file).ifPresent(loss -> text.risk(onLoss + loss + "."));
             if (RepairRules.needsEveryMember(repair, replica.outcomes())) {
                 text.warn("Every replica must apply this repair, because any of them"
                         + " may have acknowledged a dropped batch.");

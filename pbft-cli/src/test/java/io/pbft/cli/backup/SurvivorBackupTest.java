@@ -18,6 +18,7 @@ import io.pbft.client.ClientConfig;
 import io.pbft.client.PbftClient;
 import io.pbft.crypto.Bytes;
 import io.pbft.protocol.ClusterConfig;
+import io.pbft.protocol.service.Rejection;
 import io.pbft.protocol.service.Service;
 import io.pbft.replica.Operation;
 import io.pbft.replica.StateMachine;
@@ -223,6 +224,31 @@ class SurvivorBackupTest {
                         Integer.MAX_VALUE,
                         "--json"))
                 .contains("succeeded");
+    }
+
+    @Test
+    void replayReportsAnUnconfirmedJarButNotItsRejection() {
+        replicas.remove(2).close();
+        Runnable reject = () -> {
+            throw new Rejection("NO_FUNDS", "the account is empty");
+        };
+        onCall = reject;
+        assertThat(CommandRun.of("call", "--dir", dir, "--service", "echo", "--encoding", "text", "call")
+                        .err())
+                .contains("NO_FUNDS");
+        put("acknowledged");
+        awaitExecution(3);
+        stop();
+        backUp(3, "last");
+
+        onCall = reject;
+        assertThat(export("last", "--replay-service", jar).err())
+                .doesNotContain("lacks some of their code")
+                .contains("did not confirm the outcomes");
+        onCall = () -> {
+            throw new IllegalStateException();
+        };
+        assertThat(export("last", "--replay-service", jar).err()).contains("lacks some of their code");
     }
 
     @Test

@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import io.pbft.cli.ClusterFixture;
+import io.pbft.cli.CommandRun;
 import io.pbft.cli.Eventually;
 import io.pbft.cli.PbftProcess;
 import io.pbft.cli.support.Json;
@@ -92,6 +93,27 @@ class ReleasedInvoicesTest {
     void repairFileKeepsItsDigest() {
         assertThat(run("proposal", "show", "--dir", shop, root.resolve("mail/repair")))
                 .contains("4f5951e0");
+    }
+
+    @Test
+    void strictApprovalRefusesARepairThatTheReplicaCannotAccept() throws IOException {
+        Files.delete(ReplicaFolder.of(acme, 0).admin());
+        CommandRun approval =
+                CommandRun.of("proposal", "approve", "--strict", "--dir", acme, root.resolve("mail/repair"));
+
+        assertThat(approval.exit()).isOne();
+        assertThat(approval.err()).contains("Replica 0 cannot accept this repair", "--accept-risks");
+    }
+
+    @Test
+    void restoreReportsUnconfirmedBatchesAndDroppedOwners() {
+        Path backup = root.resolve("stopped.backup");
+        Path dir = root.resolve("restored");
+        CommandRun restore =
+                CommandRun.of("restore", "--strict", "--keep-clients", "--dir", dir, "--replay-service", jars, backup);
+
+        assertThat(restore.err())
+                .contains("did not confirm the outcomes", "belong to no organization", "--accept-risks");
     }
 
     @Test

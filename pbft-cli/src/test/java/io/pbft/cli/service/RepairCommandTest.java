@@ -280,6 +280,8 @@ class RepairCommandTest {
         run("repair", "apply", "--dir", dir, "--id", id, repair, approve());
         System.setProperty(BuggyEcho.RELEASED, "true");
         long slow = awaitExecution(id, "loop");
+        assertThat(failure("proposal", "approve", "--strict", "--dir", dir, repair))
+                .contains("cannot accept this repair", "--accept-risks");
 
         restart(id);
 
