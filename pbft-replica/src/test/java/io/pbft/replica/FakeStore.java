@@ -123,6 +123,11 @@ public final class FakeStore implements StateStore {
     }
 
     @Override
+    public StateInstall installUnstable(long at, Digest certified) {
+        return install(at, certified);
+    }
+
+    @Override
     public StateInstall install(long at, Digest certified) {
         return new MemoryStateStore(new MemoryStateStore.Disk()).install(at, certified);
     }

@@ -488,6 +488,15 @@ public final class LmdbStateStore implements StateStore {
 
     @Override
     public StateInstall install(long seq, Digest root) {
+        return startInstall(seq, root, seq + 1);
+    }
+
+    @Override
+    public StateInstall installUnstable(long seq, Digest root) {
+        return startInstall(seq, root, 0);
+    }
+
+    private StateInstall startInstall(long seq, Digest root, long firstKept) {
         requireHealthy();
         TreeInstall before = activeInstall;
         if (before != null) {
@@ -496,7 +505,7 @@ public final class LmdbStateStore implements StateStore {
         if (quarantineReader == null && durableSeq() == 0) {
             quarantineReader = new QuarantineReader(env.directory());
         }
-        TreeInstall newInstall = new TreeInstall(seq, root, new InstallTarget(), before);
+        TreeInstall newInstall = new TreeInstall(seq, root, new InstallTarget(firstKept), before);
         activeInstall = newInstall;
         return newInstall;
     }
@@ -567,10 +576,18 @@ public final class LmdbStateStore implements StateStore {
     }
 
     private final class InstallTarget implements TreeInstall.Target {
+        private final long firstKept;
+        private boolean isLocalCopyCorrupt;
+
+        InstallTarget(long firstKept) {
+            this.firstKept = firstKept;
+        }
+
         @Override
         public boolean hasCheckpoint(long seq, Digest root) {
             CheckpointId wanted = new CheckpointId(seq, root);
-            return retainedCheckpoints.contains(seq)
+            return !isLocalCopyCorrupt
+                    && retainedCheckpoints.contains(seq)
                     && currentReader.read(view -> view.checkpoints().find(wanted) != null);
         }
 
@@ -648,7 +665,8 @@ public final class LmdbStateStore implements StateStore {
                 long liveBefore = env.read(writerTables::checkpoints).maxLiveBytes();
                 boolean installed = goesBack
                         ? installer.rollBack(target)
-                        : transferStep(env.read(writerTables::stagingBytes), () -> installer.installStaged(target));
+                        : transferStep(
+                                env.read(writerTables::stagingBytes), () -> installer.installStaged(target, firstKept));
                 long workBytes = installer.bytesImported()
                         + Math.max(
                                 0,
@@ -656,9 +674,9 @@ public final class LmdbStateStore implements StateStore {
                 callbackExecutor.execute(() -> {
                     if (!closed) {
                         if (installed) {
-                            switchToInstalledState(complete, goesBack, workBytes);
+                            switchToInstalledState(complete, goesBack, firstKept, workBytes);
                         } else if (goesBack) {
-                            retainedCheckpoints.resetTo(durableSeq());
+                            isLocalCopyCorrupt = true;
                         }
                         complete.onCommitEnded(installed);
                     }
@@ -668,11 +686,10 @@ public final class LmdbStateStore implements StateStore {
     }
 
     /** Switches reads to the installed state, which is now durable. Until this point, reads saw the old state. */
-    private void switchToInstalledState(TreeInstall installed, boolean wentBack, long workBytes) {
+    private void switchToInstalledState(TreeInstall installed, boolean wentBack, long firstKept, long workBytes) {
         currentReader.refresh();
         if (!wentBack) {
-            // Earlier checkpoints diverge from the certified history or are far behind it.
-            retainedCheckpoints.resetTo(installed.seq());
+            retainedCheckpoints.addFetched(installed.seq(), firstKept);
             writer.submit(() -> reclaimer.reclaimAfterInstall(workBytes));
         }
         overlay.clear();

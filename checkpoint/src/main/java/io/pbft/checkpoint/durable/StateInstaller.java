@@ -94,9 +94,13 @@ final class StateInstaller {
         }
     }
 
-    /** Installs the staged state. Returns false without changes if staged content is corrupt. */
-    boolean installStaged(CheckpointId id) {
-        StoredCheckpoint before = env.read(tables::checkpoints).current();
+    /**
+     * Installs the staged state and discards the checkpoints before {@code firstKept}. Returns false without changes if
+     * staged content is corrupt.
+     */
+    boolean installStaged(CheckpointId id, long firstKept) {
+        StoredCheckpoints stored = env.read(tables::checkpoints);
+        StoredCheckpoint before = stored.current();
         long staged = env.read(tables::staged);
         try {
             NodeRef root = importTree(before.root(), id.root(), txn -> {
@@ -108,7 +112,8 @@ final class StateInstaller {
                     before,
                     root,
                     nodesImported,
-                    added -> StoredCheckpoints.of(new StoredCheckpoint(id.seq(), root, before.liveBytes() + added)));
+                    added -> stored.withFetched(
+                            new StoredCheckpoint(id.seq(), root, before.liveBytes() + added), firstKept));
             return true;
         } catch (TreeImport.SourceIncomplete e) {
             LOG.warn("{}: staged {}. Fetching it again. The disk may be failing", env.dataFile(), e.getMessage());

@@ -44,6 +44,14 @@ record StoredCheckpoints(List<StoredCheckpoint> all) {
         return new StoredCheckpoints(more);
     }
 
+    /** Makes {@code fetched} current. Drops the versions before {@code firstKept}, and any corrupt copy of it. */
+    StoredCheckpoints withFetched(StoredCheckpoint fetched, long firstKept) {
+        List<StoredCheckpoint> kept = new ArrayList<>(all);
+        kept.removeIf(version -> version.seq() < firstKept || version.id().equals(fetched.id()));
+        kept.add(fetched);
+        return new StoredCheckpoints(kept);
+    }
+
     /** Drops the versions that precede the first one at or after {@code seq}. */
     StoredCheckpoints retainFrom(long seq) {
         for (int i = 0; i < all.size(); i++) {

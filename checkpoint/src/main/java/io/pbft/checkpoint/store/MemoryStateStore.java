@@ -267,11 +267,20 @@ public final class MemoryStateStore implements StateStore {
 
     @Override
     public StateInstall install(long seq, Digest root) {
+        return startInstall(seq, root, seq + 1);
+    }
+
+    @Override
+    public StateInstall installUnstable(long seq, Digest root) {
+        return startInstall(seq, root, 0);
+    }
+
+    private StateInstall startInstall(long seq, Digest root, long firstKept) {
         TreeInstall before = activeInstall;
         if (before != null) {
             before.abandon();
         }
-        TreeInstall newInstall = new TreeInstall(seq, root, new InstallTarget(), before);
+        TreeInstall newInstall = new TreeInstall(seq, root, new InstallTarget(firstKept), before);
         activeInstall = newInstall;
         return newInstall;
     }
@@ -294,6 +303,12 @@ public final class MemoryStateStore implements StateStore {
     }
 
     private final class InstallTarget implements TreeInstall.Target {
+        private final long firstKept;
+
+        InstallTarget(long firstKept) {
+            this.firstKept = firstKept;
+        }
+
         @Override
         public boolean hasCheckpoint(long seq, Digest root) {
             return retainedCheckpoints.contains(seq) && disk.findCheckpoint(seq, root) != null;
@@ -371,12 +386,11 @@ public final class MemoryStateStore implements StateStore {
                 throw new IllegalStateException(
                         "the root of the transferred state tree differs from the certified root");
             }
-            // Earlier checkpoints diverge from the certified history or are far behind it.
-            disk.checkpoints.clear();
-            disk.retakenCheckpoints.clear();
+            disk.checkpoints.headMap(firstKept).clear();
+            disk.retakenCheckpoints.headMap(firstKept).clear();
             disk.stagedNodes.clear();
-            disk.writeCheckpoint(complete.seq(), root, complete.seq());
-            retainedCheckpoints.resetTo(complete.seq());
+            disk.writeCheckpoint(complete.seq(), root, 0);
+            retainedCheckpoints.addFetched(complete.seq(), firstKept);
             makeCurrent(complete.seq(), root);
         }
 

@@ -61,10 +61,10 @@ public final class RetainedCheckpoints {
         return seqs.first();
     }
 
-    /** Records that a fetched state has replaced all earlier checkpoints. */
-    public void resetTo(long seq) {
-        seqs.clear();
+    /** Records that a fetched state has replaced the checkpoints before {@code firstKept}. */
+    public void addFetched(long seq, long firstKept) {
+        seqs.headSet(firstKept).clear();
         seqs.add(seq);
-        stableSeq = seq;
+        stableSeq = Math.min(stableSeq, seq);
     }
 }

@@ -113,9 +113,13 @@ public interface StateStore extends AutoCloseable {
      * previous one, which must not be committing.
      *
      * <p>If the store {@link #hasCheckpoint} the checkpoint, it rolls back without fetching and retains the earlier
-     * checkpoints. A fetched state replaces all checkpoints.
+     * checkpoints. A fetched state replaces the checkpoints up to {@code seq}. Later checkpoints remain in both cases,
+     * because this replica may have signed them, so they can still become stable.
      */
     StateInstall install(long seq, Digest root);
+
+    /** Starts an {@link #install} that discards no checkpoint, because its target may never become stable. */
+    StateInstall installUnstable(long seq, Digest root);
 
     /** Returns whether an {@link #install} has started and has not replaced the state yet. */
     boolean hasUnfinishedInstall();

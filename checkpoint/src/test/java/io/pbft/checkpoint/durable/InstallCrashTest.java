@@ -1,5 +1,6 @@
 package io.pbft.checkpoint.durable;
 
+import static io.pbft.checkpoint.store.RetainedCheckpointsContract.wholeTree;
 import static io.pbft.checkpoint.store.StateStoreContract.fetch;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
@@ -50,6 +51,8 @@ class InstallCrashTest {
     private final MemoryStateStore source = new MemoryStateStore(new MemoryStateStore.Disk());
     private Digest target = Digest.ZERO;
     private Digest targetBefore = Digest.ZERO;
+    private long localSeq = 5;
+    private Digest localRoot = Digest.ZERO;
 
     /** The number of transactions until the simulated crash. */
     private int partsLeft = Integer.MAX_VALUE;
@@ -92,7 +95,7 @@ class InstallCrashTest {
         Directories.delete(folder.resolve("state"));
         try (LmdbStateStore store = open()) {
             put(store.state(), 0, entries, 1);
-            store.takeCheckpoint(5, Map.of(), root -> {});
+            store.takeCheckpoint(localSeq, Map.of(), root -> localRoot = root);
             callbacks.take().run();
         }
     }
@@ -126,7 +129,7 @@ class InstallCrashTest {
             partsLeft = Integer.MAX_VALUE;
             boolean whole = failures.isEmpty();
             failures.clear();
-            assertThat(store.durableSeq()).isEqualTo(whole ? SEQ : 5);
+            assertThat(store.durableSeq()).isEqualTo(whole ? SEQ : localSeq);
             return whole;
         }
     }
@@ -155,6 +158,9 @@ class InstallCrashTest {
             assertThat(store.systemEntries()).isEqualTo(source.systemEntries());
             assertThat(store.state().scan(Bytes.EMPTY, Bytes.EMPTY, 10_000))
                     .isEqualTo(source.state().scan(Bytes.EMPTY, Bytes.EMPTY, 10_000));
+            if (localSeq > SEQ) {
+                assertThat(wholeTree(store, localSeq)).isEqualTo(localRoot);
+            }
         }
         LmdbStateStore.StateSummary found = LmdbStateStore.inspect(folder);
         assertThat(found.problems()).isEmpty();
@@ -174,7 +180,7 @@ class InstallCrashTest {
                 wholeAtOnce += isWholeAfterNoOrOnePart() ? 1 : 0;
             } else {
                 // The import has no effect, and the staged nodes remain.
-                assertThat(found.seq()).isEqualTo(5);
+                assertThat(found.seq()).isEqualTo(localSeq);
                 open().close();
                 assertThat(unreferencedBlocks()).isZero();
                 assertThat(installUntil(Integer.MAX_VALUE)).isTrue();
@@ -199,6 +205,12 @@ class InstallCrashTest {
         } finally {
             partsLeft = Integer.MAX_VALUE;
         }
+    }
+
+    @Test
+    void laterCheckpointSurvivesEveryCrash() throws Exception {
+        localSeq = 2 * SEQ;
+        assertThat(cutEverywhere(1_000, 1_050)).isGreaterThan(4);
     }
 
     @Test

@@ -54,6 +54,7 @@ class RollbackTest {
         try (LmdbStateStore store = open("one");
                 LmdbStateStore other = open("other")) {
             root = checkpoint(store, 10, "the first value of ");
+            checkpoint(store, 15, "between");
             checkpoint(store, 20, "second");
             assertThat(checkpoint(other, 10, "the first value of ")).isEqualTo(root);
         }
@@ -76,6 +77,33 @@ class RollbackTest {
             assertThat(store.durableRoot()).isEqualTo(root);
             assertThat(store.state().get(Bytes.utf8("k7"))).contains(Bytes.utf8("the first value of 7"));
             assertThat(install.missingPaths(Set.of(), 1)).isEmpty();
+            assertThat(store.hasCheckpoint(15)).isTrue();
+            assertThat(store.hasCheckpoint(20)).isTrue();
+        }
+    }
+
+    @Test
+    void corruptCheckpointIsFetchedIfTheCurrentOneHasTheSameSequenceNumber() throws IOException, InterruptedException {
+        Digest root;
+        try (LmdbStateStore store = open("one")) {
+            root = checkpoint(store, 10, "the first value of ");
+            store.install(0, StateStore.INITIAL_ROOT).commit(end -> {});
+            callbacks.take().run();
+            checkpoint(store, 10, "second");
+        }
+        flip(folder.resolve("one/state/data.mdb"), "the first value of 7");
+        try (LmdbStateStore store = open("one");
+                LmdbStateStore other = open("other")) {
+            checkpoint(other, 10, "the first value of ");
+            StateInstall install = store.install(10, root);
+            List<Boolean> ends = new ArrayList<>();
+            for (int attempt = 0; attempt < 2; attempt++) {
+                StateStoreContract.fetch(other, install);
+                install.commit(ends::add);
+                callbacks.take().run();
+            }
+            assertThat(ends).containsExactly(false, true);
+            assertThat(store.durableRoot()).isEqualTo(root);
         }
     }
 

@@ -90,7 +90,7 @@ public abstract class RetainedCheckpointsContract {
     }
 
     /** Checks that every node and value is served and matches its parent, and returns the root. */
-    private static Digest wholeTree(StateStore store, long seq) {
+    public static Digest wholeTree(StateStore store, long seq) {
         assertThat(store.hasCheckpoint(seq)).isTrue();
         return digestOf(store, seq, Bytes.EMPTY);
     }

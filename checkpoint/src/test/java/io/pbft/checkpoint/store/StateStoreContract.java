@@ -513,6 +513,49 @@ public abstract class StateStoreContract extends RetainedCheckpointsContract {
     public abstract StateStore openThird();
 
     @Test
+    void transferRetainsLaterCheckpointsUntilAStableOnePassesThem() {
+        assertRetainsSignedCheckpoint(10, true);
+    }
+
+    @Test
+    void transferOfUnstableStateRetainsEarlierCheckpoints() {
+        assertRetainsSignedCheckpoint(21, false);
+    }
+
+    private void assertRetainsSignedCheckpoint(long fetchedSeq, boolean isStable) {
+        Digest signed;
+        try (StateStore target = open();
+                StateStore source = openOther()) {
+            fill(source.state(), 0, 500, 0);
+            Digest root = checkpoint(source, fetchedSeq, Map.of());
+            fill(target.state(), 300, 700, 7);
+            signed = checkpoint(target, 20, Map.of());
+            StateInstall install =
+                    isStable ? target.install(fetchedSeq, root) : target.installUnstable(fetchedSeq, root);
+            fetch(source, install);
+            commit(install);
+            // These checkpoints exceed the usual number, and leave enough garbage to start the cleaning.
+            for (int i = 1; i <= 12; i++) {
+                target.state().put(utf8("large"), large(i, 100_000));
+                checkpoint(target, fetchedSeq + i, Map.of());
+            }
+            assertThat(target.hasCheckpoint(0)).isEqualTo(!isStable);
+            assertThat(wholeTree(target, fetchedSeq)).isEqualTo(root);
+            assertThat(wholeTree(target, 20)).isEqualTo(signed);
+        }
+        try (StateStore target = open()) {
+            rollBack(target, 20, signed);
+            checkpoint(target, 40, Map.of());
+            checkpoint(target, 50, Map.of());
+            target.markStable(50, Set.of());
+            checkpoint(target, 60, Map.of());
+        }
+        try (StateStore target = open()) {
+            assertThat(target.hasCheckpoint(20)).isFalse();
+        }
+    }
+
+    @Test
     void transferOfEmptyStateClearsTheStore() {
         try (StateStore target = open();
                 StateStore source = openOther()) {

@@ -3,6 +3,7 @@ package io.pbft.replica.transfer;
 import io.pbft.checkpoint.store.StateStore;
 import io.pbft.checkpoint.tree.StateInstall;
 import io.pbft.crypto.Bytes;
+import io.pbft.crypto.Digest;
 import io.pbft.protocol.NodeId;
 import io.pbft.protocol.membership.Members;
 import io.pbft.protocol.message.CheckpointCertificate;
@@ -262,7 +263,10 @@ public final class StateSync {
         isStalled = false;
         stallReportTick = tick + stallTicks;
         // Checkpoint 0 has no votes, so its certificate contains no root.
-        currentInstall = store.install(target.seq(), target.seq() == 0 ? StateStore.INITIAL_ROOT : target.state());
+        Digest root = target.seq() == 0 ? StateStore.INITIAL_ROOT : target.state();
+        int votes = target.proof().size();
+        boolean isWeak = votes > 0 && votes < members.quorum().quorum();
+        currentInstall = isWeak ? store.installUnstable(target.seq(), root) : store.install(target.seq(), root);
         fetchOrInstall();
     }
 

@@ -246,7 +246,7 @@ class DivergenceRecoveryTest {
         world.crash(3);
     }
 
-    /** A store discards its earlier checkpoints when it installs a state that only f + 1 peers have signed. */
+    /** A lagging replica may have skipped the stable checkpoint by fetching a state that f + 1 peers have signed. */
     @Test
     void replicaThatLacksTheStableCheckpointFetchesItToRollBack() {
         splitWithoutThree();
