@@ -84,6 +84,8 @@ public interface SizeLimit {
     /**
      * Runs a part of the operation on behalf of a client, for example its timer. The writes count toward that client's quota
      * instead of the caller's. They are {@link #exempt}, except within a nested call of {@link #enforce}.
+     * The bound on exempt writes applies only if that client is the caller. From feature level 5 on, an enclosing call with
+     * {@link #NO_CLIENT} lifts it.
      */
     default <T> T chargeTo(int client, Supplier<T> work) {
         return exempt(work);
