@@ -413,6 +413,7 @@ public final class ReplicaDriver {
                             root -> handle(new Input.SnapshotTaken(e.seq(), root)));
         } else if (effect instanceof Effect.InstallState e) {
             readThrottle.dropQueued();
+            stateSync.keep(e.kept());
             stateSync.startOrRetarget(e.checkpoint());
         } else if (effect instanceof Effect.InstallKeptState e) {
             dependencies.ledger().flushBeforeNextCheckpoint(dependencies.store());

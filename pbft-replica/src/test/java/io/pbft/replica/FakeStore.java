@@ -123,12 +123,7 @@ public final class FakeStore implements StateStore {
     }
 
     @Override
-    public StateInstall installUnstable(long at, Digest certified) {
-        return install(at, certified);
-    }
-
-    @Override
-    public StateInstall install(long at, Digest certified) {
+    public StateInstall install(long at, Digest certified, Map<Long, Digest> kept) {
         return new MemoryStateStore(new MemoryStateStore.Disk()).install(at, certified);
     }
 

@@ -487,16 +487,7 @@ public final class LmdbStateStore implements StateStore {
     }
 
     @Override
-    public StateInstall install(long seq, Digest root) {
-        return startInstall(seq, root, seq + 1);
-    }
-
-    @Override
-    public StateInstall installUnstable(long seq, Digest root) {
-        return startInstall(seq, root, 0);
-    }
-
-    private StateInstall startInstall(long seq, Digest root, long firstKept) {
+    public StateInstall install(long seq, Digest root, Map<Long, Digest> kept) {
         requireHealthy();
         TreeInstall before = activeInstall;
         if (before != null) {
@@ -505,7 +496,7 @@ public final class LmdbStateStore implements StateStore {
         if (quarantineReader == null && durableSeq() == 0) {
             quarantineReader = new QuarantineReader(env.directory());
         }
-        TreeInstall newInstall = new TreeInstall(seq, root, new InstallTarget(firstKept), before);
+        TreeInstall newInstall = new TreeInstall(seq, root, new InstallTarget(kept), before);
         activeInstall = newInstall;
         return newInstall;
     }
@@ -576,11 +567,11 @@ public final class LmdbStateStore implements StateStore {
     }
 
     private final class InstallTarget implements TreeInstall.Target {
-        private final long firstKept;
+        private final Map<Long, Digest> kept;
         private boolean isLocalCopyCorrupt;
 
-        InstallTarget(long firstKept) {
-            this.firstKept = firstKept;
+        InstallTarget(Map<Long, Digest> kept) {
+            this.kept = kept;
         }
 
         @Override
@@ -666,7 +657,8 @@ public final class LmdbStateStore implements StateStore {
                 boolean installed = goesBack
                         ? installer.rollBack(target)
                         : transferStep(
-                                env.read(writerTables::stagingBytes), () -> installer.installStaged(target, firstKept));
+                                env.read(writerTables::stagingBytes),
+                                () -> installer.installStaged(target, isLocalCopyCorrupt ? Map.of() : kept));
                 long workBytes = installer.bytesImported()
                         + Math.max(
                                 0,
@@ -674,9 +666,10 @@ public final class LmdbStateStore implements StateStore {
                 callbackExecutor.execute(() -> {
                     if (!closed) {
                         if (installed) {
-                            switchToInstalledState(complete, goesBack, firstKept, workBytes);
+                            switchToInstalledState(complete, goesBack, workBytes);
                         } else if (goesBack) {
                             isLocalCopyCorrupt = true;
+                            retainedCheckpoints.resetTo(List.of(durableSeq()));
                         }
                         complete.onCommitEnded(installed);
                     }
@@ -686,10 +679,13 @@ public final class LmdbStateStore implements StateStore {
     }
 
     /** Switches reads to the installed state, which is now durable. Until this point, reads saw the old state. */
-    private void switchToInstalledState(TreeInstall installed, boolean wentBack, long firstKept, long workBytes) {
+    private void switchToInstalledState(TreeInstall installed, boolean wentBack, long workBytes) {
         currentReader.refresh();
         if (!wentBack) {
-            retainedCheckpoints.addFetched(installed.seq(), firstKept);
+            retainedCheckpoints.resetTo(
+                    currentReader.read(view -> view.checkpoints().all()).stream()
+                            .map(StoredCheckpoint::seq)
+                            .toList());
             writer.submit(() -> reclaimer.reclaimAfterInstall(workBytes));
         }
         overlay.clear();

@@ -14,6 +14,7 @@ import io.pbft.checkpoint.tree.TreeSource;
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Digest;
 import java.nio.ByteBuffer;
+import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.function.Consumer;
@@ -95,10 +96,10 @@ final class StateInstaller {
     }
 
     /**
-     * Installs the staged state and discards the checkpoints before {@code firstKept}. Returns false without changes if
+     * Installs the staged state and discards all checkpoints except {@code kept}. Returns false without changes if
      * staged content is corrupt.
      */
-    boolean installStaged(CheckpointId id, long firstKept) {
+    boolean installStaged(CheckpointId id, Map<Long, Digest> kept) {
         StoredCheckpoints stored = env.read(tables::checkpoints);
         StoredCheckpoint before = stored.current();
         long staged = env.read(tables::staged);
@@ -112,8 +113,8 @@ final class StateInstaller {
                     before,
                     root,
                     nodesImported,
-                    added -> stored.withFetched(
-                            new StoredCheckpoint(id.seq(), root, before.liveBytes() + added), firstKept));
+                    added ->
+                            stored.withFetched(new StoredCheckpoint(id.seq(), root, before.liveBytes() + added), kept));
             return true;
         } catch (TreeImport.SourceIncomplete e) {
             LOG.warn("{}: staged {}. Fetching it again. The disk may be failing", env.dataFile(), e.getMessage());

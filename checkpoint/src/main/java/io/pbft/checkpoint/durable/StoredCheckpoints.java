@@ -3,9 +3,11 @@ package io.pbft.checkpoint.durable;
 import io.pbft.checkpoint.nodelog.NodeRef;
 import io.pbft.checkpoint.tree.CheckpointId;
 import io.pbft.crypto.Bytes;
+import io.pbft.crypto.Digest;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
 import java.util.function.UnaryOperator;
 import org.jspecify.annotations.Nullable;
 
@@ -44,12 +46,13 @@ record StoredCheckpoints(List<StoredCheckpoint> all) {
         return new StoredCheckpoints(more);
     }
 
-    /** Makes {@code fetched} current. Drops the versions before {@code firstKept}, and any corrupt copy of it. */
-    StoredCheckpoints withFetched(StoredCheckpoint fetched, long firstKept) {
-        List<StoredCheckpoint> kept = new ArrayList<>(all);
-        kept.removeIf(version -> version.seq() < firstKept || version.id().equals(fetched.id()));
-        kept.add(fetched);
-        return new StoredCheckpoints(kept);
+    /** Makes {@code fetched} current, and drops all other versions except {@code kept}. */
+    StoredCheckpoints withFetched(StoredCheckpoint fetched, Map<Long, Digest> kept) {
+        List<StoredCheckpoint> remaining = new ArrayList<>(all);
+        remaining.removeIf(version -> !version.id().root().equals(kept.get(version.seq()))
+                || version.id().equals(fetched.id()));
+        remaining.add(fetched);
+        return new StoredCheckpoints(remaining);
     }
 
     /** Drops the versions that precede the first one at or after {@code seq}. */

@@ -266,21 +266,12 @@ public final class MemoryStateStore implements StateStore {
     }
 
     @Override
-    public StateInstall install(long seq, Digest root) {
-        return startInstall(seq, root, seq + 1);
-    }
-
-    @Override
-    public StateInstall installUnstable(long seq, Digest root) {
-        return startInstall(seq, root, 0);
-    }
-
-    private StateInstall startInstall(long seq, Digest root, long firstKept) {
+    public StateInstall install(long seq, Digest root, Map<Long, Digest> kept) {
         TreeInstall before = activeInstall;
         if (before != null) {
             before.abandon();
         }
-        TreeInstall newInstall = new TreeInstall(seq, root, new InstallTarget(firstKept), before);
+        TreeInstall newInstall = new TreeInstall(seq, root, new InstallTarget(kept), before);
         activeInstall = newInstall;
         return newInstall;
     }
@@ -303,10 +294,10 @@ public final class MemoryStateStore implements StateStore {
     }
 
     private final class InstallTarget implements TreeInstall.Target {
-        private final long firstKept;
+        private final Map<Long, Digest> kept;
 
-        InstallTarget(long firstKept) {
-            this.firstKept = firstKept;
+        InstallTarget(Map<Long, Digest> kept) {
+            this.kept = kept;
         }
 
         @Override
@@ -386,11 +377,15 @@ public final class MemoryStateStore implements StateStore {
                 throw new IllegalStateException(
                         "the root of the transferred state tree differs from the certified root");
             }
-            disk.checkpoints.headMap(firstKept).clear();
-            disk.retakenCheckpoints.headMap(firstKept).clear();
+            Map<Long, TreeNode> remaining = new TreeMap<>();
+            kept.forEach((seq, digest) ->
+                    Optional.ofNullable(disk.findCheckpoint(seq, digest)).ifPresent(tree -> remaining.put(seq, tree)));
+            disk.checkpoints.clear();
+            disk.checkpoints.putAll(remaining);
+            disk.retakenCheckpoints.clear();
             disk.stagedNodes.clear();
             disk.writeCheckpoint(complete.seq(), root, 0);
-            retainedCheckpoints.addFetched(complete.seq(), firstKept);
+            retainedCheckpoints.resetTo(disk.checkpoints.keySet());
             makeCurrent(complete.seq(), root);
         }
 

@@ -61,10 +61,10 @@ public final class RetainedCheckpoints {
         return seqs.first();
     }
 
-    /** Records that a fetched state has replaced the checkpoints before {@code firstKept}. */
-    public void addFetched(long seq, long firstKept) {
-        seqs.headSet(firstKept).clear();
-        seqs.add(seq);
-        stableSeq = Math.min(stableSeq, seq);
+    /** Records the checkpoints that remain after a fetched state was installed. */
+    public void resetTo(Collection<Long> onDisk) {
+        seqs.clear();
+        seqs.addAll(onDisk);
+        stableSeq = seqs.first();
     }
 }

@@ -113,13 +113,17 @@ public interface StateStore extends AutoCloseable {
      * previous one, which must not be committing.
      *
      * <p>If the store {@link #hasCheckpoint} the checkpoint, it rolls back without fetching and retains the earlier
-     * checkpoints. A fetched state replaces the checkpoints up to {@code seq}. Later checkpoints remain in both cases,
-     * because this replica may have signed them, so they can still become stable.
+     * checkpoints. A fetched state replaces all checkpoints except {@code kept}. If the rollback has found corrupt data,
+     * it replaces those too, because they may share that data.
+     *
+     * @param kept the roots of the checkpoints that peers may still need, by sequence number
      */
-    StateInstall install(long seq, Digest root);
+    StateInstall install(long seq, Digest root, Map<Long, Digest> kept);
 
-    /** Starts an {@link #install} that discards no checkpoint, because its target may never become stable. */
-    StateInstall installUnstable(long seq, Digest root);
+    /** Starts an installation that does not need to keep any checkpoint. */
+    default StateInstall install(long seq, Digest root) {
+        return install(seq, root, Map.of());
+    }
 
     /** Returns whether an {@link #install} has started and has not replaced the state yet. */
     boolean hasUnfinishedInstall();

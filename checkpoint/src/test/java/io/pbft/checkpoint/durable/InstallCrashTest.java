@@ -121,7 +121,7 @@ class InstallCrashTest {
     private boolean installUntil(int parts) throws Exception {
         try (LmdbStateStore store = open()) {
             stageHalf(store);
-            StateInstall install = store.install(SEQ, target);
+            StateInstall install = store.install(SEQ, target, Map.of(2 * SEQ, localRoot));
             fetch(source, install);
             partsLeft = parts;
             install.commit(installed -> {});

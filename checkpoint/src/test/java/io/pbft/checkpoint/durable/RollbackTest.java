@@ -54,7 +54,7 @@ class RollbackTest {
         try (LmdbStateStore store = open("one");
                 LmdbStateStore other = open("other")) {
             root = checkpoint(store, 10, "the first value of ");
-            checkpoint(store, 15, "between");
+            checkpoint(store, 15, "the first value of ");
             checkpoint(store, 20, "second");
             assertThat(checkpoint(other, 10, "the first value of ")).isEqualTo(root);
         }
@@ -63,7 +63,7 @@ class RollbackTest {
                 LmdbStateStore other = open("other")) {
             assertThat(store.durableSeq()).isEqualTo(20);
             assertThat(store.state().get(Bytes.utf8("k7"))).contains(Bytes.utf8("second7"));
-            StateInstall install = store.install(10, root);
+            StateInstall install = store.install(10, root, Map.of(15L, root));
             assertThat(install.isComplete()).isTrue();
             List<Boolean> ends = new ArrayList<>();
             install.commit(ends::add);
@@ -77,8 +77,9 @@ class RollbackTest {
             assertThat(store.durableRoot()).isEqualTo(root);
             assertThat(store.state().get(Bytes.utf8("k7"))).contains(Bytes.utf8("the first value of 7"));
             assertThat(install.missingPaths(Set.of(), 1)).isEmpty();
-            assertThat(store.hasCheckpoint(15)).isTrue();
-            assertThat(store.hasCheckpoint(20)).isTrue();
+            assertThat(store.hasCheckpoint(15))
+                    .as("a checkpoint with the same corrupt value")
+                    .isFalse();
         }
     }
 

@@ -514,15 +514,15 @@ public abstract class StateStoreContract extends RetainedCheckpointsContract {
 
     @Test
     void transferRetainsLaterCheckpointsUntilAStableOnePassesThem() {
-        assertRetainsSignedCheckpoint(10, true);
+        assertRetainsSignedCheckpoint(10);
     }
 
     @Test
     void transferOfUnstableStateRetainsEarlierCheckpoints() {
-        assertRetainsSignedCheckpoint(21, false);
+        assertRetainsSignedCheckpoint(21);
     }
 
-    private void assertRetainsSignedCheckpoint(long fetchedSeq, boolean isStable) {
+    private void assertRetainsSignedCheckpoint(long fetchedSeq) {
         Digest signed;
         try (StateStore target = open();
                 StateStore source = openOther()) {
@@ -530,8 +530,7 @@ public abstract class StateStoreContract extends RetainedCheckpointsContract {
             Digest root = checkpoint(source, fetchedSeq, Map.of());
             fill(target.state(), 300, 700, 7);
             signed = checkpoint(target, 20, Map.of());
-            StateInstall install =
-                    isStable ? target.install(fetchedSeq, root) : target.installUnstable(fetchedSeq, root);
+            StateInstall install = target.install(fetchedSeq, root, Map.of(20L, signed, 0L, root));
             fetch(source, install);
             commit(install);
             // These checkpoints exceed the usual number, and leave enough garbage to start the cleaning.
@@ -539,7 +538,7 @@ public abstract class StateStoreContract extends RetainedCheckpointsContract {
                 target.state().put(utf8("large"), large(i, 100_000));
                 checkpoint(target, fetchedSeq + i, Map.of());
             }
-            assertThat(target.hasCheckpoint(0)).isEqualTo(!isStable);
+            assertThat(target.hasCheckpoint(0)).isFalse();
             assertThat(wholeTree(target, fetchedSeq)).isEqualTo(root);
             assertThat(wholeTree(target, 20)).isEqualTo(signed);
         }

@@ -236,8 +236,14 @@ public sealed interface Effect {
     /**
      * Fetches the state of a certified checkpoint from the peers, installs it and responds with {@link
      * Input.StateInstalled}. It supersedes any state transfer in progress.
+     *
+     * @param kept the roots of the local checkpoints that must survive the transfer, by sequence number
      */
-    record InstallState(CheckpointCertificate checkpoint) implements Effect {}
+    record InstallState(CheckpointCertificate checkpoint, Map<Long, Digest> kept) implements Effect {
+        public InstallState(CheckpointCertificate checkpoint) {
+            this(checkpoint, Map.of());
+        }
+    }
 
     /** Applies the changes of a repair to its base, stores the checkpoint and responds with {@link Input.StateInstalled}. */
     record InstallKeptState(KeptState kept) implements Effect {}

@@ -19,6 +19,7 @@ import java.util.Arrays;
 import java.util.Collections;
 import java.util.Comparator;
 import java.util.List;
+import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.Set;
@@ -172,6 +173,8 @@ public final class StateSync {
     /** The tick at which the store started installing. It may have had to finish other writes first. */
     private long installStartTick;
 
+    private Map<Long, Digest> kept = Map.of();
+
     /** The deferred target, if any. */
     private @Nullable CheckpointCertificate deferredTarget;
 
@@ -233,6 +236,11 @@ public final class StateSync {
         return Math.max(2, millis / tickMillis);
     }
 
+    /** Sets the roots of the local checkpoints that must survive the transfer of the next target. */
+    public void keep(Map<Long, Digest> roots) {
+        kept = roots;
+    }
+
     /** Sets a new target, which replaces the current one either immediately or after a delay. */
     public void startOrRetarget(CheckpointCertificate target) {
         StateInstall current = currentInstall;
@@ -263,10 +271,8 @@ public final class StateSync {
         isStalled = false;
         stallReportTick = tick + stallTicks;
         // Checkpoint 0 has no votes, so its certificate contains no root.
-        Digest root = target.seq() == 0 ? StateStore.INITIAL_ROOT : target.state();
-        int votes = target.proof().size();
-        boolean isWeak = votes > 0 && votes < members.quorum().quorum();
-        currentInstall = isWeak ? store.installUnstable(target.seq(), root) : store.install(target.seq(), root);
+        currentInstall =
+                store.install(target.seq(), target.seq() == 0 ? StateStore.INITIAL_ROOT : target.state(), kept);
         fetchOrInstall();
     }
 

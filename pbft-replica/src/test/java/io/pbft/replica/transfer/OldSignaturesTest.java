@@ -53,6 +53,7 @@ class OldSignaturesTest extends StateSyncFixture {
     void signedStateSurvivesARollbackThatFetchesTheStableCheckpoint() {
         Digest stable = execute(2 * SEQ, "a", 2);
         Digest signed = execute(3 * SEQ, "b", 0, 1);
+        syncs.forEach(sync -> sync.keep(Map.of(3 * SEQ, signed)));
         assertInstalls(certificate(2 * SEQ, stable, 1, 2, 3), 0, 1);
         assertThat(stores.get(0).hasCheckpoint(SEQ)).isFalse();
         execute(3 * SEQ, "a", 0, 1, 2);
@@ -60,10 +61,21 @@ class OldSignaturesTest extends StateSyncFixture {
         assertInstalls(certificate(3 * SEQ, signed, 0, 1, 3), 2, 1, 0);
     }
 
+    @Test
+    void unsignedStateIsNotServedInPlaceOfTheFetchedOne() {
+        execute(2 * SEQ, "b", 0);
+        CheckpointCertificate target = certificate(2 * SEQ, execute(2 * SEQ, "a", 2), 2, 3);
+        assertInstalls(target, 0);
+        lies.set(2, lies.get(3));
+
+        assertInstalls(target, 1);
+    }
+
     @ParameterizedTest
     @ValueSource(longs = {2 * SEQ, 3 * SEQ})
     void signedStateSurvivesTheTransferOfAnUnstableCheckpoint(long seq) {
         Digest signed = execute(2 * SEQ, "b", 0, 1);
+        syncs.forEach(sync -> sync.keep(Map.of(2 * SEQ, signed)));
         assertInstalls(certificate(seq, execute(seq, "a", 2), 2, 3), 0, 1);
 
         assertInstalls(certificate(2 * SEQ, signed, 0, 1, 3), 2, 1, 0);

@@ -395,7 +395,13 @@ public final class RunCheckers implements RunObserver {
             logReplayCheck.onSnapshot(snapshot);
             dueCheckpointSeqs[replica] = 0;
         } else if (effect instanceof Effect.InstallState install) {
-            retentionCheck.onStateTransfer(replica, install.checkpoint().seq());
+            retentionCheck.onStateTransfer(
+                    replica,
+                    install.checkpoint().seq(),
+                    replicas.apply(replica)
+                            .report()
+                            .map(ReplicaReport::stableCheckpoint)
+                            .orElse(0L));
             onSkipTo(install.checkpoint().seq());
             dueCheckpointSeqs[replica] = 0;
         } else if (effect instanceof Effect.Execute batch) {

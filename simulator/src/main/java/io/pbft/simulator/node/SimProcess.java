@@ -19,6 +19,7 @@ import io.pbft.replica.Outbox;
 import io.pbft.replica.ReplicaDriver;
 import io.pbft.replica.core.Config;
 import io.pbft.replica.core.Core;
+import io.pbft.replica.core.CoreEvent;
 import io.pbft.replica.core.Effect;
 import io.pbft.replica.core.Input;
 import io.pbft.replica.core.Recovered;
@@ -246,6 +247,9 @@ final class SimProcess {
                     .recordEvent("note", host.name(), note.view(), note.seq(), note.event() + ": " + note.detail());
             if (host.isCorrect()) {
                 observer.onCoreEvent(host.index(), note);
+            }
+            if (note.event() == CoreEvent.STATE_TRANSFER_STARTED || note.event() == CoreEvent.STATE_TRANSFER_FINISHED) {
+                reportStableState();
             }
         }
 

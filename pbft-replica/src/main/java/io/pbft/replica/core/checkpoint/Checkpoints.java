@@ -300,7 +300,7 @@ public final class Checkpoints {
 
     /** Starts the pending state transfer, unless a batch is still executing on the old state. */
     public void startPendingTransfer(Effects out) {
-        if (transferTrigger.startRequestedTransfer(out)) {
+        if (transferTrigger.startRequestedTransfer(signedRoots, out)) {
             stableAwaitingSnapshot = null;
         }
     }

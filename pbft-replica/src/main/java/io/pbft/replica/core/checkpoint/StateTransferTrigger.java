@@ -1,5 +1,6 @@
 package io.pbft.replica.core.checkpoint;
 
+import io.pbft.crypto.Digest;
 import io.pbft.protocol.message.CheckpointCertificate;
 import io.pbft.replica.core.CoreEvent;
 import io.pbft.replica.core.Effect;
@@ -8,6 +9,8 @@ import io.pbft.replica.core.execution.Execution;
 import io.pbft.replica.core.state.CheckpointVotes;
 import io.pbft.replica.core.state.DivergenceRecovery;
 import io.pbft.replica.core.state.ReplicaState;
+import java.util.Map;
+import java.util.TreeMap;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -176,7 +179,7 @@ final class StateTransferTrigger {
      *
      * @return whether the requested checkpoint has become the target of a running transfer
      */
-    boolean startRequestedTransfer(Effects out) {
+    boolean startRequestedTransfer(Map<Long, Digest> signedRoots, Effects out) {
         CheckpointCertificate target = requestedTarget;
         if (target == null || execution.isExecutingBatch()) {
             return false;
@@ -195,7 +198,10 @@ final class StateTransferTrigger {
                 CoreEvent.STATE_TRANSFER_STARTED,
                 target.seq(),
                 target.state().toString());
-        out.add(new Effect.InstallState(target));
+        // A signed state can still become stable, and the target may never do so (rule: stable states stay).
+        Map<Long, Digest> kept = new TreeMap<>(signedRoots);
+        kept.put(state.lowWaterMark(), state.stableCheckpoint().state());
+        out.add(new Effect.InstallState(target, kept));
         return true;
     }
 

@@ -19,6 +19,7 @@ import io.pbft.replica.core.Promise;
 import io.pbft.replica.core.ReplicaReport;
 import io.pbft.replica.core.RestartTest;
 import java.util.List;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
@@ -251,8 +252,19 @@ class DivergenceRecoveryTest {
     void replicaThatLacksTheStableCheckpointFetchesItToRollBack() {
         splitWithoutThree();
         world.node(2).snapshots.remove(4L);
+        Digest signed = world.node(2).effects(Effect.JournalAndSend.class).stream()
+                .flatMap(sent -> sent.promise() instanceof Promise.SendCheckpoint vote
+                        ? Stream.of(vote.checkpoint())
+                        : Stream.empty())
+                .filter(vote -> vote.seq() == 8)
+                .findFirst()
+                .orElseThrow()
+                .state();
         run("", 1, 2);
         agreesWithout(3);
+        assertThat(world.node(2).effects(Effect.InstallState.class).get(0).kept())
+                .containsEntry(8L, signed)
+                .containsKey(4L);
     }
 
     @Test
