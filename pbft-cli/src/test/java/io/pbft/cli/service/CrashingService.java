@@ -1,5 +1,6 @@
 package io.pbft.cli.service;
 
+import io.pbft.replica.table.Table;
 import io.pbft.crypto.Bytes;
 import io.pbft.protocol.service.Command;
 import io.pbft.protocol.service.Query;
@@ -10,6 +11,9 @@ import java.util.List;
 import java.util.random.RandomGenerator;
 
 public final class CrashingService extends TypedService {
+    /** Keeps the table of {@link FillingService}, so that this service can replace it. */
+    public record Row(long id) {}
+
     public record Hold() implements Command<Boolean> {}
 
     public record Divide(int by) implements Command<Integer> {}
@@ -23,7 +27,7 @@ public final class CrashingService extends TypedService {
     public record Unused() {}
 
     public CrashingService() {
-        super("app");
+        super("app", Table.of("rows", Row.class, Long.class, Row::id));
         onCommand(Hold.class, (hold, tx) -> {
             tx.setTimer("end", tx.now().plus(Duration.ofHours(1)), new Expire());
             return true;
