@@ -298,7 +298,7 @@ final class ActiveSettings {
     GrowthMeter newGrowthMeter(int client, GrantedClients granted) {
         return get().limitBytes() == 0 && quotas.isEmpty()
                 ? null
-                : new GrowthMeter(storedSettings, quotas, granted, client);
+                : new GrowthMeter(storedSettings, quotas, granted, client, isActive(Feature.JAR_LEVELS));
     }
 
     /** Adds the growth of an operation whose writes are kept. */

@@ -32,6 +32,9 @@ final class GrowthMeter implements SizeLimit {
         final @Nullable ClientQuota quota;
         long growthBytes;
 
+        /** The part of the growth that can fail an operation because it exceeds the allowance for exempt writes. */
+        long boundedBytes;
+
         Account(@Nullable ClientQuota quota) {
             this.quota = quota;
         }
@@ -49,6 +52,7 @@ final class GrowthMeter implements SizeLimit {
     private final StoredSettings initialSettings;
     private final QuotaTable quotas;
     private final GrantedClients granted;
+    private final boolean isLevel5;
     private final Map<Integer, Account> accounts = new TreeMap<>();
 
     /** The account that writes are charged to now. */
@@ -63,7 +67,9 @@ final class GrowthMeter implements SizeLimit {
     /** The net growth of the keys that the stored size includes. */
     private long measuredGrowthBytes;
 
-    GrowthMeter(StoredSettings initialSettings, QuotaTable quotas, GrantedClients granted, int client) {
+    GrowthMeter(
+            StoredSettings initialSettings, QuotaTable quotas, GrantedClients granted, int client, boolean isLevel5) {
+        this.isLevel5 = isLevel5;
         this.granted = granted;
         this.initialSettings = initialSettings;
         this.quotas = quotas;
@@ -89,6 +95,7 @@ final class GrowthMeter implements SizeLimit {
         growthBytes += bytes;
         chargedBytes += bytes;
         account.growthBytes += bytes;
+        account.boundedBytes += bytes;
         if (hasSizeLimit() && initialSettings.sizeIncludes(key)) {
             measuredGrowthBytes += bytes;
         }
@@ -126,9 +133,9 @@ final class GrowthMeter implements SizeLimit {
     @Override
     public <T> T enforce(Supplier<T> work) {
         long before = chargedBytes;
-        long accountBefore = account.growthBytes;
+        long accountBefore = account.boundedBytes;
         T result = work.get();
-        if (account.growthBytes > accountBefore && account.exceedsExemptAllowance()) {
+        if (account.boundedBytes > accountBefore && account.exceedsExemptAllowance()) {
             throw quotaExceededException();
         }
         if (chargedBytes > before && availableBytes() < 0) {
@@ -152,10 +159,15 @@ final class GrowthMeter implements SizeLimit {
     @Override
     public <T> T chargeTo(int client, Supplier<T> work) {
         Account enclosing = account;
+        long boundedBefore = enclosing.boundedBytes;
         account = accountOf(client);
         try {
             return exempt(work);
         } finally {
+            if (isLevel5 && client == NO_CLIENT) {
+                // A service's own work does not fail the sender, even if a nested call charges it to that client.
+                enclosing.boundedBytes = Math.min(boundedBefore, enclosing.boundedBytes);
+            }
             account = enclosing;
         }
     }

@@ -18,7 +18,9 @@ import io.pbft.protocol.governance.GrantedClients;
 import io.pbft.protocol.kv.KvOperation;
 import io.pbft.protocol.membership.AdminOperation;
 import io.pbft.protocol.membership.AdminResult;
+import io.pbft.protocol.membership.FeatureLevel;
 import io.pbft.protocol.membership.QuotaChange;
+import io.pbft.protocol.membership.ServiceChange;
 import io.pbft.protocol.membership.TimerCancellation;
 import io.pbft.protocol.service.Bundle;
 import io.pbft.protocol.service.Timer;
@@ -36,6 +38,7 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
 import java.util.function.BiFunction;
+import java.util.function.Supplier;
 import org.junit.jupiter.api.Test;
 
 class QuotaTest {
@@ -196,6 +199,34 @@ class QuotaTest {
         assertThat(used(0)).isBetween(71L << 20, 72L << 20);
         assertThat(error(0, Bytes.utf8("more"))).isEqualTo(EXCEEDED);
         assertThat(error(0, Bytes.utf8("key 0"))).isEmpty();
+    }
+
+    /** The guest service nests the calls like this, so that it does not matter who sends a guest's steps. */
+    @Test
+    void workOnBehalfOfNoClientCannotFailItsSenderFromLevel5On() {
+        Bytes value = Bytes.wrap(new byte[Limits.VALUE_BYTES_MAX]);
+        machine = machineOf((operation, state) -> {
+            SizeLimit limit = state.sizeLimit();
+            Supplier<Bytes> write = () -> limit.chargeTo(0, () -> {
+                state.put(operation.payload(), value);
+                return Bytes.EMPTY;
+            });
+            return operation.payload().toUtf8().equals("nested")
+                    ? limit.chargeTo(SizeLimit.NO_CLIENT, write)
+                    : write.get();
+        });
+        quota(0, 1);
+        for (int i = 0; used(0) <= GrowthMeter.EXEMPT_BYTES_MAX; i++) {
+            assertThat(error(1, Bytes.utf8("key " + i))).isEmpty();
+        }
+        settings.applyLevelChange(new ServiceChange(FeatureLevel.SERVICE, 3, 4, 0));
+        assertThat(error(0, Bytes.utf8("nested"))).isEqualTo(EXCEEDED);
+
+        settings.applyLevelChange(new ServiceChange(FeatureLevel.SERVICE, 4, 5, 0));
+        long before = used(0);
+        assertThat(error(0, Bytes.utf8("nested"))).isEmpty();
+        assertThat(error(0, Bytes.utf8("direct"))).isEqualTo(EXCEEDED);
+        assertThat(used(0) - before).isEqualTo(SizeLimit.sizeOf(Bytes.utf8("nested"), value));
     }
 
     @Test

@@ -79,12 +79,16 @@ public final class GuestMachine implements StateMachine {
         Permissions.requireUser(operation);
         GuestRequest request = GuestRequest.decode(operation.payloadView());
         try {
+            if (request instanceof GuestRequest.AnnounceImage || request instanceof GuestRequest.UploadChunk) {
+                return execute(request, operation, state);
+            }
             // A guest's reads and deletes also extend its log, so the size limit must not stop a running guest. Its
-            // memory bounds its growth, and that memory must fit when it starts.
-            return request instanceof GuestRequest.AnnounceImage || request instanceof GuestRequest.UploadChunk
-                    ? execute(request, operation, state)
-                    : state.sizeLimit()
-                            .chargeTo(payerOf(request, operation, state), () -> execute(request, operation, state));
+            // memory bounds its growth, and that memory must fit when it starts. The outer call lifts the bound on
+            // exempt writes, which would apply if the payer sent the request.
+            SizeLimit limit = state.sizeLimit();
+            int payer = payerOf(request, operation, state);
+            return limit.chargeTo(
+                    SizeLimit.NO_CLIENT, () -> limit.chargeTo(payer, () -> execute(request, operation, state)));
         } finally {
             detachState();
         }

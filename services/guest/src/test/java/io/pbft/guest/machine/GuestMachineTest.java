@@ -85,7 +85,7 @@ class GuestMachineTest {
                         return recorder;
                     }
                 }));
-        assertThat(payers).containsExactly(0);
+        assertThat(payers).containsExactly(SizeLimit.NO_CLIENT, 0);
     }
 
     @Test
