@@ -261,6 +261,38 @@ class TableChangesTest {
     }
 
     @Test
+    void rawWriteOfAMigrationRebuildsTheIndexes() throws IOException {
+        start(5, 2_100);
+        String write = "T.put(state, row(2099, 1));"
+                + " state.put(T.rows(2099).prefix(), Bytes.utf8(\"{\\\"id\\\":2099,\\\"n\\\":3}\"));";
+        activate("/*migration*/", write);
+        model.put(2_099, 3);
+        assertThat(query("a 3")).startsWith("[INDEX_BUILDING]");
+        finish();
+        assertComplete(7);
+        Call reading = tryActivate("/*migration*/", write + "T.rowsBy(A, 3).list(state);");
+        assertThat(reading.result().content().toUtf8()).startsWith("[INDEX_BUILDING]");
+    }
+
+    @Test
+    void entryOfAReplacedUnreadableRowFailsNoMigrationOrQuery() throws IOException {
+        String[] edits = {
+            "default ->", "case 'x' -> state.put(T.rows(n[0]).prefix(), Bytes.utf8(\"?\")); default ->",
+            "/*migration*/", "T.rowsBy(A, 3).list(state);"
+        };
+        start(5, 2_100, edits);
+        apply("x 3");
+        put(3, 4);
+        activate(edits);
+        assertThat(progress().get(0).phase()).isEqualTo("checking");
+        assertThat(query("a 3")).isEqualTo(expected(7, 3));
+
+        // If the row lacks its current entry, the old entry still reveals that the index is outdated.
+        edits[3] = "state.delete(T.rowsBy(A, 4, 3).prefix());" + edits[3];
+        assertThat(tryActivate(edits).result().content().toUtf8()).startsWith("[INDEX_BUILDING]");
+    }
+
+    @Test
     void smallTableOfLevel4IsCompleteAtItsNextActivation() throws IOException {
         start(4, 1_000);
         replica.activate("pbft-features", 4, 5);
@@ -408,11 +440,9 @@ class TableChangesTest {
     })
     void pagesAdvanceThroughLeftoverIndexEntries(String change) throws IOException {
         limits = Optional.of(new WorkLimits(1_000_000, 500));
-        String migration = "state.scan(T.rows().prefix(), T.rows(1).prefix(), 4_998).forEach(e -> " + change + ");";
-        String[] edits = {"group(r.n())", "r.n() > 0 ? 0 : null", "/*migration*/", migration};
-        start(5, LARGE, edits);
-        activate(edits);
-        finish();
+        String raw = "state.scan(T.rows().prefix(), T.rows(n[0]).prefix(), 102).forEach(e -> " + change + ");";
+        start(5, LARGE, "group(r.n())", "r.n() > 0 ? 0 : null", "default ->", "case 'x' -> " + raw + "default ->");
+        IntStream.range(0, 49).forEach(chunk -> apply("x " + (1 + 102 * chunk)));
         String page = "first";
         for (int pages = 0; pages < 20 && !page.startsWith("["); pages++) {
             page = query("a 0 " + page);

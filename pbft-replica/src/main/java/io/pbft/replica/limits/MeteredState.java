@@ -11,6 +11,7 @@ import io.pbft.protocol.service.Timer;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
+import java.util.function.Consumer;
 
 /** Charges the current {@link WorkMeter} for each access to the state. */
 public final class MeteredState implements State {
@@ -27,14 +28,21 @@ public final class MeteredState implements State {
 
     private final State state;
     private final Reads reads;
+    private final Consumer<Bytes> onPut;
 
-    private MeteredState(State state) {
+    private MeteredState(State state, Consumer<Bytes> onPut) {
+        this.onPut = onPut;
         this.state = state;
         this.reads = new Reads(state);
     }
 
     public static State of(State state) {
-        return new MeteredState(state);
+        return of(state, key -> {});
+    }
+
+    /** Also reports the key after each put. */
+    public static State of(State state, Consumer<Bytes> onPut) {
+        return new MeteredState(state, onPut);
     }
 
     public static StateView ofView(StateView state) {
@@ -88,6 +96,7 @@ public final class MeteredState implements State {
         // The bytes count twice, because the replica retains them and the old value until the operation ends.
         charge(WRITE_STEPS, 2L * key.size() + 2L * value.size());
         state.put(key, value);
+        onPut.accept(key);
     }
 
     @Override

@@ -63,10 +63,10 @@ public final class Activation {
      */
     public static ServiceSchema run(
             ServiceProvider provider, int version, Optional<ServiceSchema> before, Operation context, State own) {
-        State metered = MeteredState.of(own);
         Optional<TypedService> typed = provider.typedService();
         Optional<Integer> migrated = before.map(ServiceSchema::migration);
         TableChanges tables = new TableChanges(provider.tables());
+        State metered = tables.forMigration(own);
         provider.migrate(metered);
         typed.ifPresent(service -> service.migrations.run(version, migrated, service.newTransaction(context, metered)));
 
@@ -75,7 +75,9 @@ public final class Activation {
         before.ifPresent(stored -> checkRows(stored, next, tables, metered));
         typed.ifPresent(service -> checkTimers(
                 before.flatMap(ServiceSchema::timers), next.timers().orElseThrow(), timersOf(service, own)));
-        tables.activate(metered, before.isPresent() && !before.get().tables().isEmpty());
+        tables.activate(
+                MeteredState.of(own),
+                before.isPresent() && !before.get().tables().isEmpty());
         return typed.isPresent() ? next : new ServiceSchema(migrated.orElse(0), next.tables(), next.timers());
     }
 

@@ -175,6 +175,13 @@ final class Layout {
         state.put(buildOf(index), entriesOf(index));
     }
 
+    /** Like {@link #startBuild}, but repeated calls write nothing. */
+    void ensureBuildAtStart(State state, String index) {
+        if (!state.get(buildOf(index)).equals(Optional.of(entriesOf(index)))) {
+            startBuild(state, index);
+        }
+    }
+
     /** Deletes every entry of the table. */
     void drop(State state) {
         for (Bytes prefix : prefixes(table)) {

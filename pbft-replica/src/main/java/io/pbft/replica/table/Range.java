@@ -140,8 +140,9 @@ public final class Range<V> {
             long before = WorkMeter.dataSteps();
             V row = table.decode(stored.key(), value);
             steps += WorkMeter.dataSteps() - before;
-            if (index != null && !table.entry(index, stored.key(), row).equals(Optional.of(entry.key()))) {
-                requireHarmless(view, index);
+            Optional<Bytes> current = index == null ? Optional.empty() : table.entry(index, stored.key(), row);
+            if (index != null && !current.equals(Optional.of(entry.key()))) {
+                requireHarmless(view, index, current);
                 steps += LEFTOVER_STEPS;
             } else {
                 rows.add(row);
@@ -176,12 +177,13 @@ public final class Range<V> {
 
     /**
      * A write cannot find the entries of an unreadable row, so it leaves them behind. Until a pass has verified the
-     * index, such an entry can also mean that the function has changed.
+     * index, such an entry can also mean that the function has changed, unless the row has its current entry too.
      */
-    private void requireHarmless(StateView view, Index<V> used) {
+    private void requireHarmless(StateView view, Index<V> used, Optional<Bytes> current) {
         if (!WorkMeter.hasJarLevels()) {
             throw outdated(used);
-        } else if (WorkMeter.isRevisedMigration() || !table.layout.isVerified(view)) {
+        } else if ((WorkMeter.isRevisedMigration() || !table.layout.isVerified(view))
+                && current.flatMap(view::get).isEmpty()) {
             throw table.layout.building(used);
         }
     }

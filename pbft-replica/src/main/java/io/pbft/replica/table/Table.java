@@ -322,6 +322,7 @@ public final class Table<K, V> {
         if (row.isPresent() && WorkMeter.isRevisedMigration()) {
             Bytes written = Layout.path(Layout.WRITTEN, layout.table);
             state.get(written).ifPresentOrElse(found -> {}, () -> added.add(written));
+            TableChanges.ANNOUNCED_ROW.set(key);
         }
         if (stored.isEmpty()) {
             // The jar of a genesis has no activation.

@@ -4,6 +4,7 @@ import io.pbft.checkpoint.State;
 import io.pbft.checkpoint.StateView;
 import io.pbft.checkpoint.StateView.Entry;
 import io.pbft.crypto.Bytes;
+import io.pbft.replica.limits.MeteredState;
 import io.pbft.replica.limits.WorkMeter;
 import java.util.ArrayDeque;
 import java.util.Deque;
@@ -34,6 +35,9 @@ public final class TableChanges {
     private static final int SMALL_ROWS_MAX = 2_048;
     private static final int SMALL_BYTES_MAX = 1 << 20;
 
+    /** The key of the row that a table is about to put for a migration on this thread. */
+    static final ThreadLocal<Bytes> ANNOUNCED_ROW = ThreadLocal.withInitial(() -> Bytes.EMPTY);
+
     private final Tables listed;
     private final SortedMap<String, Table<?, ?>> tables = new TreeMap<>();
 
@@ -54,6 +58,11 @@ public final class TableChanges {
         return all;
     }
 
+    /** Returns whether the service may have tables. A service without tables can use the same keys. */
+    public static boolean hasLayouts(StateView view) {
+        return Scan.any(view, Layout.path(Layout.LAYOUTS));
+    }
+
     public static boolean hasRows(StateView view, String table) {
         return Scan.any(view, Layout.path(table))
                 && !view.get(Layout.path(Layout.LAYOUTS, table)).equals(Optional.of(Layout.DROPPED));
@@ -62,6 +71,22 @@ public final class TableChanges {
     /** Converts, decodes and indexes a stored row, and throws if that fails. */
     public void checkRow(String table, Entry row) {
         Objects.requireNonNull(tables.get(table)).check(row);
+    }
+
+    /** Returns the metered state for a migration. A row that bypasses its table starts a build of that table's indexes. */
+    public State forMigration(State own) {
+        ANNOUNCED_ROW.remove();
+        return MeteredState.of(own, key -> {
+            if (key.equals(ANNOUNCED_ROW.get())) {
+                ANNOUNCED_ROW.remove();
+                return;
+            }
+            for (Table<?, ?> table : tables.values()) {
+                if (key.startsWith(table.layout.rows())) {
+                    table.indexes.forEach(index -> table.layout.ensureBuildAtStart(own, index.name));
+                }
+            }
+        });
     }
 
     /** Takes the place of {@link Tables#migrate}. Its cost does not grow with the size of the tables. */
