@@ -49,8 +49,10 @@ import java.util.HexFormat;
 import java.util.List;
 import java.util.Map;
 import java.util.ServiceConfigurationError;
+import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.Consumer;
 import java.util.stream.Collectors;
+import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import java.util.zip.ZipEntry;
 import java.util.zip.ZipOutputStream;
@@ -234,6 +236,22 @@ class PinnedServicesTest {
         jars.add(late);
         services.preload(List.of(first.version(), late.version()), Map.of());
         assertThat(services.availableJars()).contains(first.version()).doesNotContain(late.version());
+    }
+
+    @Test
+    void failedPreloadIsRetriedAtGrowingIntervals() {
+        AtomicInteger starts = new AtomicInteger();
+        jars.add(PinnedJar.of(first.version().service(), 1, () -> {
+            throw new IllegalStateException("start " + starts.incrementAndGet() + " has failed");
+        }));
+        var services = machine.pinnedServices().orElseThrow();
+        IntStream.range(0, 100).forEach(i -> services.preload(List.of(first.version()), Map.of()));
+        assertThat(services.availableJars()).doesNotContain(first.version());
+
+        jars.add(first);
+        IntStream.range(0, 100).forEach(i -> services.preload(List.of(first.version()), Map.of()));
+        assertThat(services.availableJars()).contains(first.version());
+        assertThat(starts).hasValueLessThan(10);
     }
 
     @Test

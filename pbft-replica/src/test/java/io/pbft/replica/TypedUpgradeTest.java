@@ -25,6 +25,7 @@ import io.pbft.replica.service.ServiceProvider;
 import io.pbft.replica.service.Services;
 import io.pbft.replica.service.Transaction;
 import io.pbft.replica.service.TypedService;
+import io.pbft.replica.table.Index;
 import io.pbft.replica.table.Table;
 import java.time.Instant;
 import java.util.ArrayList;
@@ -273,12 +274,33 @@ class TypedUpgradeTest {
         assertThat(activateWrapped(2, 2)).contains("would not run", "typedService()");
     }
 
-    @Test
-    void wrapperCannotHideATableWithRows() {
-        begin(5, new Shop(ROWS, Expire.class));
+    @ParameterizedTest
+    @ValueSource(ints = {4, 5})
+    void wrapperCannotHideATableWithRows(int level) {
+        begin(level, new Shop(ROWS, Expire.class));
         fill(1_200);
         assertThat(activateWrapped(2)).contains("the new version omits it");
         assertThat(activate(2, new Shop(BARE, Expire.class))).contains("Bare.note was removed");
+    }
+
+    @Test
+    void versionWithoutTablesCannotHideTheRowsOfAGenesisJar() {
+        replica = start(List.of(install(1, new Shop(ROWS, Expire.class))));
+        replica.activate("pbft-features", 3, 5);
+        fill(1);
+        assertThat(activateWrapped(2)).contains("the new version omits it");
+    }
+
+    @Test
+    void migrationThatWritesThroughItsTableKeepsTheIndexAvailable() {
+        Index<Bare> byText = Index.of("text", String.class, Bare::text);
+        Table<Integer, Bare> table = Table.of("rows", Bare.class, Integer.class, Bare::id, byText);
+        begin(5, new Shop(table));
+        Shop next = new Shop(table).with(2, tx -> {
+            table.put(tx, new Bare(1, "a"));
+            assertThat(table.rowsBy(byText, "a").list(tx)).hasSize(1);
+        });
+        assertThat(activate(2, next)).isEqualTo(DONE);
     }
 
     @Test

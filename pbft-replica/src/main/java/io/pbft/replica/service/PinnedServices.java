@@ -18,14 +18,14 @@ import io.pbft.replica.limits.LimitedMachine;
 import io.pbft.replica.limits.MeteredState;
 import io.pbft.replica.limits.WorkMeter;
 import io.pbft.replica.schema.ServiceSchema;
+import io.pbft.replica.table.TableChanges;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.ServiceConfigurationError;
-import java.util.Set;
 import java.util.TreeMap;
-import java.util.concurrent.CopyOnWriteArraySet;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.Function;
 import java.util.stream.Stream;
@@ -50,8 +50,8 @@ public final class PinnedServices {
     /** The jars by service, which an activation may need although an operator has replaced the file with its successor. */
     private final Map<String, PinnedJar> lastLoaded = new TreeMap<>();
 
-    /** The jars whose last start has failed here. */
-    private final Set<JarVersion> broken = new CopyOnWriteArraySet<>();
+    /** The jars whose last start has failed here, with the number of calls of {@link #preload} since the first failure. */
+    private final Map<JarVersion, Long> broken = new ConcurrentHashMap<>();
 
     private volatile List<JarVersion> jarsInUse = List.of();
 
@@ -69,7 +69,7 @@ public final class PinnedServices {
     @SuppressWarnings("exports")
     public List<JarVersion> availableJars() {
         return Stream.concat(jarsInUse.stream().filter(jar -> !jar.isRetired()), store.versions().stream())
-                .filter(jar -> !broken.contains(jar))
+                .filter(jar -> !broken.containsKey(jar))
                 .distinct()
                 .toList();
     }
@@ -120,17 +120,19 @@ public final class PinnedServices {
             next.put(prefix, isLoaded ? known : new LoadedService(jar, own, load(jar, own)));
         }
         services = next;
-        broken.removeAll(active);
+        active.forEach(broken::remove);
         jarsInUse = active;
         rulesInUse = rules;
     }
 
-    /** Internal. Starts the active jars once, so that the status omits a broken jar before an activation needs it. */
+    /** Internal. Starts the active jars, so that the status omits a broken jar before an activation needs it. */
     @ApiStatus.Internal
     @SuppressWarnings("exports")
     public void preload(List<JarVersion> active, Map<String, JarRules> rules) {
         for (JarVersion jar : active) {
-            if (jarsInUse.contains(jar) || broken.contains(jar)) {
+            // A failure may be transient, but each start delays the core, so the interval between retries doubles.
+            Long calls = broken.computeIfPresent(jar, (same, count) -> count + 1);
+            if (jarsInUse.contains(jar) || (calls != null && Long.bitCount(calls) > 1)) {
                 continue;
             }
             try {
@@ -142,7 +144,7 @@ public final class PinnedServices {
             } catch (MissingJarError e) {
                 // The status already reports a missing jar.
             } catch (ConfigException | VirtualMachineError e) {
-                broken.add(jar);
+                broken.putIfAbsent(jar, 1L);
                 LoggerFactory.getLogger(PinnedServices.class).warn("Cannot start {}", jar.describe(), e);
             }
         }
@@ -252,8 +254,8 @@ public final class PinnedServices {
         if (jar != null && rules.isPresent() && rules.get().has(Feature.JAR_LEVELS)) {
             Optional<ServiceSchema> stored = ServiceSchema.read(state, next.service());
             Optional<JarRules> oldRules = Optional.ofNullable(activeRules.get(next.service()));
-            Optional<ServiceSchema> known =
-                    stored.or(() -> before.flatMap(old -> predecessorSchema(old, oldRules, next, jar, rules.get())));
+            Optional<ServiceSchema> known = stored.or(
+                    () -> before.flatMap(old -> predecessorSchema(old, oldRules, next, jar, rules.get(), own)));
             ServiceSchema schema = withProvider(
                     next,
                     jar,
@@ -276,9 +278,15 @@ public final class PinnedServices {
 
     /** Derives the schema of a jar that stored none, because it belongs to the genesis or to a level below 5. */
     private Optional<ServiceSchema> predecessorSchema(
-            JarVersion old, Optional<JarRules> oldRules, JarVersion next, PinnedJar nextJar, JarRules rules) {
+            JarVersion old,
+            Optional<JarRules> oldRules,
+            JarVersion next,
+            PinnedJar nextJar,
+            JarRules rules,
+            StateView data) {
         if (old.isRetired()
-                || !withProvider(next, nextJar, rules, Activation::schemaOf).hasTypes()) {
+                || !(withProvider(next, nextJar, rules, Activation::schemaOf).hasTypes()
+                        || TableChanges.hasLayouts(data))) {
             // The types are unknown, but no migration has run below level 5.
             return oldRules.filter(own -> own.has(Feature.JAR_LEVELS)).isPresent()
                     ? Optional.empty()
