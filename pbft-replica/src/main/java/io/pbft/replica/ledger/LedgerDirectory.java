@@ -101,7 +101,8 @@ public final class LedgerDirectory implements AutoCloseable {
         frontier = checkpoint;
         firstAppended = checkpoint.size();
         if (checkpoint.size() > inventory.confirmed().end()) {
-            writeFrontier(checkpoint);
+            // The checkpoint may have been outvoted, so its hashes must not replace those of confirmed entries.
+            writeFrontier(checkpoint, inventory.confirmed().end());
         }
     }
 
@@ -321,7 +322,7 @@ public final class LedgerDirectory implements AutoCloseable {
             inventory = inventory.withStored(firstAppended, frontier.size());
             if (frontier.size() >= inventory.confirmed().end()) {
                 // The next confirmed range starts here, and its frontier on disk may be the corrupt part.
-                writeFrontier(frontier);
+                writeFrontier(frontier, 0);
             }
             firstAppended = frontier.size();
             inventory =
@@ -342,7 +343,7 @@ public final class LedgerDirectory implements AutoCloseable {
             synchronized (this) {
                 inventory = inventory.withStored(firstAppended, frontier.size());
                 if (i == 0) {
-                    writeFrontier(before);
+                    writeFrontier(before, 0);
                 }
                 next = bodies.isEmpty()
                         ? writeRecord(next, records.get(i))
@@ -379,13 +380,14 @@ public final class LedgerDirectory implements AutoCloseable {
     }
 
     /** Stores the hashes to the left of a range, so that the range can be proven without the entries before it. */
-    private void writeFrontier(LedgerFrontier left) {
+    private void writeFrontier(LedgerFrontier left, long keptEntries) {
         List<Subtree> subtrees = Subtree.covering(0, left.size());
         for (int i = 0; i < subtrees.size(); i++) {
             String file = LedgerLayout.indexFile(subtrees.get(i).end() - 1);
             long offset = LedgerLayout.hashOffset(subtrees.get(i));
             Bytes hash = left.subtrees().get(i).toBytes();
-            if (!files.readOrEmpty(file, offset, Digest.SIZE).equals(hash)) {
+            if (subtrees.get(i).end() > keptEntries
+                    && !files.readOrEmpty(file, offset, Digest.SIZE).equals(hash)) {
                 files.write(file, offset, hash);
             }
             unsyncedFiles.add(file);

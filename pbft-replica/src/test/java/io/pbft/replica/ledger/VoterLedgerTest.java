@@ -116,6 +116,19 @@ class VoterLedgerTest {
     }
 
     @Test
+    void resumingFromAnOutvotedCheckpointKeepsTheCertifiedHashes() {
+        // The copier has replaced the first five entries, but the replica still has its own checkpoint after the sixth.
+        LedgerDirectory directory = history.write(files);
+        new SignedHistory().execute(7, "diverged").append(directory, 6, 7);
+        directory.sync();
+
+        VoterLedger voter = start(0, files);
+        runSeconds(11);
+        assertThat(voter.status().corruptions()).isZero();
+        assertComplete(voter);
+    }
+
+    @Test
     void emptyLedgerIsNotReportedAsCorrupt() {
         VoterLedger voter = start(0, files);
         runSeconds(11);
