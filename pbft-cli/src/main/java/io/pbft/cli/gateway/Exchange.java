@@ -156,9 +156,12 @@ final class Exchange {
     }
 
     void refuse(RequestException reason) {
-        send(
-                reason.status,
-                new Answer(Answer.Kind.REJECTED, String.valueOf(reason.getMessage())).toJson(Payloads.Style.JSON));
+        String error = String.valueOf(reason.getMessage());
+        // A 409 or a 503 follows the lookup of the key, but all other refusals precede it.
+        if (reason.status != 409 && reason.status != 503 && request.headers().contains("Idempotency-Key")) {
+            error += ". An earlier request with this Idempotency-Key may have executed";
+        }
+        send(reason.status, new Answer(Answer.Kind.REJECTED, error).toJson(Payloads.Style.JSON));
     }
 
     void send(int code, ObjectNode document) {

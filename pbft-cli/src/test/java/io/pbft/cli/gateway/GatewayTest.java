@@ -409,6 +409,9 @@ class GatewayTest {
         assertThat(post("echo/operations", "false", KEY, "b")).isEqualTo(failure);
         assertThat(post("count/operations", "\"other\"", KEY, "a")).startsWith("409 ");
         assertThat(post("echo/operations", "\"retried\"", KEY, "a")).startsWith("409 ");
+        assertThat(post("count/operations?receipt=yes", "\"retried\"", KEY, "a"))
+                .startsWith("400 {\"outcome\":\"rejected\"")
+                .contains("may have executed");
         assertThat(count("\"retried\"")).isEqualTo("1");
     }
 
