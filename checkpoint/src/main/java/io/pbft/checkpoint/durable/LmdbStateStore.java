@@ -87,8 +87,8 @@ public final class LmdbStateStore implements StateStore {
     /** The first checkpoint that became stable since the store was opened, or negative if there is none yet. */
     private long firstStableSeq = -1;
 
-    /** The last certified checkpoint. */
-    private @Nullable CheckpointId lastCertified;
+    /** Whether a rollback has found corrupt data since the last transfer. The writer thread reads it. */
+    private volatile boolean hasCorruptCheckpoint;
 
     /** Reads quarantined states during a transfer into an empty state. */
     private @Nullable QuarantineReader quarantineReader;
@@ -428,19 +428,20 @@ public final class LmdbStateStore implements StateStore {
     public boolean hasCheckpoint(long seq) {
         // A full disk can discard a checkpoint earlier than the retention policy does.
         return retainedCheckpoints.contains(seq)
-                && currentReader.read(view -> view.checkpoints().findBySeq(seq, null) != null);
+                && currentReader.read(view -> view.checkpoints().findBySeq(seq, Digest.ZERO) != null);
     }
 
     @Override
     public void markCertified(long seq, Digest root) {
-        lastCertified = new CheckpointId(seq, root);
+        retainedCheckpoints.markCertified(seq, root);
     }
 
     @Override
     public Optional<StateNodes.Node> node(long seq, Bytes path) {
         return currentReader.read(view -> {
-            StoredCheckpoint version =
-                    retainedCheckpoints.contains(seq) ? view.checkpoints().findBySeq(seq, lastCertified) : null;
+            StoredCheckpoint version = retainedCheckpoints.contains(seq)
+                    ? view.checkpoints().findBySeq(seq, retainedCheckpoints.certifiedRoot(seq))
+                    : null;
             try {
                 return Optional.ofNullable(version == null ? null : view.tree().verifiedContent(version.root(), path))
                         .map(content -> new StateNodes.Node(path, content));
@@ -568,7 +569,6 @@ public final class LmdbStateStore implements StateStore {
 
     private final class InstallTarget implements TreeInstall.Target {
         private final Map<Long, Digest> kept;
-        private boolean isLocalCopyCorrupt;
 
         InstallTarget(Map<Long, Digest> kept) {
             this.kept = kept;
@@ -577,7 +577,7 @@ public final class LmdbStateStore implements StateStore {
         @Override
         public boolean hasCheckpoint(long seq, Digest root) {
             CheckpointId wanted = new CheckpointId(seq, root);
-            return !isLocalCopyCorrupt
+            return !hasCorruptCheckpoint
                     && retainedCheckpoints.contains(seq)
                     && currentReader.read(view -> view.checkpoints().find(wanted) != null);
         }
@@ -658,7 +658,7 @@ public final class LmdbStateStore implements StateStore {
                         ? installer.rollBack(target)
                         : transferStep(
                                 env.read(writerTables::stagingBytes),
-                                () -> installer.installStaged(target, isLocalCopyCorrupt ? Map.of() : kept));
+                                () -> installer.installStaged(target, hasCorruptCheckpoint ? Map.of() : kept));
                 long workBytes = installer.bytesImported()
                         + Math.max(
                                 0,
@@ -668,7 +668,7 @@ public final class LmdbStateStore implements StateStore {
                         if (installed) {
                             switchToInstalledState(complete, goesBack, workBytes);
                         } else if (goesBack) {
-                            isLocalCopyCorrupt = true;
+                            hasCorruptCheckpoint = true;
                             retainedCheckpoints.resetTo(List.of(durableSeq()));
                         }
                         complete.onCommitEnded(installed);
@@ -682,6 +682,7 @@ public final class LmdbStateStore implements StateStore {
     private void switchToInstalledState(TreeInstall installed, boolean wentBack, long workBytes) {
         currentReader.refresh();
         if (!wentBack) {
+            hasCorruptCheckpoint = false;
             retainedCheckpoints.resetTo(
                     currentReader.read(view -> view.checkpoints().all()).stream()
                             .map(StoredCheckpoint::seq)

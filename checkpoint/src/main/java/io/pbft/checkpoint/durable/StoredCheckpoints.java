@@ -76,8 +76,8 @@ record StoredCheckpoints(List<StoredCheckpoint> all) {
 
     /** Finds a checkpoint. If two have this number, prefers the certified one and then the first, already announced. */
     @Nullable
-    StoredCheckpoint findBySeq(long seq, @Nullable CheckpointId certified) {
-        StoredCheckpoint found = certified != null && certified.seq() == seq ? find(certified) : null;
+    StoredCheckpoint findBySeq(long seq, Digest certified) {
+        StoredCheckpoint found = find(new CheckpointId(seq, certified));
         return found != null
                 ? found
                 : all.stream()

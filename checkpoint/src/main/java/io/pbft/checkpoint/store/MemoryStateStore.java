@@ -106,9 +106,6 @@ public final class MemoryStateStore implements StateStore {
 
     private @Nullable TreeInstall activeInstall;
 
-    private long certifiedSeq = -1;
-    private Digest certifiedRoot = Digest.ZERO;
-
     /** Creates a store whose checkpoints are durable immediately. */
     public MemoryStateStore(Disk disk) {
         this(disk, Runnable::run);
@@ -220,12 +217,11 @@ public final class MemoryStateStore implements StateStore {
 
     @Override
     public void markCertified(long seq, Digest root) {
-        certifiedSeq = seq;
-        certifiedRoot = root;
+        retainedCheckpoints.markCertified(seq, root);
     }
 
     private @Nullable TreeNode treeToServe(long seq) {
-        TreeNode certified = seq == certifiedSeq ? disk.findCheckpoint(seq, certifiedRoot) : null;
+        TreeNode certified = disk.findCheckpoint(seq, retainedCheckpoints.certifiedRoot(seq));
         return certified == null ? disk.checkpoints.get(seq) : certified;
     }
 

@@ -1,8 +1,10 @@
 package io.pbft.checkpoint.store;
 
+import io.pbft.crypto.Digest;
 import java.util.Collection;
 import java.util.Iterator;
 import java.util.Set;
+import java.util.TreeMap;
 import java.util.TreeSet;
 
 /**
@@ -24,6 +26,7 @@ public final class RetainedCheckpoints {
     static final int RETAINED_MIN = 2;
 
     private final TreeSet<Long> seqs;
+    private final TreeMap<Long, Digest> certifiedRoots = new TreeMap<>();
     private long stableSeq;
 
     /** Creates the policy from the checkpoints found at startup, of which there must be at least one. */
@@ -54,6 +57,17 @@ public final class RetainedCheckpoints {
                 oldest.remove();
             }
         }
+    }
+
+    /** Records which state to serve if there are several at {@code seq}, for as long as that number is retained. */
+    public void markCertified(long seq, Digest root) {
+        certifiedRoots.keySet().retainAll(seqs);
+        certifiedRoots.put(seq, root);
+    }
+
+    /** Returns {@link Digest#ZERO} if no certificate is known. */
+    public Digest certifiedRoot(long seq) {
+        return certifiedRoots.getOrDefault(seq, Digest.ZERO);
     }
 
     /** Returns the oldest checkpoint that must remain on disk. */

@@ -70,6 +70,7 @@ class RollbackTest {
             callbacks.take().run();
             assertThat(ends).containsExactly(false);
             assertThat(store.durableSeq()).isEqualTo(20);
+            install = store.install(10, root, Map.of(15L, root));
             StateStoreContract.fetch(other, install);
             install.commit(ends::add);
             callbacks.take().run();

@@ -522,6 +522,22 @@ public abstract class StateStoreContract extends RetainedCheckpointsContract {
         assertRetainsSignedCheckpoint(21);
     }
 
+    @Test
+    void certifiedStateIsStillServedAfterTheNextCertificate() {
+        try (StateStore store = open()) {
+            Digest base = checkpoint(store, 10, Map.of());
+            fill(store.state(), 0, 5, 1);
+            checkpoint(store, 20, Map.of());
+            rollBack(store, 10, base);
+            fill(store.state(), 0, 5, 2);
+            Digest certified = checkpoint(store, 20, Map.of());
+            store.markCertified(20, certified);
+            store.markCertified(30, checkpoint(store, 30, Map.of()));
+
+            assertThat(wholeTree(store, 20)).isEqualTo(certified);
+        }
+    }
+
     private void assertRetainsSignedCheckpoint(long fetchedSeq) {
         Digest signed;
         try (StateStore target = open();

@@ -1,11 +1,11 @@
 package io.pbft.cli.service;
 
-import io.pbft.replica.table.Table;
 import io.pbft.crypto.Bytes;
 import io.pbft.protocol.service.Command;
 import io.pbft.protocol.service.Query;
 import io.pbft.protocol.service.TypedOperation;
 import io.pbft.replica.service.TypedService;
+import io.pbft.replica.table.Table;
 import java.time.Duration;
 import java.util.List;
 import java.util.random.RandomGenerator;

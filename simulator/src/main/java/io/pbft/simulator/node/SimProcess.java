@@ -248,7 +248,9 @@ final class SimProcess {
             if (host.isCorrect()) {
                 observer.onCoreEvent(host.index(), note);
             }
-            if (note.event() == CoreEvent.STATE_TRANSFER_STARTED || note.event() == CoreEvent.STATE_TRANSFER_FINISHED) {
+            // A replica that fetches the stable checkpoint may hold a wrong state at that sequence number.
+            if ((note.event() == CoreEvent.STATE_TRANSFER_STARTED && note.seq() != report().stableCheckpoint())
+                    || note.event() == CoreEvent.STATE_TRANSFER_FINISHED) {
                 reportStableState();
             }
         }
