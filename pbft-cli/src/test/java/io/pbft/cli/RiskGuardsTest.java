@@ -3,6 +3,9 @@ package io.pbft.cli;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.pbft.cli.support.Exit;
+import java.io.ByteArrayOutputStream;
+import java.io.PrintStream;
+import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
@@ -47,6 +50,34 @@ class RiskGuardsTest {
 
         assertThat(run.err()).startsWith("Warning: ");
         assertThat(run.exit()).isZero();
+    }
+
+    @Test
+    void secondPackOfAReplicaIsARisk() {
+        run("init --dir D");
+        String pack = "pack --dir D --id 0 --file ";
+        assertThat(run(pack + temp.resolve("first") + " --strict").exit()).isZero();
+
+        assertThat(run(pack + temp.resolve("second") + " --strict").err()).contains("packed before", "--rejoin");
+        assertThat(temp.resolve("second")).doesNotExist();
+        assertThat(run(pack + temp.resolve("second")).exit()).isZero();
+    }
+
+    /** The directory does not exist, so the replica binds no address. */
+    @ParameterizedTest
+    @CsvSource({"0.0.0.0, true", "127.0.0.1, false"})
+    void publicAdminAddressIsLoggedButNotRefused(String host, boolean warns) {
+        PrintStream original = System.err;
+        ByteArrayOutputStream log = new ByteArrayOutputStream();
+        System.setErr(new PrintStream(log, true, StandardCharsets.UTF_8));
+        try {
+            CommandRun run = run("replica --dir D --id 0 --strict --admin " + host + ":9700");
+            assertThat(run.err()).doesNotContain("--accept-risks");
+        } finally {
+            System.setErr(original);
+        }
+        assertThat(log.toString(StandardCharsets.UTF_8).contains("without authentication"))
+                .isEqualTo(warns);
     }
 
     @Test

@@ -161,6 +161,7 @@ public final class ClientCommand extends CommandGroup {
                 ClientChanges changes = new ClientChanges(session);
                 if (quotaBytes > 0) {
                     new SettingsChanges(session).requireUpgradedReplicas();
+                    proposal.risks().confirm(QuotaRisks.of(session, QuotaRisks.NEW_CLIENT, rights));
                 }
                 if (options.dryRun()) {
                     int id = changes.checkedNextId(session.readRegistry());

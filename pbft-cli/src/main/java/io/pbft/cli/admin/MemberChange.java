@@ -8,6 +8,7 @@ import io.pbft.cli.support.CliException;
 import io.pbft.cli.support.Exit;
 import io.pbft.cli.support.Failures;
 import io.pbft.cli.support.Json;
+import io.pbft.cli.support.RiskOptions;
 import io.pbft.client.admin.AdminException;
 import io.pbft.client.admin.internal.Reconfiguration;
 import io.pbft.crypto.PublicKey;
@@ -125,10 +126,10 @@ final class MemberChange {
         }
     }
 
-    void removeReplica(ReplicaInfo leaving) {
+    void removeReplica(ReplicaInfo leaving, RiskOptions risks) {
         int id = leaving.id();
         List<ReplicaInfo> remaining = reconfiguration.replicasWithout(id);
-        warnOfLedgerGaps(id);
+        confirmLedgerGaps(id, risks);
         applyChange(id, remaining, () -> reconfiguration.removeReplica(id));
         if (reconfiguration.currentConfig().replica(id).isPresent()) {
             printMessage("replica " + id + " is no longer a member; stop it");
@@ -141,11 +142,12 @@ final class MemberChange {
                         .collect(Collectors.joining()));
     }
 
-    void warnOfLedgerGaps(int leavingId) {
-        LedgerGapWarning.print(
+    void confirmLedgerGaps(int leavingId, RiskOptions risks) {
+        LedgerGapWarning.confirm(
                 reconfiguration.currentConfig(),
                 List.of(leavingId),
                 session::probe,
+                risks,
                 spec.commandLine().getErr());
     }
 

@@ -151,7 +151,7 @@ public final class MemberCommand extends CommandGroup {
             try (AdminSession session = options.connect()) {
                 MemberChange members = new MemberChange(options, spec, session);
                 ReplicaInfo leaving = members.requireReplica(id);
-                members.warnOfLedgerGaps(id);
+                members.confirmLedgerGaps(id, proposal.risks());
                 int newId = members.addReplica(
                         Optional.of(leaving), host.orElse(leaving.host()), port.orElse(leaving.port()), publicKey);
                 members.printMessage(String.valueOf(newId));
@@ -234,7 +234,7 @@ public final class MemberCommand extends CommandGroup {
             }
             try (AdminSession session = options.connect()) {
                 MemberChange members = new MemberChange(options, spec, session);
-                members.removeReplica(members.requireReplica(id));
+                members.removeReplica(members.requireReplica(id), proposal.risks());
             }
             return Exit.OK;
         }

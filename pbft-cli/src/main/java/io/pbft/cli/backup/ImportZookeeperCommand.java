@@ -7,6 +7,7 @@ import io.pbft.cli.cluster.LayoutOptions;
 import io.pbft.cli.support.CliException;
 import io.pbft.cli.support.Exit;
 import io.pbft.cli.support.Failures;
+import io.pbft.protocol.BuiltInService;
 import io.pbft.protocol.ClusterConfig;
 import io.pbft.zookeeper.snapshot.ImportException;
 import io.pbft.zookeeper.snapshot.ImportedTree;
@@ -17,6 +18,7 @@ import java.nio.file.FileSystemException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Optional;
+import java.util.Set;
 import java.util.concurrent.Callable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
@@ -35,9 +37,9 @@ import picocli.CommandLine.Spec;
         },
         footer = {
             "Examples:",
-            "  pbft import-zookeeper --dir NEW /var/lib/zookeeper",
-            "  pbft import-zookeeper --dir NEW /data/zk --log-dir /wal/zk",
-            "  pbft import-zookeeper --dir NEW --snapshot-only snapshot.300001a2f"
+            "  pbft import-zookeeper --dir NEW --strict /var/lib/zookeeper",
+            "  pbft import-zookeeper --dir NEW --strict /data/zk --log-dir /wal/zk",
+            "  pbft import-zookeeper --dir NEW --strict --snapshot-only snapshot.300001a2f"
         })
 public final class ImportZookeeperCommand implements Callable<Integer> {
     @Spec
@@ -60,6 +62,11 @@ public final class ImportZookeeperCommand implements Callable<Integer> {
             description = "Ignore transaction logs. Writes made after the snapshot started may be lost.")
     private boolean snapshotOnly;
 
+    @Option(
+            names = "--strict",
+            description = "Disable the experimental guest service in the new cluster (default: enabled).")
+    private boolean strict;
+
     @Parameters(index = "0", paramLabel = "PATH", description = "ZooKeeper's dataDir, or one snapshot file.")
     private Path source;
 
@@ -72,7 +79,8 @@ public final class ImportZookeeperCommand implements Callable<Integer> {
             throw CliException.usage("Cannot import " + source + ", because it does not exist.");
         }
         ClusterDirectory directory = dir.clusterDirectory();
-        ClusterDirectory.Layout planned = layoutOptions.layout();
+        ClusterDirectory.Layout planned =
+                layoutOptions.layout().withDisabledServices(strict ? Set.of(BuiltInService.GUEST) : Set.of());
         // Read and validate everything first, so that bad input leaves nothing behind.
         ImportedTree tree = readTree();
         directory.create(planned, cluster -> writeInitialState(tree, directory, cluster));

@@ -16,6 +16,9 @@ import io.pbft.cli.support.RiskOptions;
 import io.pbft.protocol.ClusterConfig;
 import io.pbft.protocol.governance.RecoveredBatches;
 import io.pbft.protocol.membership.ClusterIds;
+import io.pbft.protocol.membership.FeatureLevel;
+import io.pbft.protocol.membership.Release;
+import io.pbft.replica.core.replicated.StoredSettings;
 import io.pbft.replica.core.replicated.SystemEntry;
 import io.pbft.replica.server.DurableFile;
 import io.pbft.replica.server.disk.BackupFile;
@@ -170,6 +173,12 @@ public final class RestoreCommand implements Callable<Integer> {
         system.forEach(entry -> clients.inspect(entry.key(), entry.value()));
         ClusterConfig source = verified.header().cluster();
         List<String> found = new ArrayList<>(verified.warnings());
+        int level = Math.max(FeatureLevel.initial(source.clusterId()), StoredSettings.featureLevelIn(system));
+        if (verified.journal().coverage().isUpToDate() && level < Release.V0_7.generation()) {
+            found.add("The backup may be from a release before 0.7.0, which did not record whether its replica was"
+                    + " stopped or behind, so it could lack acknowledged writes. If the old data directories exist,"
+                    + " stop their replicas, back up each one with this release, and use --other-backup.");
+        }
         if (known.isEmpty()) {
             found.add("The backup could be forged, because it was verified only with the keys that it lists itself."
                     + " Pass the old cluster.json as --config.");

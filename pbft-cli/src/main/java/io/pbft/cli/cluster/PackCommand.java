@@ -2,10 +2,13 @@ package io.pbft.cli.cluster;
 
 import io.pbft.cli.support.CliException;
 import io.pbft.cli.support.Exit;
+import io.pbft.cli.support.RiskOptions;
 import io.pbft.protocol.ClusterConfig;
+import io.pbft.replica.server.DurableFile;
 import io.pbft.replica.server.ReplicaFolder;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.Callable;
 import picocli.CommandLine.Command;
@@ -23,7 +26,7 @@ import picocli.CommandLine.Spec;
         },
         footer = {
             "Examples:",
-            "  pbft pack --dir D --id 2     writes replica-2.pack; then, on the host:",
+            "  pbft pack --dir D --strict --id 2   writes replica-2.pack; on the host:",
             "  pbft replica --dir /var/lib/pbft --pack replica-2.pack"
         })
 public final class PackCommand implements Callable<Integer> {
@@ -32,6 +35,9 @@ public final class PackCommand implements Callable<Integer> {
 
     @Mixin
     private ClusterDirOption dir;
+
+    @Mixin
+    private RiskOptions risks;
 
     @Option(names = "--id", required = true, paramLabel = "I", description = "The replica's ID. IDs start at 0.")
     private int id;
@@ -57,7 +63,16 @@ public final class PackCommand implements Callable<Integer> {
                     + ClusterDirectory.formatReplicaIds(cluster));
         }
         Path target = file.orElse(Path.of("replica-" + id + ".pack"));
+        Path marker = directory.replicaDirectory(id).resolve("packed");
+        if (Files.exists(marker)) {
+            risks.confirm(List.of("Replica " + id + " was packed before. If it has ever run, it could contradict its"
+                    + " earlier votes when it starts from a new pack. After a lost disk, start it with --rejoin."));
+        }
         ReplicaPack.write(target, directory, cluster, id);
+        // Earlier releases could pack from a read-only directory.
+        if (!Files.exists(marker) && Files.isWritable(directory.replicaDirectory(id))) {
+            DurableFile.createMarker(marker);
+        }
         spec.commandLine()
                 .getOut()
                 .println("Packed replica " + id + " for " + address.get() + " into " + target

@@ -85,7 +85,7 @@ public final class ReplicaPack {
         if (!Files.exists(file)) {
             throw CliException.usage("--pack: there is no " + file + " and no cluster in " + directory.path()
                     + ". Run 'pbft pack --dir D --id I' on the machine that created the cluster, and copy the"
-                    + " pack here");
+                    + " pack here. If this replica has run before, start it once with --rejoin");
         }
         try {
             JsonNode pack = read(file);

@@ -65,7 +65,7 @@ public final class DoctorCommand implements Callable<Integer> {
 
     @Option(
             names = "--strict",
-            description = "Also count a rejoined replica's old key and the enabled guest service as findings.")
+            description = "Also report a rejoined replica's old key, a missing size limit and enabled guests.")
     private boolean strict;
 
     @Override
@@ -100,6 +100,7 @@ public final class DoctorCommand implements Callable<Integer> {
         List<Finding> rejoined = StrictChecks.rejoinedReplicas(health.replicas());
         if (strict) {
             findings.addAll(rejoined);
+            StrictChecks.sizeLimit(cluster.quorum(), health.replicas()).ifPresent(findings::add);
             StrictChecks.guestService(cluster.quorum(), health.replicas()).ifPresent(findings::add);
         } else {
             PrintWriter err = spec.commandLine().getErr();

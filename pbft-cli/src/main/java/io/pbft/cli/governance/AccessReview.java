@@ -14,7 +14,7 @@ import java.util.List;
 import java.util.Set;
 
 /** Warns about the actions of a proposal that give access to the data of a different organization. */
-final class AccessReview {
+public final class AccessReview {
     private static final String ALL_DATA = " the data of all organizations.";
 
     /** The keys that an organization can access, or could access, through {@code source}. */
@@ -147,7 +147,8 @@ final class AccessReview {
         scopes.add(added);
     }
 
-    private static boolean overlap(Rights added, Rights other) {
+    /** Returns whether both rights cover a common key. */
+    public static boolean overlap(Rights added, Rights other) {
         return !other.equals(Rights.OBSERVER)
                 && (other.prefixes().isEmpty()
                         || added.prefixes().stream().anyMatch(other::cover)

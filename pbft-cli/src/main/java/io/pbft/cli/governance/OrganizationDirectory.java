@@ -12,6 +12,7 @@ import io.pbft.cli.cluster.StatusCollector;
 import io.pbft.cli.cluster.UnassignedKeyStore;
 import io.pbft.cli.probe.LedgerGapWarning;
 import io.pbft.cli.support.CliException;
+import io.pbft.cli.support.RiskOptions;
 import io.pbft.client.ClientConfig;
 import io.pbft.client.admin.AdminClient;
 import io.pbft.client.discovery.EraDiscovery;
@@ -138,7 +139,7 @@ public record OrganizationDirectory(ClusterDirectory directory) {
         }
     }
 
-    void warnOfLedgerGaps(ClusterConfig cluster, Proposal proposal, PrintWriter err) {
+    void confirmLedgerGaps(ClusterConfig cluster, Proposal proposal, RiskOptions risks, PrintWriter err) {
         List<Integer> leaving = new ArrayList<>();
         for (Action action : proposal.actions()) {
             if (action instanceof Action.RemoveReplica removal) {
@@ -147,7 +148,7 @@ public record OrganizationDirectory(ClusterDirectory directory) {
                 cluster.charter().organization(expulsion.name()).ifPresent(owner -> leaving.addAll(owner.replicas()));
             }
         }
-        LedgerGapWarning.print(cluster, leaving, this::probe, err);
+        LedgerGapWarning.confirm(cluster, leaving, this::probe, risks, err);
     }
 
     List<ProbeResult> probe(ClusterConfig cluster) {

@@ -269,7 +269,7 @@ public final class ProposalCommand extends CommandGroup {
             try (AdminClient admin = own.connect()) {
                 ClusterConfig cluster = admin.activeEra();
                 risks.confirm(new OnlineReview(admin, cluster, own).submissionRisks(proposal));
-                own.warnOfLedgerGaps(cluster, proposal, spec.commandLine().getErr());
+                own.confirmLedgerGaps(cluster, proposal, risks, spec.commandLine().getErr());
                 Optional<Proposal> cancelled = CancellationReview.warnOnline(
                         admin, proposal, spec.commandLine().getErr());
                 cancelled.ifPresent(any -> risks.confirmPrinted());

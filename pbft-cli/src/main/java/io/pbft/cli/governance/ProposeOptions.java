@@ -150,7 +150,7 @@ public final class ProposeOptions {
             ClusterConfig cluster = admin.activeEra();
             printReview(proposal, cluster, new OnlineReview(admin, cluster, own()).currentConfig(proposal));
             CancellationReview.warnOnline(admin, proposal, spec.commandLine().getErr());
-            own().warnOfLedgerGaps(cluster, proposal, spec.commandLine().getErr());
+            own().confirmLedgerGaps(cluster, proposal, risks, spec.commandLine().getErr());
             return proposal;
         }
     }

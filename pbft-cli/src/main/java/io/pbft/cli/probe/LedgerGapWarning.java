@@ -1,5 +1,6 @@
 package io.pbft.cli.probe;
 
+import io.pbft.cli.support.RiskOptions;
 import io.pbft.protocol.ClusterConfig;
 import io.pbft.replica.LedgerStatus;
 import io.pbft.replica.server.status.ProbeResult;
@@ -12,11 +13,15 @@ import java.util.stream.Collectors;
 public final class LedgerGapWarning {
     private LedgerGapWarning() {}
 
-    /** Queries the replicas only if the cluster has a ledger and a member leaves. */
-    public static void print(
+    /**
+     * Queries the replicas only if the cluster has a ledger and a member leaves. Gaps are a risk unless f + 1 remaining
+     * replicas report none, because only then does a correct replica have the entries.
+     */
+    public static void confirm(
             ClusterConfig cluster,
             List<Integer> leaving,
             Function<ClusterConfig, List<ProbeResult>> probe,
+            RiskOptions risks,
             PrintWriter err) {
         String members = leaving.stream()
                 .filter(id -> cluster.replica(id).isPresent())
@@ -25,6 +30,7 @@ public final class LedgerGapWarning {
         if (!cluster.parameters().hasLedger() || members.isEmpty()) {
             return;
         }
+        int complete = 0;
         for (ProbeResult seen : probe.apply(cluster)) {
             LedgerStatus ledger =
                     seen.news() == null ? null : seen.news().status().ledger();
@@ -32,7 +38,14 @@ public final class LedgerGapWarning {
                 err.println("Warning: replica " + seen.id()
                         + (ledger == null ? " does not report its ledger" : " lacks " + ledger.describeGaps())
                         + ". Keep the data directory of " + members + " until 'pbft doctor' reports no gaps.");
+            } else if (!leaving.contains(seen.id())) {
+                complete++;
             }
+        }
+        if (complete < cluster.quorum().weak()) {
+            risks.confirm(List.of("Removing " + members + " could lose ledger entries, because fewer than "
+                    + cluster.quorum().weak() + " remaining replicas report a ledger without gaps. Wait until they"
+                    + " have copied the entries."));
         }
     }
 }

@@ -161,6 +161,11 @@ public final class ReplicaCommand implements Callable<Integer> {
             risks.confirmStart("With --rejoin in a service definition, every restart counts as a lost disk, and a"
                     + " restart of more than f replicas stops the cluster. Pass --rejoin once, without --supervised.");
         }
+        // This is not a refusal, because the packaged unit passes --strict to replicas that were configured earlier.
+        adminAddress
+                .map(text -> HostPort.parse("--admin", text, 0))
+                .flatMap(address -> RiskOptions.listeningRisk(address, "read the cluster's status and metrics"))
+                .ifPresent(LOG::warn);
         NativeProvider.register();
         HeapTrimmer.start();
         ClusterDirectory directory = dir.clusterDirectory();

@@ -7,6 +7,7 @@ import java.net.InetAddress;
 import java.net.InetSocketAddress;
 import java.nio.charset.StandardCharsets;
 import java.util.List;
+import java.util.Optional;
 import java.util.Scanner;
 import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Option;
@@ -76,11 +77,16 @@ public final class RiskOptions {
 
     /** Confirms a server without authentication, unless only this machine can reach it. */
     public void confirmListening(InetSocketAddress address, String access) {
+        listeningRisk(address, access).ifPresent(this::confirmStart);
+    }
+
+    /** Describes the risk of a server without authentication, unless only this machine can reach it. */
+    public static Optional<String> listeningRisk(InetSocketAddress address, String access) {
         InetAddress host = new InetSocketAddress(address.getHostString(), 0).getAddress();
-        if (host != null && !host.isLoopbackAddress()) {
-            confirmStart("Anyone who can reach " + Addresses.format(address) + " can " + access
-                    + " without authentication. Listen on 127.0.0.1, or restrict the port with a firewall.");
-        }
+        return host == null || host.isLoopbackAddress()
+                ? Optional.empty()
+                : Optional.of("Anyone who can reach " + Addresses.format(address) + " can " + access
+                        + " without authentication. Listen on 127.0.0.1, or restrict the port with a firewall.");
     }
 
     public boolean isStrict() {

@@ -104,7 +104,7 @@ class SettingsCommandsTest {
         assertThat(run("guest status").err()).contains("pbft service enable guest");
         assertThat(run("doctor --strict").out()).doesNotContain("GUESTS_ENABLED");
         succeed("service enable", "guest");
-        assertThat(run("doctor --strict").out()).contains("GUESTS_ENABLED");
+        assertThat(run("doctor --strict").out()).contains("GUESTS_ENABLED", "NO_SIZE_LIMIT");
         assertThat(succeed("guest status")).contains("There are no guests");
         assertThat(succeed("service disable", "guest", "--dry-run")).contains("disabled services: zookeeper\n");
 
@@ -112,6 +112,7 @@ class SettingsCommandsTest {
         assertThat(succeed("limit", "2KiB")).contains("2048 bytes", "writes that add data fail");
         assertThat(run("put", "b", "x").err()).contains("size limit is exceeded");
         assertThat(run("doctor", "--json").out()).contains("STATE_NEAR_LIMIT");
+        assertThat(run("doctor --strict").out()).doesNotContain("NO_SIZE_LIMIT");
         succeed("delete", "a");
         succeed("put", "b", "x");
         assertThat(succeed("limit", "none")).contains("state size limit: none");
@@ -143,7 +144,45 @@ class SettingsCommandsTest {
 
     @Test
     @Tag("slow")
-    void doctorReportsARejoinedReplicaAcrossRestartsUntilItHasANewKey() {
+    void quotasForTheSameKeysAreARisk() {
+        create("init");
+        succeed("client add --strict --quota 1KiB --prefix a/b/");
+        for (String command : List.of("add --prefix a/ --quota", "add --prefix a/b/c --quota", "quota 0")) {
+            CommandRun refused = run("client " + command + " 1KiB --strict");
+            assertThat(refused.err()).contains("Client 1 also has a quota");
+            assertThat(refused.exit()).isEqualTo(Exit.NEGATIVE_RESULT);
+        }
+        assertThat(succeed("config")).doesNotContain("client-2", "quota of client-0");
+        succeed("client add --strict --quota 1KiB --prefix b/");
+        succeed("client quota 0 1KiB");
+        succeed("client quota --strict 1 2KiB");
+    }
+
+    @Test
+    @Tag("slow")
+    void removalIsARiskIfTheRemainingReplicasLackLedgerEntries() throws IOException {
+        create("init", "--ledger");
+        succeed("put", "a", "1");
+        // An era starts at a checkpoint, so no journal can recreate the earlier entries.
+        succeed("params set requestTimeoutMillis=1001");
+        ClusterFixture.awaitEra(running.values(), 1);
+        succeed("member replace 3 --strict --dry-run");
+        stop();
+        for (int id = 0; id < 3; id++) {
+            Files.move(dir.resolve("replica-" + id + "/ledger"), temp.resolve("ledger-" + id));
+            start(id, ServerOptions.DEFAULT);
+        }
+
+        CommandRun refused = run("member replace 3 --strict");
+        assertThat(refused.err()).contains("could lose ledger entries");
+        assertThat(refused.exit()).isEqualTo(Exit.NEGATIVE_RESULT);
+        assertThat(dir.resolve("replica-4")).doesNotExist();
+    }
+
+    @ParameterizedTest
+    @ValueSource(strings = {"key rotate replica-3", "params set --strict requestTimeoutMillis=1001"})
+    @Tag("slow")
+    void doctorReportsARejoinedReplicaAcrossRestartsUntilTheNextEra(String remedy) {
         create("init", "--services", "kv");
         running.remove(3).close();
         start(3, ServerOptions.DEFAULT.withRejoin(true));
@@ -157,7 +196,7 @@ class SettingsCommandsTest {
         assertThat(released.out()).doesNotContain("REJOINED_WITH_OLD_KEY");
         assertThat(run("doctor --strict").out()).containsOnlyOnce("REJOINED_WITH_OLD_KEY");
 
-        succeed("key rotate", "replica-3");
+        succeed(remedy);
         ClusterFixture.awaitEra(running.values(), 1);
         assertThat(run("doctor --strict").out()).doesNotContain("REJOINED_WITH_OLD_KEY");
     }

@@ -132,6 +132,28 @@ class RestoreRisksTest {
                 .contains("drops the clients' quotas");
     }
 
+    @Test
+    void backupWithoutAJournalIsARiskBeforeLevel5(@TempDir Path dir) throws IOException {
+        String id = NewCluster.local(4).in(dir).clusterId().toHex();
+        try (Stream<Path> files = Files.walk(dir)) {
+            for (Path file : files.filter(each -> each.toString().endsWith(".json")).toList()) {
+                // The last byte of the ID is the generation, which is 4 in release 0.6.0.
+                Files.writeString(file, Files.readString(file).replace(id, id.substring(0, 62) + "04"));
+            }
+        }
+        start(dir);
+        run("put", "--dir", dir, "a", "1");
+        run("backup", "--dir", dir, dir.resolve("4"));
+        run("upgrade", "activate", "--dir", dir, "--service", "pbft-features=5");
+        run("backup", "--dir", dir, dir.resolve("5"));
+
+        String config = "--config=" + dir.resolve("cluster.json");
+        assertRefused(
+                CommandRun.of("restore", "--strict", "--keep-clients", config, "--dir", restored, dir.resolve("4")),
+                "before 0.7.0");
+        run("restore", "--strict", "--keep-clients", config, "--dir", restored, dir.resolve("5"));
+    }
+
     private void assertRefused(CommandRun command, String warning) {
         assertThat(command.err()).contains(warning, "--accept-risks");
         assertThat(command.exit()).isEqualTo(1);

@@ -142,7 +142,7 @@ class ProposingCommandsTest {
     }
 
     private static String removalWarning() throws Exception {
-        CommandRun run = orgs.attempt("acme", "member remove 1 --dry-run --propose", orgs.newMail());
+        CommandRun run = orgs.attempt("acme", "member remove 1 --strict --dry-run --propose", orgs.newMail());
         assertThat(run.exit()).as(run.err()).isZero();
         return run.err();
     }

@@ -59,6 +59,7 @@ public record Finding(String code, boolean blocks, String what, String how, Stri
         DISK_SPACE_LOW("Replica I is low on disk space and will halt if the disk fills up."),
         COPY_ON_WRITE("Replica I stores its state with copy-on-write, so deleting data cannot free a full disk."),
         STATE_NEAR_LIMIT("The state is near or above its size limit, at which writes that add data fail."),
+        NO_SIZE_LIMIT("The state has no size limit."),
         LEDGER_FILLS_DISK("The ledger will fill the disk of replica I within a week."),
         LEDGER_GAPS("Replica I lacks parts of the ledger."),
         LEDGER_CORRUPT("Replica I has found corrupt data in its ledger."),

@@ -21,8 +21,24 @@ public final class StrictChecks {
                         Finding.Kind.REJOINED_WITH_OLD_KEY.summary(seen.id()),
                         "A faulty peer may have retained a VIEW-CHANGE that it signed before it lost its journal.",
                         "Run 'pbft key generate replica-" + seen.id() + "' on its machine, and then: pbft key rotate"
-                                + " --dir D replica-" + seen.id() + " --public-key KEY"))
+                                + " --dir D replica-" + seen.id() + " --public-key KEY. In a container, keep the key,"
+                                + " because the next rejoin reads it from the secret. Start a new era instead, for"
+                                + " example by raising requestTimeoutMillis by 1 with 'pbft params set'."))
                 .toList();
+    }
+
+    public static Optional<Finding> sizeLimit(Quorum quorum, List<ProbeResult> probes) {
+        long witnesses = probes.stream()
+                .flatMap(seen -> Stream.ofNullable(seen.news()))
+                .filter(report -> report.settings().limitBytes() == 0)
+                .count();
+        return witnesses < quorum.weak()
+                ? Optional.empty()
+                : Optional.of(new Finding(
+                        false,
+                        Finding.Kind.NO_SIZE_LIMIT.summary(),
+                        "A client without a quota can fill the disks, which halts every replica.",
+                        "Choose a size well below a third of the smallest disk, and run: pbft limit --dir D SIZE"));
     }
 
     public static Optional<Finding> guestService(Quorum quorum, List<ProbeResult> probes) {

@@ -337,7 +337,7 @@ class FindingTest {
                     case CLIENT_THROTTLED, CLIENT_NOT_READING -> burdened(kind);
                     case HANDSHAKE_SLOTS_EXHAUSTED ->
                         after(() -> bears(3, List.of(), List.of(), List.of("192.0.2.7")), List.of(3));
-                    case REJOINED_WITH_OLD_KEY, GUESTS_ENABLED ->
+                    case REJOINED_WITH_OLD_KEY, NO_SIZE_LIMIT, GUESTS_ENABLED ->
                         throw new IllegalArgumentException(kind + " needs pbft doctor --strict");
                     case TOO_MANY_JOURNALS_LOST, JOURNAL_LOST, CHARTER_DROPPED, DATA_CORRUPT, DATA_DIRECTORY_UNUSABLE ->
                         throw new IllegalArgumentException(kind + " is read from folders, by pbft doctor");
@@ -352,6 +352,7 @@ class FindingTest {
                 "JOURNAL_LOST",
                 "CHARTER_DROPPED",
                 "REJOINED_WITH_OLD_KEY",
+                "NO_SIZE_LIMIT",
                 "GUESTS_ENABLED",
                 "DATA_CORRUPT",
                 "DATA_DIRECTORY_UNUSABLE"
