@@ -2,12 +2,19 @@ package io.pbft.cli;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.pbft.cli.cluster.ClusterDirectory;
 import io.pbft.cli.support.Exit;
+import io.pbft.protocol.ClusterConfig;
+import io.pbft.protocol.membership.ClusterIds;
 import java.io.ByteArrayOutputStream;
+import java.io.IOException;
 import java.io.PrintStream;
+import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.stream.Stream;
+import java.util.zip.Adler32;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -78,6 +85,24 @@ class RiskGuardsTest {
         }
         assertThat(log.toString(StandardCharsets.UTF_8).contains("without authentication"))
                 .isEqualTo(warns);
+    }
+
+    @ParameterizedTest
+    @CsvSource({"--strict, 1", "--ledger, 0"})
+    void onlyAStrictImportDisablesGuests(String option, int disabled) throws IOException {
+        // The snapshot has a header, no sessions or ACLs, an empty root node, an end marker and a checksum.
+        ByteBuffer snapshot = ByteBuffer.allocate(113).putInt(0x5a4b534e).putInt(2);
+        snapshot.position(32).putLong(-1).position(100).putInt(1).put((byte) '/');
+        Adler32 checksum = new Adler32();
+        checksum.update(snapshot.array(), 0, snapshot.position());
+        snapshot.putLong(checksum.getValue());
+        Path file = Files.write(temp.resolve("snapshot.0"), snapshot.array());
+
+        CommandRun run = run("import-zookeeper --dir D --snapshot-only " + option + " " + file);
+
+        assertThat(run.exit()).as(run.err()).isZero();
+        ClusterConfig cluster = new ClusterDirectory(temp.resolve("cluster")).readNewestConfig();
+        assertThat(ClusterIds.disabledServices(cluster.clusterId())).hasSize(disabled);
     }
 
     @Test

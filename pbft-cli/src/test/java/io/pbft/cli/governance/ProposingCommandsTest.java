@@ -111,7 +111,9 @@ class ProposingCommandsTest {
         assertThat(orgs.run("acme", "member wait")).contains("[0, 1, 2, 3, 4]");
 
         SERVERS.remove(4).close();
-        assertThat(removalWarning()).contains("replica 4 does not report its ledger", "data directory of replica 1");
+        assertThat(removalWarning())
+                .contains("replica 4 does not report its ledger", "data directory of replica 1")
+                .doesNotContain("could lose ledger entries");
         pass("member remove 4");
         assertThat(orgs.run("acme", "config")).doesNotContain("replica-4");
     }
@@ -142,7 +144,7 @@ class ProposingCommandsTest {
     }
 
     private static String removalWarning() throws Exception {
-        CommandRun run = orgs.attempt("acme", "member remove 1 --strict --dry-run --propose", orgs.newMail());
+        CommandRun run = orgs.attempt("acme", "member remove 1 --dry-run --propose", orgs.newMail());
         assertThat(run.exit()).as(run.err()).isZero();
         return run.err();
     }
