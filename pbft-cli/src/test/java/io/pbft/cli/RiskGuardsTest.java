@@ -2,9 +2,19 @@ package io.pbft.cli;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.pbft.cli.cluster.ClusterDirectory;
 import io.pbft.cli.support.Exit;
+import io.pbft.protocol.ClusterConfig;
+import io.pbft.protocol.membership.ClusterIds;
+import java.io.ByteArrayOutputStream;
+import java.io.IOException;
+import java.io.PrintStream;
+import java.nio.ByteBuffer;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.stream.Stream;
+import java.util.zip.Adler32;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -47,6 +57,52 @@ class RiskGuardsTest {
 
         assertThat(run.err()).startsWith("Warning: ");
         assertThat(run.exit()).isZero();
+    }
+
+    @Test
+    void secondPackOfAReplicaIsARisk() {
+        run("init --dir D");
+        String pack = "pack --dir D --id 0 --file ";
+        assertThat(run(pack + temp.resolve("first") + " --strict").exit()).isZero();
+
+        assertThat(run(pack + temp.resolve("second") + " --strict").err()).contains("packed before", "--rejoin");
+        assertThat(temp.resolve("second")).doesNotExist();
+        assertThat(run(pack + temp.resolve("second")).exit()).isZero();
+    }
+
+    /** The directory does not exist, so the replica binds no address. */
+    @ParameterizedTest
+    @CsvSource({"0.0.0.0, true", "127.0.0.1, false"})
+    void publicAdminAddressIsLoggedButNotRefused(String host, boolean warns) {
+        PrintStream original = System.err;
+        ByteArrayOutputStream log = new ByteArrayOutputStream();
+        System.setErr(new PrintStream(log, true, StandardCharsets.UTF_8));
+        try {
+            CommandRun run = run("replica --dir D --id 0 --strict --admin " + host + ":9700");
+            assertThat(run.err()).doesNotContain("--accept-risks");
+        } finally {
+            System.setErr(original);
+        }
+        assertThat(log.toString(StandardCharsets.UTF_8).contains("without authentication"))
+                .isEqualTo(warns);
+    }
+
+    @ParameterizedTest
+    @CsvSource({"--strict, 1", "--ledger, 0"})
+    void onlyAStrictImportDisablesGuests(String option, int disabled) throws IOException {
+        // The snapshot has a header, no sessions or ACLs, an empty root node, an end marker and a checksum.
+        ByteBuffer snapshot = ByteBuffer.allocate(113).putInt(0x5a4b534e).putInt(2);
+        snapshot.position(32).putLong(-1).position(100).putInt(1).put((byte) '/');
+        Adler32 checksum = new Adler32();
+        checksum.update(snapshot.array(), 0, snapshot.position());
+        snapshot.putLong(checksum.getValue());
+        Path file = Files.write(temp.resolve("snapshot.0"), snapshot.array());
+
+        CommandRun run = run("import-zookeeper --dir D --snapshot-only " + option + " " + file);
+
+        assertThat(run.exit()).as(run.err()).isZero();
+        ClusterConfig cluster = new ClusterDirectory(temp.resolve("cluster")).readNewestConfig();
+        assertThat(ClusterIds.disabledServices(cluster.clusterId())).hasSize(disabled);
     }
 
     @Test

@@ -111,7 +111,9 @@ class ProposingCommandsTest {
         assertThat(orgs.run("acme", "member wait")).contains("[0, 1, 2, 3, 4]");
 
         SERVERS.remove(4).close();
-        assertThat(removalWarning()).contains("replica 4 does not report its ledger", "data directory of replica 1");
+        assertThat(removalWarning())
+                .contains("replica 4 does not report its ledger", "data directory of replica 1")
+                .doesNotContain("could lose ledger entries");
         pass("member remove 4");
         assertThat(orgs.run("acme", "config")).doesNotContain("replica-4");
     }
