@@ -17,6 +17,7 @@ import io.pbft.etcd.api.Kv;
 import io.pbft.protocol.BuiltInService;
 import io.pbft.protocol.ClientQuota;
 import io.pbft.protocol.ClusterSettings;
+import io.pbft.replica.LedgerStatus;
 import io.pbft.replica.server.ReplicaServer;
 import io.pbft.replica.server.ServerOptions;
 import io.pbft.replica.server.net.FreePorts;
@@ -171,6 +172,12 @@ class SettingsCommandsTest {
         for (int id = 0; id < 3; id++) {
             Files.move(dir.resolve("replica-" + id + "/ledger"), temp.resolve("ledger-" + id));
             start(id, ServerOptions.DEFAULT);
+        }
+        for (ReplicaServer replica : running.values()) {
+            Eventually.holds("the replica reports its gaps", () -> {
+                LedgerStatus ledger = replica.status().ledger();
+                return ledger != null && ledger.hasGaps();
+            });
         }
 
         CommandRun refused = run("member replace 3 --strict");
