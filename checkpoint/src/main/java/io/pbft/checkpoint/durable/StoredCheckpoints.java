@@ -49,7 +49,7 @@ record StoredCheckpoints(List<StoredCheckpoint> all) {
     /** Makes {@code fetched} current, and drops all other versions except {@code kept}. */
     StoredCheckpoints withFetched(StoredCheckpoint fetched, Map<Long, Digest> kept) {
         List<StoredCheckpoint> remaining = new ArrayList<>(all);
-        remaining.removeIf(version -> !version.id().root().equals(kept.get(version.seq()))
+        remaining.removeIf(version -> !version.id().root().equals(kept.getOrDefault(version.seq(), Digest.ZERO))
                 || version.id().equals(fetched.id()));
         remaining.add(fetched);
         return new StoredCheckpoints(remaining);

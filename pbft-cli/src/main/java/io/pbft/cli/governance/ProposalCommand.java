@@ -269,7 +269,8 @@ public final class ProposalCommand extends CommandGroup {
             try (AdminClient admin = own.connect()) {
                 ClusterConfig cluster = admin.activeEra();
                 risks.confirm(new OnlineReview(admin, cluster, own).submissionRisks(proposal));
-                own.confirmLedgerGaps(cluster, proposal, risks, spec.commandLine().getErr());
+                own.confirmLedgerGaps(
+                        cluster, proposal, risks, spec.commandLine().getErr());
                 Optional<Proposal> cancelled = CancellationReview.warnOnline(
                         admin, proposal, spec.commandLine().getErr());
                 cancelled.ifPresent(any -> risks.confirmPrinted());

@@ -136,7 +136,8 @@ class RestoreRisksTest {
     void backupWithoutAJournalIsARiskBeforeLevel5(@TempDir Path dir) throws IOException {
         String id = NewCluster.local(4).in(dir).clusterId().toHex();
         try (Stream<Path> files = Files.walk(dir)) {
-            for (Path file : files.filter(each -> each.toString().endsWith(".json")).toList()) {
+            for (Path file :
+                    files.filter(each -> each.toString().endsWith(".json")).toList()) {
                 // The last byte of the ID is the generation, which is 4 in release 0.6.0.
                 Files.writeString(file, Files.readString(file).replace(id, id.substring(0, 62) + "04"));
             }

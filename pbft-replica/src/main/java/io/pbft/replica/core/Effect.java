@@ -241,7 +241,7 @@ public sealed interface Effect {
      */
     record InstallState(CheckpointCertificate checkpoint, Map<Long, Digest> kept) implements Effect {
         public InstallState(CheckpointCertificate checkpoint) {
-            this(checkpoint, Map.of());
+            this(checkpoint, new TreeMap<>());
         }
     }
 
