@@ -69,8 +69,9 @@ final class ConsortiumUpgrade {
         }
         submit(today, activation);
         step("next jar activated");
-        pbft(today, "call --dir @acme --client 0 --service registry"
-                + " {\"type\":\"Pledge\",\"id\":\"load-0-0-1\",\"lender\":\"birch\"}");
+        String call = "call --dir @acme --client 0 --service registry ";
+        pbft(today, call + "{\"type\":\"Register\",\"id\":\"pledged\"}");
+        pbft(today, call + "{\"type\":\"Pledge\",\"id\":\"pledged\",\"lender\":\"birch\"}");
         audit(awaitCommonState("upgraded.backup"));
         activateFeatures();
     }
