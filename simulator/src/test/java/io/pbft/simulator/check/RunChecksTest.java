@@ -145,7 +145,7 @@ class RunChecksTest {
         long latest = World.START_WALL_MILLIS + 100 + 1 + SimOptions.DEFAULT_PARAMETERS.clockSkewMillis();
         checks.onExecuted(1, new Effect.Execute(1, latest, Digest.ZERO, List.of(), ResultBudget.UNBOUNDED));
         assertThat(checks.findings().isEmpty()).isTrue();
-        checks.onExecuted(1, new Effect.Execute(2, latest + 1, Digest.ZERO, List.of(), ResultBudget.UNBOUNDED));
+        checks.onExecuted(2, new Effect.Execute(1, latest + 1, Digest.ZERO, List.of(), ResultBudget.UNBOUNDED));
         found(checks, Check.VALIDITY);
     }
 
