@@ -1,4 +1,4 @@
-package io.pbft.cli.tidy;
+package io.pbft.checks;
 
 import static org.assertj.core.api.Assertions.assertThat;
 

@@ -1,7 +1,8 @@
-package io.pbft.cli.tidy;
+package io.pbft.dist;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.pbft.checks.Repository;
 import java.io.File;
 import java.nio.file.Path;
 import java.util.ArrayList;

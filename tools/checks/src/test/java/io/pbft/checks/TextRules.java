@@ -1,4 +1,4 @@
-package io.pbft.cli.tidy;
+package io.pbft.checks;
 
 import java.util.ArrayList;
 import java.util.List;

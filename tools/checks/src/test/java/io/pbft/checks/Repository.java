@@ -1,4 +1,4 @@
-package io.pbft.cli.tidy;
+package io.pbft.checks;
 
 import java.io.IOException;
 import java.io.UncheckedIOException;
