@@ -45,6 +45,7 @@
     <module>integrations/pbft-micrometer</module>
     <module>integrations/pbft-spring-boot-starter</module>
     <module>pbft-cli</module>
+    <module>tools/checks</module>
     <module>tools/compatibility</module>
     <module>tools/benchmarks</module>
     <module>tools/trials</module>

@@ -2,8 +2,9 @@ package io.pbft.dist;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.pbft.checks.Repository;
 import java.io.File;
+import java.io.IOException;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
@@ -14,7 +15,7 @@ import org.junit.jupiter.api.Test;
 
 /** Checks that {@code dist/src/licences} lists every library in the executable jar, as redistribution requires. */
 class LicencesTest {
-    private static final String FOLDER = "dist/src/licences/";
+    private static final Path FOLDER = Path.of("src/licences");
 
     /** Libraries that are on the test class path but not in the executable jar. */
     private static final Pattern TOOLS = Pattern.compile(
@@ -24,9 +25,8 @@ class LicencesTest {
     private static final Pattern JAR = Pattern.compile("(?<name>.+?)-\\d.*\\.jar");
 
     @Test
-    void everyBundledLibraryIsListed() {
-        Repository repository = Repository.open();
-        String page = repository.files().get(FOLDER + "README.md");
+    void everyBundledLibraryIsListed() throws IOException {
+        String page = Files.readString(FOLDER.resolve("README.md"));
         List<String> named = new ArrayList<>();
         page.lines()
                 .filter(line -> line.startsWith("| ") && !line.startsWith("| Library"))
@@ -46,8 +46,8 @@ class LicencesTest {
         assertThat(Pattern.compile("\\]\\(([\\w.-]+\\.txt)\\)")
                         .matcher(page)
                         .results()
-                        .map(text -> FOLDER + text.group(1)))
+                        .map(text -> FOLDER.resolve(text.group(1))))
                 .isNotEmpty()
-                .isSubsetOf(repository.files().keySet());
+                .allMatch(Files::isRegularFile);
     }
 }

@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import io.pbft.cli.cluster.ClusterDirectory;
+import io.pbft.cli.released.ReleasedArchive;
 import io.pbft.cli.support.Json;
 import io.pbft.protocol.ClusterConfig;
 import io.pbft.replica.kv.KvStateMachine;
@@ -20,7 +21,6 @@ import java.nio.file.attribute.PosixFilePermissions;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
-import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.zip.ZipEntry;
@@ -56,7 +56,7 @@ class UpgradeTest {
 
     private Path unpack(String name) throws IOException {
         Path to = temp.resolve(name);
-        InputStream packed = Objects.requireNonNull(UpgradeTest.class.getResourceAsStream("/version-1.zip"));
+        InputStream packed = ReleasedArchive.open("version-1.zip");
         try (ZipInputStream in = new ZipInputStream(packed)) {
             for (ZipEntry entry = in.getNextEntry(); entry != null; entry = in.getNextEntry()) {
                 Path file = to.resolve(entry.getName());

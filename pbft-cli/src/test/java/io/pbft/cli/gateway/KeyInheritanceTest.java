@@ -8,6 +8,7 @@ import com.fasterxml.jackson.databind.JsonNode;
 import io.pbft.cli.ClusterFixture;
 import io.pbft.cli.Eventually;
 import io.pbft.cli.gateway.KeyInheritance.Choice;
+import io.pbft.cli.released.ReleasedArchive;
 import io.pbft.cli.support.Json;
 import io.pbft.client.ClientConfig;
 import io.pbft.client.Receipt;
@@ -198,7 +199,7 @@ class KeyInheritanceTest {
 
     @Test
     void keysOfRelease050KeepTheirOwnerAndCanBeAdopted() throws IOException {
-        try (InputStream released = getClass().getResourceAsStream("version-5.keys")) {
+        try (InputStream released = ReleasedArchive.open("version-5.keys")) {
             Files.copy(released, data.resolve("0".repeat(18) + ".keys"));
         }
         String clusterId = "895657893cd22c1f051479ded0249fb2818d57b054a1a12f706266746f726703";

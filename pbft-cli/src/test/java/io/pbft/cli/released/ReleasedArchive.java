@@ -3,6 +3,7 @@ package io.pbft.cli.released;
 import io.pbft.cli.Eventually;
 import io.pbft.protocol.membership.Release;
 import io.pbft.replica.server.net.FreePorts;
+import java.io.BufferedInputStream;
 import java.io.IOException;
 import java.io.InputStream;
 import java.net.InetSocketAddress;
@@ -10,12 +11,11 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.attribute.PosixFilePermissions;
 import java.util.List;
-import java.util.Objects;
 import java.util.stream.Stream;
 import java.util.zip.ZipEntry;
 import java.util.zip.ZipInputStream;
 
-/** Extracts a test resource with the files that a release has written. */
+/** Reads the files in {@code tools/compatibility/releases}, which earlier releases have written. */
 public final class ReleasedArchive {
     private ReleasedArchive() {}
 
@@ -27,9 +27,12 @@ public final class ReleasedArchive {
                 .toList();
     }
 
-    public static void unpack(String resource, Path target) throws IOException {
-        InputStream archive = Objects.requireNonNull(ReleasedArchive.class.getResourceAsStream(resource));
-        try (ZipInputStream in = new ZipInputStream(archive)) {
+    public static InputStream open(String name) throws IOException {
+        return new BufferedInputStream(Files.newInputStream(Path.of("../tools/compatibility/releases", name)));
+    }
+
+    public static void unpack(String name, Path target) throws IOException {
+        try (ZipInputStream in = new ZipInputStream(open(name))) {
             for (ZipEntry entry = in.getNextEntry(); entry != null; entry = in.getNextEntry()) {
                 Path file = target.resolve(entry.getName());
                 Files.createDirectories(file.getParent());

@@ -19,7 +19,7 @@ class ReleasedCommandsTest {
     @MethodSource("io.pbft.cli.released.ReleasedArchive#releases")
     void releasedCommandLinesStillParse(String release) throws IOException {
         List<String> lines;
-        try (var released = ReleasedCommandsTest.class.getResourceAsStream("/commands-" + release + ".txt")) {
+        try (var released = ReleasedArchive.open("commands-" + release + ".txt")) {
             assertThat(released).isNotNull();
             lines = new String(released.readAllBytes(), StandardCharsets.UTF_8)
                     .lines()

@@ -8,7 +8,6 @@ import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.Objects;
 import java.util.Set;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -23,7 +22,7 @@ class ReleasedOutputTest {
     @Tag("slow")
     void outputContainsEverythingThatTheReleaseProduced(String release, @TempDir Path temp) throws Exception {
         List<OutputScenario.Step> steps;
-        try (InputStream in = Objects.requireNonNull(getClass().getResourceAsStream("/output-" + release + ".txt"))) {
+        try (InputStream in = ReleasedArchive.open("output-" + release + ".txt")) {
             steps = OutputScenario.parse(new String(in.readAllBytes(), StandardCharsets.UTF_8));
         }
         assertThat(steps).flatMap(OutputScenario.Step::facts).hasSizeGreaterThan(200);

@@ -33,7 +33,7 @@ class ModulesTest {
             "services/etcd",
             "services/guest");
 
-    /** Further library modules, whose dependencies are not on this test's class path. */
+    /** Further library modules, which need no module descriptor. */
     private static final List<String> INTEGRATIONS =
             List.of("integrations/pbft-micrometer", "integrations/pbft-spring-boot-starter");
 

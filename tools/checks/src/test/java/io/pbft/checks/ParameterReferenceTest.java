@@ -22,8 +22,8 @@ import org.junit.jupiter.api.Test;
  * is stale. Descriptions come from the Javadoc, and ranges from the checks in the constructor.
  */
 class ParameterReferenceTest {
-    private static final Path PAGE = Path.of("..", "docs", "reference", "parameters.md");
-    private static final Path SOURCE = Path.of("../protocol/src/main/java/io/pbft/protocol/ProtocolParameters.java");
+    private static final Path PAGE = Path.of("../../docs/reference/parameters.md");
+    private static final Path SOURCE = Path.of("../../protocol/src/main/java/io/pbft/protocol/ProtocolParameters.java");
     private static final String MARKER = "<!-- ParameterReferenceTest generates the rest of this page. -->\n";
     private static final Pattern CONSTANT = Pattern.compile("Limits\\.(\\w+)(?: / (\\d+))?");
 

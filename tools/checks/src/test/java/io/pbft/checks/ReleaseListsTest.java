@@ -2,9 +2,10 @@ package io.pbft.checks;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.pbft.cli.released.ReleasedArchive;
 import io.pbft.protocol.membership.FeatureLevel;
-import java.util.List;
+import io.pbft.protocol.membership.Release;
+import java.util.Collections;
+import java.util.EnumSet;
 import java.util.Map;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
@@ -18,8 +19,8 @@ class ReleaseListsTest {
 
     @Test
     void stagesUpgradeFromAndCompareWithTheLatestRelease() {
-        List<String> releases = ReleasedArchive.releases();
-        String latest = Pattern.quote(releases.get(releases.size() - 1));
+        Release previous = Collections.max(EnumSet.complementOf(EnumSet.of(Release.CURRENT)));
+        String latest = Pattern.quote(previous.name().substring(1).replace('_', '.') + ".0");
         Matcher commit =
                 Pattern.compile(latest + "\", \"([0-9a-f]+)\"").matcher(files.get(TRIAL + "RollingUpgrade.java"));
         assertThat(commit.find()).as("RollingUpgrade has the latest release").isTrue();

@@ -33,6 +33,7 @@ final class Tidy {
             Map.entry("pbft-cli", with("cli", "testing", "simulator", "zookeeper", "etcd", "guest")),
             Map.entry("integrations/pbft-micrometer", with("micrometer", "testing")),
             Map.entry("integrations/pbft-spring-boot-starter", with("spring", "micrometer", "testing")),
+            Map.entry("tools/checks", with("checks", "simulator")),
             Map.entry("tools/compatibility", with("compatibility", "simulator", "testing", "zookeeper")),
             Map.entry("tools/benchmarks", with("benchmarks", "cli")),
             Map.entry(

@@ -41,11 +41,7 @@ class TidyTest {
         SOURCES.forEach(source -> seen.add(source.packageName()));
         assertThat(seen)
                 .contains(
-                        "io.pbft.crypto",
-                        "io.pbft.protocol",
-                        "io.pbft.replica.core",
-                        "io.pbft.cli",
-                        "io.pbft.cli.tidy");
+                        "io.pbft.crypto", "io.pbft.protocol", "io.pbft.replica.core", "io.pbft.cli", "io.pbft.checks");
         assertThat(SOURCES).anyMatch(Source::isCore).anyMatch(Source::isTest);
         assertThat(REPOSITORY.files()).containsKeys("pom.xml", "pbft", ".ci/run");
     }

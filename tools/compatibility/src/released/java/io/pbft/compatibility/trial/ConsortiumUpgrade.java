@@ -27,7 +27,7 @@ import java.util.stream.Stream;
  */
 final class ConsortiumUpgrade {
     /** Contains both versions of the registry example, as release 0.5.0 built them. */
-    private static final Path ARCHIVE = Path.of("pbft-cli/src/test/resources/version-5.zip");
+    private static final Path ARCHIVE = Path.of("tools/compatibility/releases/version-5.zip");
 
     /** Each organization runs the replica whose ID is its index. */
     private static final List<String> FOUNDERS = List.of("acme", "birch", "cedar", "delta");
