@@ -1,6 +1,6 @@
 # Checks that each alert fires on its fault and that a healthy cluster fires none.
 # Run with: promtool test rules alerts.test.yml
-rule_files: [alerts.yml]
+rule_files: [../../../docs/monitoring/alerts.yml]
 evaluation_interval: 15s
 tests:
   - name: a healthy cluster fires no alerts

@@ -1,9 +1,9 @@
 # Shared setup, sourced by try-alerts.sh and try-doctor.sh. Locates pbft and checks for required tools.
-here=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)
+checkout=$(cd "$(dirname "${BASH_SOURCE[0]}")/../../.." && pwd)
 patience=${PBFT_TRIAL_SECONDS:-180}               # the timeout of each wait
 
 pbft=${PBFT:-}
-for found in "$here/../../pbft" "$here/../../bin/pbft" "$(command -v pbft || true)"; do
+for found in "$checkout/pbft" "$(command -v pbft || true)"; do
     [ -n "$pbft" ] || [ ! -x "$found" ] || pbft=$found
 done
 

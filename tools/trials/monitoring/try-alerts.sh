@@ -2,8 +2,8 @@
 # Triggers each replica alert in alerts.yml by injecting faults into four local replicas under load, monitored by
 # Prometheus. pbft doctor must also report each fault. The durations in the rules are shortened to seconds.
 #
-#   bash docs/monitoring/try-alerts.sh                all steps: healthy stalls away damages odd lies differ
-#   bash docs/monitoring/try-alerts.sh odd lies       only these
+#   bash tools/trials/monitoring/try-alerts.sh                all steps: healthy stalls away damages odd lies differ
+#   bash tools/trials/monitoring/try-alerts.sh odd lies       only these
 #
 # Requires pbft (or PBFT=/path/to/pbft), prometheus, promtool and curl. The clock fault needs a C compiler (cc), and
 # the disk fault needs user namespaces (unshare -Urm). Without them, the script skips those alerts and reports it.
@@ -298,8 +298,8 @@ END
     names "The replicas have different states, so the cluster has stalled or soon will."
 }
 
-promtool check rules "$here/alerts.yml" >/dev/null
-sed -E 's/^( *for:).*/\1 10s/; s/\[2m\]/[30s]/g' "$here/alerts.yml" >"$dir/alerts.yml"
+promtool check rules "$checkout/docs/monitoring/alerts.yml" >/dev/null
+sed -E 's/^( *for:).*/\1 10s/; s/\[2m\]/[30s]/g' "$checkout/docs/monitoring/alerts.yml" >"$dir/alerts.yml"
 cat >"$dir/prometheus.yml" <<END
 global: {scrape_interval: 5s, evaluation_interval: 1s}
 rule_files: [alerts.yml]

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Tests pbft doctor against process, network, disk and clock faults, with four replicas in separate network namespaces.
 #
-#   bash docs/monitoring/try-doctor.sh
+#   bash tools/trials/monitoring/try-doctor.sh
 #
 # Requires Linux with user namespaces (unshare -Urmn), ip, a C compiler, and pbft (or PBFT=/path/to/pbft). Use -v for full
 # output. Exit code: 0 if doctor reported every fault and no false ones, 1 otherwise, 2 if a requirement is missing.
