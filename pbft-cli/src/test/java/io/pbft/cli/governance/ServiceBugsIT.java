@@ -42,7 +42,7 @@ import org.junit.jupiter.api.io.TempDir;
 
 /**
  * A consortium with a ledger survives five bugs in its pinned jar, under load and on real processes. The repairs use the
- * commands of docs/how-to/repair-a-cluster.md.
+ * commands of docs/how-to/troubleshoot.md.
  */
 @Tag("long")
 class ServiceBugsIT {
