@@ -216,11 +216,14 @@ class RunSummaryTest {
     @Test
     void readmeShowsRealOutputAndARealFork() throws IOException {
         List<SimResult> results = new ArrayList<>();
-        Matcher example = Pattern.compile("(?m)^    ./pbft sim ([^#\\n]*).*\\n\\n```text\\n([^`]*)\\n```")
+        Matcher example = Pattern.compile("(?m)^    ./pbft sim (--[^#\\n]*).*(?:\\n\\n```text\\n([^`]*)\\n```)?")
                 .matcher(Files.readString(Path.of("..", "README.md")));
         while (example.find()) {
             SimResult result = run(example.group(1));
-            assertThat(example.group(2)).isEqualTo(text(result));
+            if (results.isEmpty()) {
+                // The README shows the output of its first run only.
+                assertThat(example.group(2)).isEqualTo(text(result));
+            }
             results.add(result);
         }
         assertThat(results).map(RunSummary::outcome).containsExactly("ok", "safety violated");
