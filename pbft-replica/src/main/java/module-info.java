@@ -36,6 +36,13 @@ module io.pbft.replica {
             io.pbft.simulator;
     exports io.pbft.replica.core.state to
             io.pbft.simulator;
+    exports io.pbft.replica.driver to
+            io.pbft.benchmarks,
+            io.pbft.cli,
+            io.pbft.etcd,
+            io.pbft.simulator,
+            io.pbft.testing,
+            io.pbft.zookeeper;
     exports io.pbft.replica.frontend to
             io.pbft.etcd,
             io.pbft.guest,
@@ -80,11 +87,15 @@ module io.pbft.replica {
             io.pbft.simulator;
     exports io.pbft.replica.server.doctor to
             io.pbft.cli;
+    exports io.pbft.replica.server.files to
+            io.pbft.cli;
     exports io.pbft.replica.server.net to
             io.pbft.benchmarks,
             io.pbft.cli,
             io.pbft.simulator;
     exports io.pbft.replica.server.status to
+            io.pbft.cli;
+    exports io.pbft.replica.text to
             io.pbft.cli;
     exports io.pbft.replica.timer to
             io.pbft.cli,

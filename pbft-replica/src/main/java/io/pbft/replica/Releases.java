@@ -12,6 +12,7 @@ import java.util.SortedSet;
 import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.function.Consumer;
+import org.jetbrains.annotations.ApiStatus;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -49,7 +50,9 @@ public final class Releases implements StateMachine {
     public static final class MissingReleaseError extends Error {
         private static final long serialVersionUID = 1;
 
-        MissingReleaseError(String message) {
+        @ApiStatus.Internal
+        @SuppressWarnings("exports")
+        public MissingReleaseError(String message) {
             super(message);
         }
     }

@@ -1,5 +1,6 @@
 package io.pbft.replica;
 
+import io.pbft.replica.text.PlainText;
 import java.util.List;
 import java.util.stream.Collectors;
 import org.jetbrains.annotations.ApiStatus;

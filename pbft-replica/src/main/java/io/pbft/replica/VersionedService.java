@@ -4,6 +4,7 @@ import io.pbft.checkpoint.State;
 import io.pbft.crypto.Bytes;
 import java.util.List;
 import java.util.function.UnaryOperator;
+import org.jetbrains.annotations.ApiStatus;
 
 /**
  * Gives the replica access to a {@link Releases} that may be wrapped in layers. Applications need this type only to
@@ -51,7 +52,9 @@ public record VersionedService(String name, List<Integer> versions, Activation a
         return find(machine.versionedServices(), name);
     }
 
-    static VersionedService find(List<VersionedService> all, String name) {
+    @ApiStatus.Internal
+    @SuppressWarnings("exports")
+    public static VersionedService find(List<VersionedService> all, String name) {
         List<VersionedService> found =
                 all.stream().filter(service -> service.name.equals(name)).toList();
         if (found.size() == 1) {
@@ -72,7 +75,9 @@ public record VersionedService(String name, List<Integer> versions, Activation a
         throw new IllegalStateException("several services are named \"" + name + "\"; give each Releases its own name");
     }
 
-    static IllegalStateException unversionedException() {
+    @ApiStatus.Internal
+    @SuppressWarnings("exports")
+    public static IllegalStateException unversionedException() {
         return new IllegalStateException("the replicas run a service without versions");
     }
 

@@ -1,6 +1,5 @@
 /**
- * The state machine API and the driver that runs the protocol core. Applications implement {@link
- * io.pbft.replica.StateMachine}. {@link io.pbft.replica.ReplicaDriver} connects the core to storage and the network, in
- * both the server and the simulator.
+ * The state machine API. Applications implement {@link io.pbft.replica.StateMachine}. The internal types in this package
+ * remain here because released signatures name them.
  */
 package io.pbft.replica;

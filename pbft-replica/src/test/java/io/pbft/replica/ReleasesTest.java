@@ -6,6 +6,8 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import io.pbft.checkpoint.State;
 import io.pbft.checkpoint.StateView;
 import io.pbft.crypto.Bytes;
+import io.pbft.replica.driver.FakeStore;
+import io.pbft.replica.driver.OperationView;
 import java.util.List;
 import org.junit.jupiter.api.Test;
 

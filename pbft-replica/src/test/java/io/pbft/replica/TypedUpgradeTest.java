@@ -14,6 +14,7 @@ import io.pbft.protocol.service.Service;
 import io.pbft.protocol.service.TypeSchema;
 import io.pbft.protocol.service.TypedOperations;
 import io.pbft.protocol.service.WorkLimits;
+import io.pbft.replica.driver.ActivationTrial;
 import io.pbft.replica.kv.KvStateMachine;
 import io.pbft.replica.schema.ServiceSchema;
 import io.pbft.replica.service.Activation;

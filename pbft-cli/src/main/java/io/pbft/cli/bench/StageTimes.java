@@ -2,7 +2,7 @@ package io.pbft.cli.bench;
 
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.pbft.cli.support.Json;
-import io.pbft.replica.Stage;
+import io.pbft.replica.driver.Stage;
 import java.io.PrintWriter;
 import java.util.Collections;
 import java.util.Comparator;

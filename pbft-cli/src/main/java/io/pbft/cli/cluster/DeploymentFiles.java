@@ -5,7 +5,7 @@ import io.pbft.cli.support.CliException;
 import io.pbft.cli.support.Failures;
 import io.pbft.crypto.io.DurableFiles;
 import io.pbft.protocol.ClusterConfig;
-import io.pbft.replica.server.DurableFile;
+import io.pbft.replica.server.files.DurableFile;
 import java.io.IOException;
 import java.net.InetSocketAddress;
 import java.nio.charset.StandardCharsets;

@@ -3,7 +3,7 @@ package io.pbft.cli.governance;
 import io.pbft.checkpoint.StorageFailure;
 import io.pbft.cli.cluster.ClusterDirectory;
 import io.pbft.protocol.governance.Proposal;
-import io.pbft.replica.server.DurableFile;
+import io.pbft.replica.server.files.DurableFile;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;

@@ -13,7 +13,7 @@ import io.pbft.protocol.message.client.Request;
 import io.pbft.protocol.repair.KeptState;
 import io.pbft.protocol.repair.OutcomeHistory;
 import io.pbft.protocol.repair.RepairFile;
-import io.pbft.replica.ServiceCallTracker;
+import io.pbft.replica.limits.ServiceCallTracker;
 import io.pbft.replica.outcome.BatchOutcome;
 import io.pbft.replica.server.ReplicaStatus;
 import io.pbft.replica.server.disk.ExecutedBatches.UnfinishedCall;

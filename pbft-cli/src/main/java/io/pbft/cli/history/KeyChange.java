@@ -5,7 +5,7 @@ import io.pbft.crypto.Bytes;
 import io.pbft.etcd.store.EtcdMachine;
 import io.pbft.etcd.store.StoredKeys;
 import io.pbft.protocol.service.Service;
-import io.pbft.replica.StateWrite;
+import io.pbft.replica.driver.StateWrite;
 import io.pbft.replica.schema.ServiceSchema;
 import io.pbft.replica.timer.TimerSchedule;
 import io.pbft.zookeeper.tree.StoredNodes;

@@ -19,7 +19,7 @@ import io.pbft.replica.ledger.LedgerFollower;
 import io.pbft.replica.ledger.LedgerReader;
 import io.pbft.replica.ledger.LedgerSource;
 import io.pbft.replica.ledger.replay.LedgerReplay;
-import io.pbft.replica.server.DurableFile;
+import io.pbft.replica.server.files.DurableFile;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.file.Files;

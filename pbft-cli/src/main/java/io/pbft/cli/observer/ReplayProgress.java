@@ -7,7 +7,7 @@ import io.pbft.crypto.Bytes;
 import io.pbft.protocol.message.CheckpointCertificate;
 import io.pbft.replica.ledger.HeadFrames;
 import io.pbft.replica.ledger.replay.ReplayBackup;
-import io.pbft.replica.server.DurableFile;
+import io.pbft.replica.server.files.DurableFile;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.file.Files;

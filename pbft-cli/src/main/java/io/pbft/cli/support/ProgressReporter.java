@@ -1,7 +1,7 @@
 package io.pbft.cli.support;
 
-import io.pbft.replica.PlainText;
 import io.pbft.replica.server.disk.BackupFile;
+import io.pbft.replica.text.PlainText;
 import java.io.PrintWriter;
 import java.util.Locale;
 import java.util.concurrent.TimeUnit;

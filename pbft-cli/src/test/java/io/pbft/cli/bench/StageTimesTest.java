@@ -6,7 +6,7 @@ import com.fasterxml.jackson.databind.JsonNode;
 import io.pbft.cli.load.LoadGenerator;
 import io.pbft.cli.load.ProcessUsage;
 import io.pbft.client.ReadMode;
-import io.pbft.replica.Stage;
+import io.pbft.replica.driver.Stage;
 import java.io.PrintWriter;
 import java.io.StringWriter;
 import java.util.HashMap;

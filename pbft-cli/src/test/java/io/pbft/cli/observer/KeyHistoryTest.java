@@ -9,7 +9,7 @@ import io.pbft.protocol.Outcome;
 import io.pbft.protocol.ReplyLeaf;
 import io.pbft.protocol.kv.KvOperation;
 import io.pbft.protocol.service.Service;
-import io.pbft.replica.StateWrite;
+import io.pbft.replica.driver.StateWrite;
 import io.pbft.replica.ledger.LedgerBody;
 import io.pbft.replica.ledger.LedgerLayout;
 import io.pbft.replica.ledger.replay.ExecutedOperation;

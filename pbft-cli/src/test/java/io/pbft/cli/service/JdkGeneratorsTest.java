@@ -6,7 +6,7 @@ import io.pbft.checkpoint.store.MemoryStateStore;
 import io.pbft.crypto.Digest;
 import io.pbft.protocol.service.Service;
 import io.pbft.protocol.service.TypedOperations;
-import io.pbft.replica.ActivationTrial;
+import io.pbft.replica.driver.ActivationTrial;
 import io.pbft.replica.kv.KvStateMachine;
 import io.pbft.replica.service.JarStore;
 import io.pbft.replica.service.PinnedJar;

@@ -7,7 +7,6 @@ import io.pbft.protocol.membership.JarRules;
 import io.pbft.protocol.service.ForeignMessages;
 import io.pbft.protocol.service.FormatMeter;
 import io.pbft.protocol.service.WorkLimits;
-import io.pbft.replica.FailureText;
 import java.util.Objects;
 import java.util.function.LongConsumer;
 import java.util.function.Supplier;

@@ -4,6 +4,8 @@ import io.pbft.checkpoint.journal.SegmentJournal;
 import io.pbft.protocol.ClusterConfig;
 import io.pbft.protocol.ConfigException;
 import io.pbft.protocol.wire.Addresses;
+import io.pbft.replica.server.files.DurableFile;
+import io.pbft.replica.server.files.EraStore;
 import java.io.IOException;
 import java.net.InetSocketAddress;
 import java.nio.charset.StandardCharsets;
@@ -193,15 +195,21 @@ public record ReplicaFolder(Path path) {
         DurableFile.delete(readyMarker());
     }
 
-    Path neverStartedMarker() {
+    @ApiStatus.Internal
+    @SuppressWarnings("exports")
+    public Path neverStartedMarker() {
         return path.resolve("never-started");
     }
 
-    Path joiningMarker() {
+    @ApiStatus.Internal
+    @SuppressWarnings("exports")
+    public Path joiningMarker() {
         return path.resolve("joins");
     }
 
-    Path readyMarker() {
+    @ApiStatus.Internal
+    @SuppressWarnings("exports")
+    public Path readyMarker() {
         return path.resolve("ready");
     }
 }

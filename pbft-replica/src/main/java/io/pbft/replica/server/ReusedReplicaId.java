@@ -7,6 +7,8 @@ import io.pbft.crypto.KeyFiles;
 import io.pbft.protocol.ClusterConfig;
 import io.pbft.protocol.ConfigException;
 import io.pbft.protocol.NodeId;
+import io.pbft.replica.server.files.EraStore;
+import io.pbft.replica.server.files.ProofFiles;
 import io.pbft.replica.server.net.ReplicaIdentity;
 import io.pbft.transport.TransportConfig;
 import io.pbft.transport.discovery.ProofSearch;

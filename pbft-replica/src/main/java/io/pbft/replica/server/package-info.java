@@ -1,6 +1,6 @@
 /**
  * Runs a replica in a process, by providing threads, queues, storage and networking for a {@link
- * io.pbft.replica.ReplicaDriver}. Start with {@link io.pbft.replica.server.ReplicaServer}.
+ * io.pbft.replica.driver.ReplicaDriver}. Start with {@link io.pbft.replica.server.ReplicaServer}.
  *
  * <pre>
  * network threads -> Admission -> VerifierPool -> Inbox -> CoreLoop (the driver) -> journal thread -> Inbox

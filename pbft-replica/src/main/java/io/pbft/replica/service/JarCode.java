@@ -1,7 +1,7 @@
 package io.pbft.replica.service;
 
 import io.pbft.protocol.MachineErrors;
-import io.pbft.replica.FailureText;
+import io.pbft.replica.limits.FailureText;
 import io.pbft.replica.limits.WorkMeter;
 import java.util.function.Supplier;
 

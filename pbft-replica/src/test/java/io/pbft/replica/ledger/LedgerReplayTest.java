@@ -7,7 +7,7 @@ import io.pbft.crypto.Digest;
 import io.pbft.protocol.ClusterConfig;
 import io.pbft.protocol.message.Batch;
 import io.pbft.protocol.message.CheckpointCertificate;
-import io.pbft.replica.ReplayDriver;
+import io.pbft.replica.driver.ReplayDriver;
 import io.pbft.replica.kv.KvStateMachine;
 import io.pbft.replica.ledger.files.MemoryLedgerFiles;
 import io.pbft.replica.ledger.replay.LedgerReplay;

@@ -1,7 +1,7 @@
 package io.pbft.replica.outcome;
 
-import static io.pbft.replica.DriverFixture.VERIFIER;
-import static io.pbft.replica.DriverFixture.signed;
+import static io.pbft.replica.driver.DriverFixture.VERIFIER;
+import static io.pbft.replica.driver.DriverFixture.signed;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.pbft.crypto.Bytes;

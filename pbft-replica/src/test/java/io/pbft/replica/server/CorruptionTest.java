@@ -17,6 +17,7 @@ import io.pbft.replica.core.Recovered;
 import io.pbft.replica.server.disk.RejoinMarker;
 import io.pbft.replica.server.disk.StartupRecovery;
 import io.pbft.replica.server.disk.Storage;
+import io.pbft.replica.server.files.DirectoryMarkers;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.channels.FileChannel;

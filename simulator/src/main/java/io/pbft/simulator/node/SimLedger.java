@@ -2,10 +2,10 @@ package io.pbft.simulator.node;
 
 import io.pbft.crypto.Bytes;
 import io.pbft.protocol.NodeId;
-import io.pbft.replica.LedgerSink;
 import io.pbft.replica.LedgerStatus;
 import io.pbft.replica.core.Config;
 import io.pbft.replica.core.Recovered;
+import io.pbft.replica.driver.LedgerSink;
 import io.pbft.replica.ledger.LedgerSource;
 import io.pbft.replica.ledger.VoterLedger;
 import io.pbft.replica.ledger.files.LedgerFiles;

@@ -26,14 +26,14 @@ class PackageOrderTest {
             entry(
                     "io.pbft.replica.core",
                     "replicated state execution checkpoint outcome monitor ordering viewchange engine"),
-            entry("io.pbft.replica.server", "config net disk status doctor admin runtime"),
+            entry("io.pbft.replica.server", "files config net disk status doctor admin runtime"),
             entry(
                     "io.pbft.cli",
                     "text support history probe load service determinism container cluster kv gateway diagnose sim run"
                             + " backup governance admin recover ledger observer bench demo guest"),
             entry(
                     "io.pbft.replica",
-                    "core journal outcome votes transfer limits kv timer table schema service frontend ledger server"),
+                    "text core journal outcome votes transfer limits kv timer table schema service driver frontend ledger server"),
             entry("io.pbft.replica.ledger", "files location proof replay"),
             entry(
                     "io.pbft.simulator",

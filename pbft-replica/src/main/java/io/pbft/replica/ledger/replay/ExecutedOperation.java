@@ -2,7 +2,7 @@ package io.pbft.replica.ledger.replay;
 
 import io.pbft.crypto.Bytes;
 import io.pbft.protocol.membership.Registration;
-import io.pbft.replica.StateWrite;
+import io.pbft.replica.driver.StateWrite;
 import io.pbft.replica.ledger.LedgerBody;
 import java.util.List;
 import java.util.Optional;

@@ -8,7 +8,7 @@ import io.pbft.protocol.message.Proposal;
 import io.pbft.protocol.message.Signed;
 import io.pbft.protocol.message.client.BroadcastRequest;
 import io.pbft.protocol.message.client.Request;
-import io.pbft.replica.Stage;
+import io.pbft.replica.driver.Stage;
 import java.util.EnumMap;
 import java.util.EnumSet;
 import java.util.Locale;
@@ -157,7 +157,7 @@ public final class StageTimer {
         }
     }
 
-    /** See {@link io.pbft.replica.DriverListener#onStageEntered}. */
+    /** See {@link io.pbft.replica.driver.DriverListener#onStageEntered}. */
     public synchronized void onStageEntered(long seq, Stage stage) {
         long now = clock.getAsLong();
         int place = (int) seq & (BATCH_SLOTS - 1);
@@ -173,7 +173,7 @@ public final class StageTimer {
         }
     }
 
-    /** See {@link io.pbft.replica.DriverListener#onRepliesSent}. */
+    /** See {@link io.pbft.replica.driver.DriverListener#onRepliesSent}. */
     public synchronized void onRepliesSent(long seq, int count) {
         int place = (int) seq & (BATCH_SLOTS - 1);
         BatchTiming passage = batchTimings[place];

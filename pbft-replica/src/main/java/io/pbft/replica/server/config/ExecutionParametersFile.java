@@ -2,7 +2,7 @@ package io.pbft.replica.server.config;
 
 import io.pbft.checkpoint.StorageFailure;
 import io.pbft.replica.core.ExecutionParameters;
-import io.pbft.replica.server.DurableFile;
+import io.pbft.replica.server.files.DurableFile;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;

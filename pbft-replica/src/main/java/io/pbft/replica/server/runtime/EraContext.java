@@ -1,10 +1,10 @@
 package io.pbft.replica.server.runtime;
 
 import io.pbft.protocol.ClusterConfig;
-import io.pbft.replica.ReplicaDriver;
-import io.pbft.replica.ServiceCallTracker;
 import io.pbft.replica.core.Input;
+import io.pbft.replica.driver.ReplicaDriver;
 import io.pbft.replica.ledger.VoterLedger;
+import io.pbft.replica.limits.ServiceCallTracker;
 import io.pbft.replica.server.ReplicaFolder;
 import io.pbft.replica.server.ServerOptions;
 import io.pbft.replica.server.admin.RecentEvents;

@@ -1,8 +1,8 @@
 package io.pbft.replica.server.runtime;
 
-import io.pbft.replica.ReplicaDriver;
 import io.pbft.replica.core.Input;
 import io.pbft.replica.core.ReplicaReport;
+import io.pbft.replica.driver.ReplicaDriver;
 import io.pbft.replica.ledger.VoterLedger;
 import io.pbft.replica.server.ReplicaStatus;
 import io.pbft.replica.server.admin.AdminEndpoint;

@@ -2,9 +2,9 @@ package io.pbft.replica.server.runtime;
 
 import io.pbft.protocol.ledger.FiredTimer;
 import io.pbft.protocol.service.Rejection;
-import io.pbft.replica.OperationFailure;
-import io.pbft.replica.PlainText;
+import io.pbft.replica.driver.OperationFailure;
 import io.pbft.replica.limits.WorkBudget;
+import io.pbft.replica.text.PlainText;
 import java.time.Duration;
 import java.util.HashSet;
 import java.util.Set;

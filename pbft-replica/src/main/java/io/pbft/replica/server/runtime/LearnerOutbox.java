@@ -4,8 +4,8 @@ import io.pbft.protocol.MessageType;
 import io.pbft.protocol.NodeId;
 import io.pbft.protocol.message.Message;
 import io.pbft.replica.Outbox;
-import io.pbft.replica.server.DirectoryMarkers;
 import io.pbft.replica.server.ReplicaFolder;
+import io.pbft.replica.server.files.DirectoryMarkers;
 
 /**
  * Records on disk that a learner is ready before it announces this to the members. That announcement is the only

@@ -1,8 +1,8 @@
 package io.pbft.replica.server.runtime;
 
-import io.pbft.replica.ReplicaDriver;
 import io.pbft.replica.core.CoreEvent;
 import io.pbft.replica.core.Input;
+import io.pbft.replica.driver.ReplicaDriver;
 import io.pbft.replica.server.net.Inbox;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeUnit;

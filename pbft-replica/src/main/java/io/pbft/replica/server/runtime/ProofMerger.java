@@ -2,8 +2,8 @@ package io.pbft.replica.server.runtime;
 
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 import io.pbft.checkpoint.StorageFailure;
-import io.pbft.replica.server.ProofFiles;
 import io.pbft.replica.server.ReplicaServer;
+import io.pbft.replica.server.files.ProofFiles;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;

@@ -1,7 +1,7 @@
 package io.pbft.replica.server.runtime;
 
-import io.pbft.replica.PlainText;
 import io.pbft.replica.TransferReport;
+import io.pbft.replica.text.PlainText;
 import java.util.Optional;
 import java.util.concurrent.TimeUnit;
 import org.slf4j.Logger;

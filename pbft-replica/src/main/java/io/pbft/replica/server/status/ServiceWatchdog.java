@@ -1,10 +1,10 @@
 package io.pbft.replica.server.status;
 
 import io.pbft.crypto.Digest;
-import io.pbft.replica.PlainText;
-import io.pbft.replica.ServiceCallTracker;
-import io.pbft.replica.ServiceCallTracker.Call;
 import io.pbft.replica.StuckCall;
+import io.pbft.replica.limits.ServiceCallTracker;
+import io.pbft.replica.limits.ServiceCallTracker.Call;
+import io.pbft.replica.text.PlainText;
 import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.Executors;
@@ -105,7 +105,7 @@ public final class ServiceWatchdog implements AutoCloseable {
 
     private StuckCall describe(Call call, StackTraceElement[] stack) {
         String method = Stream.of(stack)
-                .takeWhile(frame -> !frame.getClassName().equals("io.pbft.replica.OperationRunner"))
+                .takeWhile(frame -> !frame.getClassName().equals("io.pbft.replica.driver.OperationRunner"))
                 .filter(frame -> !PLATFORM_CLASS.matcher(frame.getClassName()).lookingAt())
                 .map(frame -> frame.getClassName() + "." + frame.getMethodName())
                 .findFirst()

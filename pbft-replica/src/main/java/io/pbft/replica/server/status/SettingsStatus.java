@@ -5,7 +5,7 @@ import io.pbft.protocol.BuiltInService;
 import io.pbft.protocol.ClientQuota;
 import io.pbft.protocol.ClusterSettings;
 import io.pbft.protocol.membership.ReplicaSummary;
-import io.pbft.replica.ReplicaDriver;
+import io.pbft.replica.driver.ReplicaDriver;
 import java.util.List;
 import java.util.Objects;
 

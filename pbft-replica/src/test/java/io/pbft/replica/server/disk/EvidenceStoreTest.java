@@ -8,7 +8,7 @@ import io.pbft.protocol.NodeId;
 import io.pbft.protocol.message.Prepare;
 import io.pbft.protocol.message.Signed;
 import io.pbft.protocol.proof.Equivocation;
-import io.pbft.replica.DriverFixture;
+import io.pbft.replica.driver.DriverFixture;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;

@@ -10,7 +10,7 @@ import io.pbft.protocol.membership.Members;
 import io.pbft.protocol.message.Checkpoint;
 import io.pbft.protocol.message.Commit;
 import io.pbft.protocol.message.Message;
-import io.pbft.replica.DriverFixture;
+import io.pbft.replica.driver.DriverFixture;
 import io.pbft.transport.Lane;
 import java.util.ArrayList;
 import java.util.List;

@@ -23,7 +23,7 @@ import io.pbft.protocol.message.Message;
 import io.pbft.protocol.message.Signed;
 import io.pbft.protocol.message.client.BroadcastRequest;
 import io.pbft.protocol.message.client.Request;
-import io.pbft.replica.DriverFixture;
+import io.pbft.replica.driver.DriverFixture;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;

@@ -4,7 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.pbft.crypto.Bytes;
 import io.pbft.protocol.NodeId;
-import io.pbft.replica.DriverFixture;
+import io.pbft.replica.driver.DriverFixture;
 import io.pbft.transport.FrameHandler;
 import io.pbft.transport.InboundConnection;
 import io.pbft.transport.Transport;

@@ -3,7 +3,7 @@ package io.pbft.etcd.store;
 import io.pbft.crypto.Bytes;
 import io.pbft.etcd.codec.KeyChange;
 import io.pbft.protocol.wire.WireWriter;
-import io.pbft.replica.StateWrite;
+import io.pbft.replica.driver.StateWrite;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.SortedMap;
@@ -31,6 +31,7 @@ public final class StoredKeys {
     }
 
     /** Passes each put and delete among the writes of one operation to {@code visitor}, in the order of revisions. */
+    @SuppressWarnings("exports")
     public static void forEachChange(SortedMap<Bytes, StateWrite> writes, BiConsumer<Bytes, Optional<Bytes>> visitor) {
         Function<Bytes, Optional<Bytes>> written =
                 key -> Objects.requireNonNull(writes.get(key)).after();

@@ -16,7 +16,7 @@ import io.pbft.guest.wire.SocketOutput;
 import io.pbft.guest.wire.StepResult;
 import io.pbft.protocol.Rights;
 import io.pbft.replica.Operation;
-import io.pbft.replica.OperationView;
+import io.pbft.replica.driver.OperationView;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;

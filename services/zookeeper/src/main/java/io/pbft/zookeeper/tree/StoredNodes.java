@@ -1,7 +1,7 @@
 package io.pbft.zookeeper.tree;
 
 import io.pbft.crypto.Bytes;
-import io.pbft.replica.StateWrite;
+import io.pbft.replica.driver.StateWrite;
 import java.util.Optional;
 import java.util.SortedMap;
 import java.util.function.BiConsumer;

@@ -8,7 +8,7 @@ import io.pbft.crypto.Bytes;
 import io.pbft.protocol.membership.JarRules;
 import io.pbft.protocol.service.Format;
 import io.pbft.protocol.service.WorkLimits;
-import io.pbft.replica.OperationView;
+import io.pbft.replica.driver.OperationView;
 import io.pbft.replica.limits.LimitExceededException;
 import io.pbft.replica.limits.MeteredState;
 import io.pbft.replica.limits.WorkMeter;

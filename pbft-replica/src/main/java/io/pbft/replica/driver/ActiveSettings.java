@@ -1,0 +1,383 @@
+package io.pbft.replica.driver;
+
+import io.pbft.checkpoint.SizeLimit;
+import io.pbft.checkpoint.StateView;
+import io.pbft.checkpoint.store.StateStore;
+import io.pbft.crypto.Bytes;
+import io.pbft.crypto.Digest;
+import io.pbft.protocol.BuiltInService;
+import io.pbft.protocol.ClusterSettings;
+import io.pbft.protocol.governance.Action;
+import io.pbft.protocol.governance.GrantedClients;
+import io.pbft.protocol.membership.AdminResult;
+import io.pbft.protocol.membership.Feature;
+import io.pbft.protocol.membership.FeatureLevel;
+import io.pbft.protocol.membership.JarRules;
+import io.pbft.protocol.membership.LayerChecks;
+import io.pbft.protocol.membership.QuotaChange;
+import io.pbft.protocol.membership.ServiceChange;
+import io.pbft.protocol.membership.ServiceCondition;
+import io.pbft.protocol.membership.SettingsChange;
+import io.pbft.protocol.service.JarVersion;
+import io.pbft.protocol.service.Rejection;
+import io.pbft.protocol.service.WorkLimits;
+import io.pbft.replica.Releases;
+import io.pbft.replica.core.execution.Execution;
+import io.pbft.replica.core.replicated.ClientTable;
+import io.pbft.replica.core.replicated.StoredSettings;
+import io.pbft.replica.core.replicated.SystemEntry;
+import io.pbft.replica.limits.ServiceCallTracker;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.OptionalLong;
+import java.util.Set;
+import java.util.SortedMap;
+import java.util.TreeMap;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The cluster's settings, the state's size and the quotas, as of the last executed operation. Checkpoints store them as system
+ * entries, so a replica that restarts or fetches a state continues with the same values as its peers.
+ *
+ * <p>The size is tracked only while there is a limit, because tracking costs a lookup for each write. When a limit is
+ * first set, each batch measures a bounded part of the existing state. Until that ends, the size is too low.
+ *
+ * <p>Only {@link #get}, {@link #jars}, {@link #rules}, {@link #featureLevel} and {@link #quotas} are thread-safe.
+ */
+final class ActiveSettings {
+    /** The entries and bytes after which one batch stops measuring. They affect the replicated state. */
+    private static final int MEASURED_ENTRIES_PER_BATCH = 1_024;
+
+    private static final int MEASURED_BYTES_PER_BATCH = 4 << 20;
+
+    /** The entries per scan. It is small, because a scan loads the values. */
+    private static final int ENTRIES_PER_SCAN = 16;
+
+    private final StateStore store;
+    private final StoredSettings initialSettings;
+    private final Digest clusterId;
+    private final QuotaTable quotas = new QuotaTable();
+    private volatile StoredSettings storedSettings;
+
+    /** Whether checkpoints contain the settings, which they do from their first change, quota or activation. */
+    private boolean isStored;
+
+    /** The value of {@link SystemEntry#NEXT_TIMER}. */
+    private OptionalLong nextTimerMillis;
+
+    ActiveSettings(StateStore store, Digest clusterId) {
+        this(store, clusterId, List.of());
+    }
+
+    ActiveSettings(StateStore store, Digest clusterId, List<JarVersion> genesisJars) {
+        this(store, clusterId, genesisJars, FeatureLevel.initial(clusterId));
+    }
+
+    ActiveSettings(StateStore store, Digest clusterId, List<JarVersion> genesisJars, int initialLevel) {
+        this.store = store;
+        this.clusterId = clusterId;
+        StoredSettings initial = StoredSettings.initial(clusterId, genesisJars).withLevelAtLeast(initialLevel);
+        if (Feature.WORK_LIMITS.release().generation() <= initialLevel) {
+            for (JarVersion jar : genesisJars) {
+                initial = initial.withRules(jar.service(), JarRules.atLevel(initialLevel, WorkLimits.DEFAULT));
+            }
+        }
+        this.initialSettings = initial;
+        this.storedSettings =
+                store.systemEntry(StoredSettings.KEY).map(this::decode).orElse(initialSettings);
+        this.isStored = store.systemEntry(StoredSettings.KEY).isPresent();
+        if (isStored) {
+            quotas.load(store.systemEntries());
+        }
+        this.nextTimerMillis = store.systemEntry(SystemEntry.NEXT_TIMER.key()).stream()
+                .mapToLong(value -> value.getLong(0))
+                .findFirst();
+    }
+
+    /** A restored cluster or a successor inherits the entry, but also has the features of the release that created it. */
+    private StoredSettings decode(Bytes value) {
+        return StoredSettings.decode(value).withLevelAtLeast(initialSettings.featureLevel());
+    }
+
+    /** Resets the settings after the store has installed a checkpoint. */
+    void reload(List<StateView.Entry> system) {
+        storedSettings = system.stream()
+                .filter(entry -> entry.key().equals(StoredSettings.KEY))
+                .map(entry -> decode(entry.value()))
+                .findFirst()
+                .orElse(initialSettings);
+        isStored = system.stream().anyMatch(entry -> entry.key().equals(StoredSettings.KEY));
+        quotas.load(system);
+        nextTimerMillis = Execution.nextTimerMillis(system);
+    }
+
+    /** Returns the earliest deadline of a timer that can fire, or empty until the timers have been activated. */
+    OptionalLong nextTimerMillis() {
+        return nextTimerMillis;
+    }
+
+    void setNextTimerMillis(long millis) {
+        nextTimerMillis = OptionalLong.of(millis);
+    }
+
+    /** Returns whether the timers of a service wait, because its code cannot run. */
+    boolean isPaused(String service) {
+        return JarVersion.find(jars(), service).filter(JarVersion::isRetired).isPresent();
+    }
+
+    /** Returns the pinned jar of each service that has or had one. */
+    List<JarVersion> jars() {
+        return storedSettings.jars();
+    }
+
+    void setJars(List<JarVersion> jars) {
+        storedSettings = storedSettings.withJars(jars);
+    }
+
+    /** Returns the rules of each service whose jar has work limits. */
+    Map<String, JarRules> rules() {
+        return storedSettings.rules();
+    }
+
+    void setRules(String service, JarRules rules) {
+        storedSettings = storedSettings.withRules(service, rules);
+    }
+
+    /** Returns whether an active jar requires the confirmation of outcomes. */
+    boolean confirmsOutcomes() {
+        return jars().stream().anyMatch(jar -> !jar.isRetired() && storedSettings.confirmsOutcomes(jar.service()));
+    }
+
+    /** Returns every value of this class that the last batch may have changed, as system entries. */
+    SortedMap<Bytes, Optional<Bytes>> outcomeEntries() {
+        SortedMap<Bytes, Optional<Bytes>> entries = withOwnEntries(Map.of());
+        quotas.addOutcome(entries);
+        return entries;
+    }
+
+    /** Reverses {@link #outcomeEntries}. */
+    void applyOutcomeEntries(Map<Bytes, Optional<Bytes>> entries) {
+        entries.forEach((key, value) -> {
+            if (SystemEntry.SETTINGS.matches(key)) {
+                storedSettings = decode(value.orElseThrow());
+            } else if (SystemEntry.NEXT_TIMER.matches(key)) {
+                setNextTimerMillis(value.orElseThrow().getLong(0));
+            } else {
+                quotas.apply(key, value);
+            }
+        });
+    }
+
+    /** Returns the rules that a change would record now. */
+    Optional<JarRules> rulesFor(Action.ChangeJar change) {
+        if (!change.confirmsOutcomes()) {
+            if (!isActive(Feature.JAR_LEVELS)) {
+                // This message becomes a replicated result, so it must not change.
+                throw new IllegalStateException("--no-confirm-outcomes needs feature level 5. Omit the option");
+            }
+            return change.limits().map(limits -> new JarRules(limits, featureLevel(), false));
+        }
+        if (isActive(Feature.JAR_LEVELS) && change.next().isRetired()) {
+            return Optional.ofNullable(rules().get(change.next().service()));
+        }
+        if (isActive(Feature.WORK_LIMITS)) {
+            return Optional.of(JarRules.atLevel(featureLevel(), change.limits().orElse(WorkLimits.DEFAULT)));
+        }
+        if (change.limits().isPresent()) {
+            // This message becomes a replicated result, so it must not change.
+            throw new IllegalStateException(
+                    "work limits and the API of release 0.6.0 need feature level 4. Activate pbft-features=4 first");
+        }
+        return Optional.empty();
+    }
+
+    /** Retires the pinned jar of a service, if it has one. The activation of the next version ends the suspension. */
+    void suspend(String service) {
+        List<JarVersion> before = jars();
+        setJars(jars().stream()
+                .map(jar -> jar.service().equals(service) ? JarVersion.retired(service, jar.version()) : jar)
+                .toList());
+        if (isActive(Feature.JAR_LEVELS)) {
+            storedSettings = storedSettings.withSuspended(jars().stream()
+                    .filter(jar ->
+                            !before.contains(jar) || storedSettings.suspended().contains(jar))
+                    .toList());
+        }
+    }
+
+    QuotaTable quotas() {
+        return quotas;
+    }
+
+    ClusterSettings get() {
+        return storedSettings.settings();
+    }
+
+    /** Adds the settings to the system changes of a checkpoint, unless the state needs no such entry. */
+    Map<Bytes, Optional<Bytes>> addToSystemChanges(Map<Bytes, Optional<Bytes>> systemChanges) {
+        systemChanges.keySet().forEach(this::requireWritable);
+        if (!isStored && jars().isEmpty() && !storedSettings.hasFeatureLevel()) {
+            return systemChanges;
+        }
+        Map<Bytes, Optional<Bytes>> all = withOwnEntries(systemChanges);
+        quotas.drainChanges(all);
+        return all;
+    }
+
+    private SortedMap<Bytes, Optional<Bytes>> withOwnEntries(Map<Bytes, Optional<Bytes>> others) {
+        SortedMap<Bytes, Optional<Bytes>> all = new TreeMap<>(others);
+        all.put(StoredSettings.KEY, Optional.of(storedSettings.encode()));
+        nextTimerMillis.ifPresent(
+                millis -> all.put(SystemEntry.NEXT_TIMER.key(), Optional.of(ClientTable.encodeLongs(millis))));
+        return all;
+    }
+
+    /** Detects a programming error before it creates a state that this release would reject, or an earlier one would misread. */
+    private void requireWritable(Bytes key) {
+        SystemEntry kind = SystemEntry.find(key).orElse(null);
+        if (kind == null || kind.release().generation() > featureLevel()) {
+            throw new IllegalStateException(
+                    "SystemEntry does not declare the key " + key.toHex() + " for feature level " + featureLevel());
+        }
+    }
+
+    /** Applies a change that enough administrators have signed. */
+    AdminResult.ChangeResult applyChange(SettingsChange change) {
+        ClusterSettings old = get();
+        if (change.revision() != old.revision()) {
+            return new AdminResult.ChangeResult(AdminResult.Verdict.OUTDATED, old.revision());
+        }
+        StoredSettings next = storedSettings.withSettings(new ClusterSettings(
+                old.revision() + 1, change.limitBytes(), old.stateBytes(), old.measuring(), change.disabled()));
+        storedSettings = old.limitBytes() > 0 && change.limitBytes() > 0 ? next : next.withoutSize();
+        isStored = true;
+        return new AdminResult.ChangeResult(AdminResult.Verdict.DONE, get().revision());
+    }
+
+    /**
+     * Applies an approved change of a quota. A change that administrators signed starts a new revision, which prevents its
+     * replay. A quota from a proposal does not, because that would invalidate the proposals that name this revision.
+     */
+    AdminResult.ChangeResult applyChange(QuotaChange.Approved approved) {
+        ClusterSettings old = get();
+        if (!approved.appliesTo(old.revision())) {
+            return new AdminResult.ChangeResult(AdminResult.Verdict.OUTDATED, old.revision());
+        }
+        quotas.setLimit(approved.change().client(), approved.change().limitBytes());
+        isStored = true;
+        return approved.isFromProposal()
+                ? new AdminResult.ChangeResult(AdminResult.Verdict.DONE, old.revision())
+                : applyChange(new SettingsChange(old.revision(), old.limitBytes(), old.disabled(), 0));
+    }
+
+    /** Measures the next part of the state, if any is left. Called once for each batch. */
+    void measureNextChunk() {
+        if (!get().measuring()) {
+            return;
+        }
+        long bytes = 0;
+        Bytes next = storedSettings.nextUnmeasuredKey();
+        for (int entries = 0;
+                entries < MEASURED_ENTRIES_PER_BATCH && bytes < MEASURED_BYTES_PER_BATCH;
+                entries += ENTRIES_PER_SCAN) {
+            // The additional entry supplies the next cursor.
+            List<StateView.Entry> chunk = store.state().scan(Bytes.EMPTY, next, ENTRIES_PER_SCAN + 1);
+            for (StateView.Entry entry : chunk.subList(0, Math.min(ENTRIES_PER_SCAN, chunk.size()))) {
+                bytes += SizeLimit.sizeOf(entry.key(), entry.value());
+            }
+            if (chunk.size() <= ENTRIES_PER_SCAN) {
+                storedSettings = storedSettings.withSize(get().stateBytes() + bytes, false, Bytes.EMPTY);
+                return;
+            }
+            next = chunk.get(ENTRIES_PER_SCAN).key();
+        }
+        storedSettings = storedSettings.withSize(get().stateBytes() + bytes, true, next);
+    }
+
+    /** Returns a meter for a client's next operation, or null if there is neither a limit nor any quota. */
+    @Nullable
+    GrowthMeter newGrowthMeter(int client, GrantedClients granted) {
+        return get().limitBytes() == 0 && quotas.isEmpty()
+                ? null
+                : new GrowthMeter(storedSettings, quotas, granted, client, isActive(Feature.JAR_LEVELS));
+    }
+
+    /** Adds the growth of an operation whose writes are kept. */
+    void applyGrowth(GrowthMeter meter) {
+        storedSettings = meter.commit(storedSettings);
+    }
+
+    /** Returns the services to reject behind layers. It is empty until the {@link LayerChecks} are active. */
+    Set<BuiltInService> disabledBehindLayers() {
+        return isActive(Feature.LAYER_CHECKS) ? get().disabled() : Set.of();
+    }
+
+    int featureLevel() {
+        return storedSettings.featureLevel();
+    }
+
+    /** Returns whether the layer checks, or a feature of a release after 0.5.0, apply to the next operation. */
+    boolean isActive(Feature feature) {
+        if (feature == Feature.LAYER_CHECKS) {
+            return feature.isInitialIn(clusterId) || storedSettings.layerChecksActivated();
+        }
+        return feature.release().generation() <= featureLevel();
+    }
+
+    /**
+     * Raises the {@link FeatureLevel} or reads it, and returns whether the request did so. At the base level, all other
+     * requests must fail as in release 0.5.0. That includes the query, which needs no approval.
+     */
+    boolean applyLevelChange(ServiceChange change) {
+        if (change.fromVersion() == featureLevel() && change.toVersion() > featureLevel()) {
+            if (change.toVersion() > FeatureLevel.NEWEST) {
+                // An exception would become the result, while upgraded replicas activate the level.
+                throw new Releases.MissingReleaseError(FeatureLevel.describeUnsupported(change.toVersion()));
+            }
+            storedSettings = storedSettings.withLevelAtLeast(change.toVersion());
+        } else if (storedSettings.hasFeatureLevel() && !change.isVersionQuery()) {
+            // This message becomes a replicated result, so it must not change.
+            throw new IllegalStateException("cannot change the feature level from " + change.fromVersion() + " to "
+                    + change.toVersion() + ", because level " + featureLevel() + " is active");
+        }
+        return storedSettings.hasFeatureLevel();
+    }
+
+    /**
+     * Activates the {@link LayerChecks} or reads their version, and returns whether the request did so. Before the
+     * activation, all other requests must fail as in release 0.4.0. That includes the query, which needs no approval.
+     */
+    boolean applyLayerChange(ServiceChange change) {
+        if (isActive(Feature.LAYER_CHECKS)) {
+            if (!change.isVersionQuery()) {
+                throw new IllegalStateException("the latest version of " + LayerChecks.SERVICE + " is already active");
+            }
+            return true;
+        }
+        if (change.fromVersion() == LayerChecks.UNCHECKED_VERSION
+                && change.toVersion() == LayerChecks.CHECKED_VERSION) {
+            storedSettings = storedSettings.withLayerChecks();
+            isStored = true;
+        }
+        return isActive(Feature.LAYER_CHECKS);
+    }
+
+    /** Fails an operation or query for a disabled or suspended service, before any of that service's code runs. */
+    void requireEnabled(Bytes payload) {
+        for (JarVersion jar : storedSettings.suspended()) {
+            if (ServiceCallTracker.servicesOf(payload).contains(jar.service())) {
+                // This message becomes a replicated result, so it must not change.
+                throw new Rejection(
+                        ServiceCondition.SUSPENDED_CODE,
+                        "the service " + jar.service() + " is unavailable until its next version is activated,"
+                                + " because a repair has suspended it");
+            }
+        }
+        for (BuiltInService service : get().disabled()) {
+            if (payload.startsWith(service.prefix())) {
+                throw service.disabledException();
+            }
+        }
+    }
+}

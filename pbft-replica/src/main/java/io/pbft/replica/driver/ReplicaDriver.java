@@ -1,0 +1,606 @@
+package io.pbft.replica.driver;
+
+import io.pbft.checkpoint.journal.Journal;
+import io.pbft.checkpoint.store.StateStore;
+import io.pbft.crypto.Bytes;
+import io.pbft.crypto.Digest;
+import io.pbft.protocol.Administrators;
+import io.pbft.protocol.ClientQuota;
+import io.pbft.protocol.ClusterSettings;
+import io.pbft.protocol.Link;
+import io.pbft.protocol.NodeId;
+import io.pbft.protocol.Sealer;
+import io.pbft.protocol.membership.JarRules;
+import io.pbft.protocol.message.BatchFetch;
+import io.pbft.protocol.message.CheckpointCertificate;
+import io.pbft.protocol.message.Message;
+import io.pbft.protocol.message.OutcomeCertificate;
+import io.pbft.protocol.message.Signed;
+import io.pbft.protocol.message.StateFetch;
+import io.pbft.protocol.message.StateNodes;
+import io.pbft.protocol.message.client.ReadReply;
+import io.pbft.protocol.message.client.Request;
+import io.pbft.protocol.service.JarVersion;
+import io.pbft.replica.Outbox;
+import io.pbft.replica.StateMachine;
+import io.pbft.replica.TransferReport;
+import io.pbft.replica.core.Config;
+import io.pbft.replica.core.Core;
+import io.pbft.replica.core.Effect;
+import io.pbft.replica.core.Effects;
+import io.pbft.replica.core.Input;
+import io.pbft.replica.core.Promise;
+import io.pbft.replica.core.ReplicaReport;
+import io.pbft.replica.core.Reservation;
+import io.pbft.replica.core.replicated.SystemEntry;
+import io.pbft.replica.journal.PromiseSealer;
+import io.pbft.replica.limits.CallWork;
+import io.pbft.replica.outcome.DivergentBatch;
+import io.pbft.replica.outcome.RecentBatches;
+import io.pbft.replica.service.MissingJarError;
+import io.pbft.replica.transfer.StateRepair;
+import io.pbft.replica.transfer.StateServer;
+import io.pbft.replica.transfer.StateSync;
+import io.pbft.replica.transfer.TransferThrottle;
+import io.pbft.replica.votes.PeerVotes;
+import io.pbft.replica.votes.VoteReport;
+import java.util.ArrayDeque;
+import java.util.Deque;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.OptionalLong;
+import java.util.concurrent.Executor;
+
+/**
+ * Executes the effects of a replica's core. The driver is the only connection between the protocol and its environment,
+ * and servers and the simulator use the same class. It has no threads, clock or randomness of its own.
+ *
+ * <p><b>Ordering.</b> The core processes one input at a time, and all effects of an input are executed in order before
+ * the next input. If an effect produces an input immediately, such as an execution result, that input is queued. Long
+ * chains of events therefore never recurse:
+ *
+ * <pre>
+ * handle(input) -> inputs -> core.step -> effects -> executed -> inputs (Executed, own promise, ...) -> ...
+ * </pre>
+ *
+ * <p><b>Halting.</b> A disk failure, a violated core invariant or an {@link Error} in the state machine halts the
+ * driver. A halted driver ignores all input and sends nothing, and the replica must restart from its durable state. The
+ * driver also stops at the end of an era, and the replica starts a new driver for the next era.
+ *
+ * <p>Not thread-safe. {@link #handle} and the callbacks of the journal and the state store must run on the same thread.
+ */
+public final class ReplicaDriver {
+    /**
+     * The driver's dependencies, which are the only difference between a server and a simulation.
+     *
+     * @param sealer signs messages; also used on the journal's thread and by {@code replyExecutor}
+     * @param replyExecutor signs and sends replies, in any order. {@code Runnable::run} does so on the driver's thread
+     */
+    public record Dependencies(
+            Sealer sealer,
+            Journal journal,
+            StateStore store,
+            StateMachine stateMachine,
+            Outbox outbox,
+            DriverListener listener,
+            Executor replyExecutor,
+            LedgerSink ledger) {
+        /** Creates the dependencies of a replica without a ledger. */
+        public Dependencies(
+                Sealer sealer,
+                Journal journal,
+                StateStore store,
+                StateMachine stateMachine,
+                Outbox outbox,
+                DriverListener listener,
+                Executor replyExecutor) {
+            this(sealer, journal, store, stateMachine, outbox, listener, replyExecutor, LedgerSink.NONE);
+        }
+    }
+
+    /** The limit on result bytes of unordered reads per tick, for all clients together. */
+    public static final long READ_BYTES_MAX = ReadThrottle.BYTES_PER_TICK_MAX;
+
+    /** The charge for an unanswered read, which has searched the disk for a jar. */
+    private static final int MISSING_JAR_COST_BYTES = 1 << 20;
+
+    private final Config config;
+    private final Core core;
+    private final Dependencies dependencies;
+    private final PromiseSender promises;
+    private final ClientResponder responder;
+    private final Sealer learnerSealer;
+    private final ActiveSettings settings;
+    private final OperationRunner operationRunner;
+    private final QueryMeter queryMeter;
+    private final OperationRunner queryRunner;
+    private final ReadThrottle readThrottle;
+    private final StateSync stateSync;
+    private final StateServer stateServer;
+    private final StateRepair stateRepair;
+    private final ObsoleteVoteFilter obsoleteVotes;
+    private final PeerVotes peerVotes;
+
+    /** The sequence number of the current state. It is set by the first execution or query. */
+    private volatile long executedSeq;
+
+    private volatile long highestCommitSentSeq;
+
+    private long agreedTimeMillis;
+
+    private final Deque<Input> pendingInputs = new ArrayDeque<>();
+    private final Deque<Effect> pendingEffects = new ArrayDeque<>();
+    private final Effects stepEffects = new Effects();
+    private final RecentBatches recentBatches = new RecentBatches();
+    private boolean drainingQueues;
+    private boolean mayHaveUnsyncedOutcome;
+
+    /** Volatile because the reply executor also reads it. */
+    private volatile boolean halted;
+
+    /** Creates a driver that runs state transfers at full speed. */
+    public ReplicaDriver(Config config, Core core, Reservation found, Dependencies dependencies) {
+        this(config, core, found, dependencies, TransferThrottle.UNTHROTTLED);
+    }
+
+    /**
+     * Creates a driver with the default read budget.
+     *
+     * @param found the reservation that an earlier process left in the journal
+     * @param throttle throttles state transfers
+     */
+    public ReplicaDriver(
+            Config config, Core core, Reservation found, Dependencies dependencies, TransferThrottle throttle) {
+        this(config, core, found, dependencies, throttle, READ_BYTES_MAX);
+    }
+
+    /** Creates a driver with a read budget of {@code readBytes}; see {@link #READ_BYTES_MAX}. */
+    public ReplicaDriver(
+            Config config,
+            Core core,
+            Reservation found,
+            Dependencies dependencies,
+            TransferThrottle throttle,
+            long readBytes) {
+        this.config = config;
+        this.core = core;
+        this.highestCommitSentSeq = core.highestCommitSentSeq();
+        this.dependencies = dependencies;
+        this.promises = new PromiseSender(this, config, found, dependencies);
+        this.responder = new ClientResponder(config.self(), core, dependencies, this::isHalted);
+        this.learnerSealer = dependencies.sealer().asLearner();
+        this.settings = new ActiveSettings(
+                dependencies.store(),
+                dependencies.sealer().clusterId(),
+                config.era().genesisJars());
+        this.operationRunner = new OperationRunner(
+                dependencies.stateMachine(),
+                dependencies.store(),
+                settings,
+                dependencies.listener()::onOperationFailed);
+        this.queryMeter = new QueryMeter(dependencies.stateMachine());
+        this.queryRunner = new OperationRunner(
+                queryMeter, dependencies.store(), settings, dependencies.listener()::onOperationFailed);
+        this.readThrottle = new ReadThrottle(config.parameters(), readBytes);
+        this.obsoleteVotes = new ObsoleteVoteFilter(config.parameters().window());
+        obsoleteVotes.onCheckpointStable(core.report().stableCheckpoint());
+        obsoleteVotes.onView(core.report().view());
+        this.peerVotes = new PeerVotes(config);
+        int tickMillis = config.parameters().tickMillis();
+        StateSync.EventListener notes = (event, seq, detail) -> dependencies
+                .listener()
+                .onCoreEvent(new Effect.ReportEvent(event, core.report().view(), seq, detail));
+        this.stateSync = new StateSync(
+                config.self(),
+                config.era().members(),
+                tickMillis,
+                dependencies.store(),
+                dependencies.outbox(),
+                notes,
+                this::onStateInstalled,
+                throttle);
+        dependencies.store().setPauseHook(throttle::awaitPermit);
+        this.stateServer = new StateServer(dependencies.store(), dependencies.outbox(), tickMillis);
+        this.stateRepair = new StateRepair(
+                config.self(), config.era().members(), tickMillis, dependencies.store(), dependencies.outbox(), notes);
+    }
+
+    /** Processes an input and all of its immediate consequences. Does nothing if the driver has halted. */
+    public void handle(Input input) {
+        if (halted) {
+            return;
+        }
+        pendingInputs.add(input);
+        if (drainingQueues) {
+            return;
+        }
+        drainingQueues = true;
+        try {
+            drainQueues();
+        } catch (Throwable cause) {
+            halt(cause);
+        } finally {
+            drainingQueues = false;
+        }
+    }
+
+    /** Halts the driver permanently. Only the first cause is reported. Must be called on the driver's thread. */
+    public void halt(Throwable cause) {
+        pendingInputs.clear();
+        pendingEffects.clear();
+        stateSync.stop();
+        if (!halted) {
+            halted = true;
+            dependencies.listener().onHalted(cause);
+        }
+    }
+
+    /** Returns whether the driver has halted. Thread-safe. */
+    public boolean isHalted() {
+        return halted;
+    }
+
+    /** Returns the filter for messages that need not be verified or passed to {@link #handle}. Thread-safe. */
+    public ObsoleteVoteFilter obsoleteVotes() {
+        return obsoleteVotes;
+    }
+
+    /** Returns whether the caller can discard a message without verifying it. The vote is still observed. Thread-safe. */
+    public boolean discardIfObsolete(NodeId from, Message message) {
+        boolean isObsolete = obsoleteVotes.isObsolete(from, message);
+        if (isObsolete) {
+            peerVotes.onMessage(from, message);
+        }
+        return isObsolete;
+    }
+
+    /** Returns this replica's observations of its peers' votes. Thread-safe. */
+    public VoteReport voteReport() {
+        return peerVotes.report();
+    }
+
+    public ReplicaReport report() {
+        return core.report();
+    }
+
+    /** Returns the sequence number of the latest execution or query, or 0 before the first. Thread-safe. */
+    public long executedSeq() {
+        return executedSeq;
+    }
+
+    /** See {@link Core#highestCommitSentSeq}. Thread-safe, and current even while the driver's thread is stuck. */
+    public long highestCommitSentSeq() {
+        return highestCommitSentSeq;
+    }
+
+    /**
+     * Returns the batch of {@link Core#divergentOutcome}, or else a batch that a peer disputes. Must be called on the
+     * driver's thread.
+     */
+    public Optional<DivergentBatch> divergentBatch() {
+        return core.divergentOutcome()
+                .flatMap(outcome ->
+                        recentBatches.callsAt(outcome.seq()).map(calls -> new DivergentBatch(outcome, calls)))
+                .or(() -> recentBatches.retainDisputed(peerVotes.differingOutcomeSeq()));
+    }
+
+    /** See {@link Core#waiting}. Must be called on the driver's thread, or after that thread has ended. */
+    public List<Signed<Request>> pendingRequests() {
+        return core.waiting();
+    }
+
+    /** Returns {@link Core#waitingOf} plus a charge for dropped reads. Must be called on the driver's thread. */
+    public int pendingRequestCount(int client) {
+        return core.waitingOf(client) + readThrottle.droppedReadPenalty(client);
+    }
+
+    /** Returns the progress of the current state transfer, if any. Must be called on the driver's thread. */
+    public Optional<TransferReport> transferReport() {
+        return stateSync.report();
+    }
+
+    /** Returns the settings as of the last executed operation. Thread-safe. */
+    public ClusterSettings settings() {
+        return settings.get();
+    }
+
+    /** Returns the pinned jars as of the last executed operation. Thread-safe. */
+    public List<JarVersion> jars() {
+        return settings.jars();
+    }
+
+    /** Returns the rules of the jars with work limits as of the last executed operation. Thread-safe. */
+    public Map<String, JarRules> jarRules() {
+        return settings.rules();
+    }
+
+    /** Returns the feature level as of the last executed operation. Thread-safe. */
+    public int featureLevel() {
+        return settings.featureLevel();
+    }
+
+    /** Returns the quotas that are closest to their limits. Thread-safe. */
+    public List<ClientQuota> fullestQuotas(int count) {
+        return settings.quotas().fullest(count);
+    }
+
+    private void onStateInstalled(Input.StateInstalled state) {
+        SystemEntry.requireKnown(state.systemEntries());
+        settings.reload(state.systemEntries());
+        obsoleteVotes.setCertifiedOutcomeSeq(0);
+        dependencies.listener().onStateInstalled(state.systemEntries());
+        dependencies.listener().onVersionsMayHaveChanged();
+        handle(state);
+    }
+
+    private void drainQueues() {
+        while (!halted) {
+            Effect effect = pendingEffects.poll();
+            if (effect != null) {
+                executeEffect(effect);
+                continue;
+            }
+            Input input = pendingInputs.poll();
+            if (input == null) {
+                return;
+            }
+            if (!handleStateTransfer(input)) {
+                peerVotes.onInput(input);
+                core.step(input, stepEffects);
+                responder.onStep(input);
+                pendingEffects.addAll(stepEffects.drain());
+            }
+        }
+    }
+
+    /** Stops this driver at the era boundary. The next era's driver takes over. */
+    private void endEra(Link proof) {
+        // If the listener cannot persist the proof, it throws and the driver halts, as after any disk failure.
+        dependencies.listener().onEraEnded(proof);
+        pendingInputs.clear();
+        pendingEffects.clear();
+        stateSync.stop();
+        halted = true;
+    }
+
+    /**
+     * Handles state transfer messages, which bypass the core. The core only starts a transfer and receives its result.
+     * Returns whether the input was consumed.
+     */
+    private boolean handleStateTransfer(Input input) {
+        if (input instanceof Input.Tick) {
+            readThrottle.tick(this::runQueuedQuery);
+            stateSync.tick();
+            obsoleteVotes.setFarBehind(
+                    stateSync.isTargetOutdated() && core.report().status() == ReplicaReport.Status.REJOINING);
+            stateServer.tick();
+            if (!stateSync.isActive()) {
+                stateRepair.tick();
+            }
+            return false;
+        }
+        if (!(input instanceof Input.Received received)) {
+            return false;
+        }
+        if (received.message().message() instanceof StateFetch fetch) {
+            stateServer.onFetch(received.message().from().index(), fetch);
+            return true;
+        }
+        if (received.message().message() instanceof StateNodes nodes) {
+            int from = received.message().from().index();
+            if (stateSync.isActive()) {
+                stateSync.onNodes(from, nodes);
+            } else {
+                stateRepair.onNodes(from, nodes);
+            }
+            return true;
+        }
+        return false;
+    }
+
+    private void executeEffect(Effect effect) {
+        if (effect instanceof Effect.JournalAndSend e) {
+            journalPromise(e.promise());
+        } else if (effect instanceof Effect.JournalConfirmation e) {
+            journalConfirmation(e.certificate());
+        } else if (effect instanceof Effect.Send e && e.to().isClient()) {
+            responder.send(executedSeq, e.to(), e.message());
+        } else if (effect instanceof Effect.Send e) {
+            if (e.message() instanceof BatchFetch fetch) {
+                obsoleteVotes.onBatchesRequested(e.to(), fetch.digests());
+            }
+            dependencies.outbox().send(e.to(), e.message());
+        } else if (effect instanceof Effect.Broadcast e) {
+            dependencies.outbox().broadcast(e.message());
+        } else if (effect instanceof Effect.VerifyProposal e) {
+            dependencies.listener().onProposalReconstructed(e.from(), e.proposal());
+        } else if (effect instanceof Effect.Execute e) {
+            executeBatch(e);
+        } else if (effect instanceof Effect.AppendLedger e) {
+            dependencies.ledger().append(e);
+        } else if (effect instanceof Effect.SendReplies e) {
+            responder.sendReplies(e);
+        } else if (effect instanceof Effect.SubmitRequest e) {
+            // A learner must not report that it is ready while it could execute nothing.
+            operationRunner.versions.useActiveJars();
+            dependencies.outbox().broadcast(learnerSealer.seal(e.request()).message());
+        } else if (effect instanceof Effect.RunQuery e) {
+            runOrQueueQuery(e);
+        } else if (effect instanceof Effect.TakeSnapshot e) {
+            dependencies.ledger().flushBeforeNextCheckpoint(dependencies.store());
+            dependencies
+                    .store()
+                    .takeCheckpoint(
+                            e.seq(),
+                            settings.addToSystemChanges(e.systemChanges()),
+                            root -> handle(new Input.SnapshotTaken(e.seq(), root)));
+        } else if (effect instanceof Effect.InstallState e) {
+            readThrottle.dropQueued();
+            stateSync.keep(e.kept());
+            stateSync.startOrRetarget(e.checkpoint());
+        } else if (effect instanceof Effect.InstallKeptState e) {
+            readThrottle.dropQueued();
+            dependencies.ledger().flushBeforeNextCheckpoint(dependencies.store());
+            operationRunner.installKeptState(e.kept(), this::onStateInstalled);
+        } else if (effect instanceof Effect.SuspendService e) {
+            operationRunner.suspend(e.service());
+            dependencies.listener().onVersionsMayHaveChanged();
+        } else if (effect instanceof Effect.PersistStableProof e) {
+            journalStableCheckpoint(e.stable());
+        } else if (effect instanceof Effect.TruncateJournal e) {
+            truncateJournal(e.stable());
+        } else if (effect instanceof Effect.StoreEvidence e) {
+            dependencies.listener().onEquivocation(e.first(), e.second());
+        } else if (effect instanceof Effect.ReportClientConflict e) {
+            dependencies.listener().onClientEquivocation(e.client());
+        } else if (effect instanceof Effect.PublishClientKeys e) {
+            dependencies.ledger().onClientsChanged(e);
+            dependencies.listener().onClientsChanged(e.keys(), e.successions());
+        } else if (effect instanceof Effect.ReportEvent e) {
+            obsoleteVotes.onView(e.view());
+            dependencies.listener().onCoreEvent(e);
+        } else if (effect instanceof Effect.EnterNextEra e) {
+            endEra(e.proof());
+        } else {
+            throw new IllegalStateException("unknown effect type: " + effect);
+        }
+    }
+
+    private void executeBatch(Effect.Execute batch) {
+        obsoleteVotes.onExecuted(batch.seq(), batch.orderedDigest());
+        dependencies.listener().onStageEntered(batch.seq(), Stage.EXECUTE);
+        BatchRunner.Finished finished = new BatchRunner(operationRunner, dependencies.store(), settings).run(batch);
+        recentBatches.retainDisputed(peerVotes.differingOutcomeSeq());
+        recentBatches.add(finished.outcome(), batch, core.firstHeldSeq());
+        // No other input may see the new state before the core holds its responses.
+        finished.outcome().ifPresent(outcome -> pendingInputs.addFirst(new Input.OutcomeChained(outcome)));
+        if (finished.outcome().isPresent() && batch.knownOutcome().isEmpty()) {
+            dependencies
+                    .journal()
+                    .appendWithoutSync(List.of(
+                            PromiseSealer.outcomeEntry(finished.outcome().get())));
+            mayHaveUnsyncedOutcome = true;
+        }
+        if (batch.knownOutcome().isEmpty()) {
+            operationRunner.measuredWork().ifPresent(work -> {
+                work.stepsByClient().forEach(dependencies.listener()::onExpensiveTurn);
+                handle(work);
+            });
+        }
+        if (batch.calls().stream().anyMatch(call -> call.client() >= Administrators.FIRST_ID)) {
+            dependencies.listener().onVersionsMayHaveChanged();
+        }
+        OptionalLong unchained = finished.outcome().isEmpty()
+                ? OptionalLong.of(operationRunner.checksum.finish(finished.executed()))
+                : OptionalLong.empty();
+        if (!batch.isNull() && !dependencies.listener().onBatchExecuted(batch, unchained)) {
+            handle(new Input.OutcomeDiffered(batch.seq()));
+        }
+        executedSeq = batch.seq();
+        agreedTimeMillis = batch.timeMillis();
+        batch.calls().forEach(call -> readThrottle.markActive(call.client()));
+        dependencies.listener().onStageEntered(batch.seq(), Stage.REPLY);
+        if (mayHaveUnsyncedOutcome && (batch.isNull() || config.isCheckpoint(batch.seq()))) {
+            // A checkpoint may follow, and a restarted replica votes for its chain (rule: outcome before vote).
+            mayHaveUnsyncedOutcome = false;
+            dependencies.journal().append(List::of, () -> handle(finished.executed()));
+        } else {
+            handle(finished.executed());
+        }
+    }
+
+    private void journalConfirmation(OutcomeCertificate certificate) {
+        obsoleteVotes.setCertifiedOutcomeSeq(certificate.seq());
+        dependencies
+                .journal()
+                .append(
+                        () -> List.of(PromiseSealer.confirmationEntry(certificate)),
+                        () -> handle(new Input.ConfirmationDurable(certificate)));
+    }
+
+    private void journalPromise(Promise promise) {
+        if (promise instanceof Promise.SendCommit commit) {
+            highestCommitSentSeq = core.highestCommitSentSeq();
+            obsoleteVotes.onPrepared(commit.commit());
+        }
+        promises.journalAndSend(promise);
+    }
+
+    /**
+     * Releases this process's reservation during a graceful shutdown. No further messages may be sent after this call.
+     * The closed journal then contains every promise of this process, so the next process does not need the
+     * reservation.
+     */
+    public void releaseReservation() {
+        if (!halted) {
+            promises.releaseReservation();
+        }
+    }
+
+    private void runOrQueueQuery(Effect.RunQuery query) {
+        executedSeq = query.seq();
+        agreedTimeMillis = query.timeMillis();
+        if (readThrottle.admitOrQueue(query)) {
+            readThrottle.charge(query.client(), runQuery(query));
+        }
+    }
+
+    /** Runs a queued query against the current state, with the client's current permissions and owner. */
+    private int runQueuedQuery(Effect.RunQuery query) {
+        return core.mayRead(query.client())
+                .map(rights -> runQuery(new Effect.RunQuery(
+                        query.client(),
+                        query.nonce(),
+                        executedSeq,
+                        agreedTimeMillis,
+                        query.fullResult(),
+                        query.operation(),
+                        rights,
+                        core.ownership())))
+                .orElse(0);
+    }
+
+    /**
+     * Returns the cost in bytes: the operation, and either its result or its work, whichever is larger.
+     */
+    private int runQuery(Effect.RunQuery query) {
+        Input.Result result;
+        try {
+            result = queryRunner.query(query);
+        } catch (MissingJarError e) {
+            // The replica does not halt, because a state transfer may take it past the version that it lacks.
+            return MISSING_JAR_COST_BYTES;
+        }
+        // The bytes of the result already pay for reading them.
+        long steps = CallWork.ofThisThread().localSteps() - result.content().size();
+        if (steps > ReadThrottle.CHEAP_QUERY_STEPS) {
+            readThrottle.chargeLongQuery(query.client(), steps, core.report().primary());
+        }
+        Digest digest = Digest.of(result.content());
+        Optional<Bytes> content = query.fullResult() ? Optional.of(result.content()) : Optional.empty();
+        responder.send(
+                query.seq(),
+                NodeId.client(query.client()),
+                new ReadReply(query.nonce(), query.seq(), query.timeMillis(), result.outcome(), digest, content));
+        return query.operation().size() + Math.max(result.content().size(), queryMeter.costBytes());
+    }
+
+    private void journalStableCheckpoint(CheckpointCertificate stable) {
+        obsoleteVotes.onCheckpointStable(stable.seq());
+        dependencies.journal().append(() -> List.of(PromiseSealer.stableCheckpointEntry(stable)), () -> {});
+        if (!config.isCheckpoint(stable.seq())) {
+            // This may be the end of a repair, and the only certificate of its chain (rule: confirm before revealing).
+            responder.holdUntilDurable();
+        }
+    }
+
+    private void truncateJournal(CheckpointCertificate stable) {
+        // Journal the certificate first, so that it is durable before the entries that it supersedes are deleted.
+        journalStableCheckpoint(stable);
+        dependencies.journal().truncate(stable.seq());
+        stateServer.releaseOldCheckpoints(stable);
+        dependencies.ledger().certify(stable);
+        dependencies.listener().onCheckpointStable(stable);
+    }
+}

@@ -1,0 +1,154 @@
+package io.pbft.replica.driver;
+
+import io.pbft.checkpoint.State;
+import io.pbft.protocol.ConfigException;
+import io.pbft.protocol.governance.Action;
+import io.pbft.protocol.membership.Feature;
+import io.pbft.protocol.membership.FeatureLevel;
+import io.pbft.protocol.membership.JarRules;
+import io.pbft.protocol.membership.LayerChecks;
+import io.pbft.protocol.membership.ServiceChange;
+import io.pbft.protocol.service.JarVersion;
+import io.pbft.replica.Operation;
+import io.pbft.replica.Releases;
+import io.pbft.replica.StateMachine;
+import io.pbft.replica.VersionedService;
+import io.pbft.replica.limits.ServiceCallTracker;
+import io.pbft.replica.service.MissingJarError;
+import io.pbft.replica.service.PinnedServices;
+import io.pbft.replica.timer.FailedTimers;
+import io.pbft.replica.timer.TimerSchedule;
+import java.util.List;
+import java.util.Optional;
+import java.util.ServiceConfigurationError;
+import java.util.function.Predicate;
+import java.util.function.Supplier;
+import java.util.function.ToIntFunction;
+import org.jspecify.annotations.Nullable;
+
+/** Selects the code of the services that the replicated state names, and activates new versions. Not thread-safe. */
+final class ServiceVersions {
+    private final StateMachine stateMachine;
+    private final ActiveSettings settings;
+    private final @Nullable PinnedServices pinned;
+
+    /** Returns true once a missing jar may have arrived, or false to halt. */
+    private Predicate<MissingJarError> awaitJar = missing -> false;
+
+    ServiceVersions(StateMachine stateMachine, ActiveSettings settings) {
+        this.stateMachine = stateMachine;
+        this.settings = settings;
+        this.pinned = stateMachine.pinnedServices().orElse(null);
+    }
+
+    /** Lets a replay wait for a missing jar. A replica cannot wait here, because it would block its network. */
+    void setJarWaiter(Predicate<MissingJarError> waiter) {
+        awaitJar = waiter;
+    }
+
+    /**
+     * Loads the pinned jars that the state names. Only calls that can reach a service need them, so administrators can retire
+     * a jar that is lost or no longer starts.
+     *
+     * @throws MissingJarError if this machine lacks one
+     */
+    void useActiveJars() {
+        if (pinned != null || !settings.jars().isEmpty()) {
+            retryWithJar(() -> {
+                requirePinnedServices().use(settings.jars(), settings.rules());
+                requirePinnedServices()
+                        .setFeatures(
+                                settings.isActive(Feature.JAR_BUNDLES), settings.isActive(Feature.SUSPENSION_TEXT));
+                return true;
+            });
+        }
+    }
+
+    private PinnedServices requirePinnedServices() {
+        if (pinned == null) {
+            throw new ConfigException(
+                    "this build",
+                    "",
+                    "the cluster uses pinned jars, but this state machine cannot run them. Build it with"
+                            + " Services.withJars, and let each layer around that forward pinnedServices()");
+        }
+        return pinned;
+    }
+
+    /** Repeats work that changes nothing before it reports a missing jar. */
+    private <T> T retryWithJar(Supplier<T> work) {
+        while (true) {
+            try {
+                return work.get();
+            } catch (MissingJarError missing) {
+                if (!awaitJar.test(missing)) {
+                    throw missing;
+                }
+            }
+        }
+    }
+
+    /**
+     * Returns an activation whose result is the new version. A replica that cannot run jars halts in this method, because
+     * an exception from the activation itself would become a replicated result.
+     */
+    ToIntFunction<State> jarActivation(Operation context, Action.ChangeJar change) {
+        PinnedServices services = requirePinnedServices();
+        ServiceCallTracker.ofThisThread().beginMigration(change.next().service());
+        return view -> {
+            Optional<JarRules> rules = settings.rulesFor(change);
+            retryFailedTimers(view, change.next().service()::equals);
+            try {
+                settings.setJars(retryWithJar(
+                        () -> services.change(settings.jars(), settings.rules(), change, rules, context, view)));
+            } catch (ServiceConfigurationError e) {
+                throw new Releases.MissingReleaseError(String.valueOf(e.getMessage()));
+            }
+            rules.ifPresent(recorded -> settings.setRules(change.next().service(), recorded));
+            return change.next().version();
+        };
+    }
+
+    /** Activates a version of a service for an administrator, or reads the active version. */
+    int activate(ServiceChange change, State view) {
+        ServiceCallTracker.ofThisThread().beginMigration(change.service());
+        if (change.fromVersion() == 0 && !(stateMachine instanceof Releases)) {
+            // Clients of 0.2.0 may send this during a rolling upgrade; see ServiceChange.query.
+            throw VersionedService.unversionedException();
+        }
+        if (namesActivation(change, FeatureLevel.SERVICE) && settings.applyLevelChange(change)) {
+            return settings.featureLevel();
+        }
+        if (namesActivation(change, LayerChecks.SERVICE) && settings.applyLayerChange(change)) {
+            return LayerChecks.CHECKED_VERSION;
+        }
+        if (!change.isVersionQuery()) {
+            // A Releases may wrap several services, and its name need not be one of theirs.
+            retryFailedTimers(
+                    view, name -> JarVersion.find(settings.jars(), name).isEmpty());
+        }
+        return VersionedService.find(unpinnedServices(), change.service())
+                .activation()
+                .activate(change.fromVersion(), change.toVersion(), view);
+    }
+
+    private static void retryFailedTimers(State view, Predicate<String> services) {
+        if (view.timers() instanceof TimerSchedule schedule) {
+            FailedTimers.retry(schedule.state(), services);
+        }
+    }
+
+    /** Omits the services that have moved to pinned jars, because only some replicas may still have their old code. */
+    private List<VersionedService> unpinnedServices() {
+        return stateMachine.versionedServices().stream()
+                .filter(service ->
+                        JarVersion.find(settings.jars(), service.name()).isEmpty())
+                .toList();
+    }
+
+    private boolean namesActivation(ServiceChange change, String service) {
+        return change.service().equals(service)
+                && stateMachine.versionedServices().stream()
+                        .noneMatch(own -> own.name().equals(service));
+    }
+}

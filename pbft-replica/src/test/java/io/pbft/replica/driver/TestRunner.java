@@ -1,0 +1,39 @@
+package io.pbft.replica.driver;
+
+import io.pbft.checkpoint.store.MemoryStateStore;
+import io.pbft.crypto.Bytes;
+import io.pbft.crypto.Digest;
+import io.pbft.protocol.Administrators;
+import io.pbft.protocol.Rights;
+import io.pbft.protocol.governance.Ownership;
+import io.pbft.protocol.membership.AdminOperation;
+import io.pbft.protocol.membership.ServiceChange;
+import io.pbft.replica.StateMachine;
+import io.pbft.replica.core.Effect;
+import io.pbft.replica.core.ResultBudget;
+import java.util.List;
+
+/** Lets the tests of other packages run calls through an {@link OperationRunner}, with one call per batch. */
+public final class TestRunner {
+    private final OperationRunner runner;
+    private long seq;
+
+    public TestRunner(StateMachine machine) {
+        this.runner = new OperationRunner(machine, new MemoryStateStore(new MemoryStateStore.Disk()));
+    }
+
+    public void apply(int client, Bytes payload) {
+        seq++;
+        runner.run(new Effect.Execute(
+                seq, seq, Digest.ZERO, List.of(new Effect.OperationCall(client, payload)), ResultBudget.UNBOUNDED));
+    }
+
+    public void query(int client, Bytes payload) {
+        runner.query(new Effect.RunQuery(client, 0, seq, seq, true, payload, Rights.ALL, Ownership.NONE));
+    }
+
+    public void activate(String service, int from, int to) {
+        ServiceChange.Approved change = new ServiceChange.Approved(new ServiceChange(service, from, to, 0), List.of());
+        apply(Administrators.FIRST_ID, new AdminOperation.ActivateService(change).encode());
+    }
+}
