@@ -18,7 +18,7 @@ import java.util.TreeSet;
  *
  * <p>Peers are tried in turn until one has the nodes. Requests name the checkpoint of the local state, which peers
  * retain while it is recent. The local tree has the expected digest of each node, so a peer that sends different
- * content is faulty or has a different state. That peer is reported and banned (see {@link StateSync#BAN_MILLIS}), and the
+ * content is faulty or has a different state. That peer is reported and banned (see {@link SourceBans}), and the
  * next peer is tried immediately. Nodes that are unrequested, duplicated or from a different checkpoint are ignored.
  *
  * <p>Not thread-safe; used only on the driver's thread.
@@ -36,10 +36,7 @@ public final class StateRepair {
     private final Outbox outbox;
     private final StateSync.EventListener eventListener;
     private final long requestIntervalTicks;
-    private final long banTicks;
-
-    /** The peers that sent a node with an incorrect digest. */
-    private final TreeSet<Integer> bannedSources = new TreeSet<>();
+    private final SourceBans bans;
 
     /** The nodes of {@link #lostNodes} that have been received and are being written. */
     private final TreeSet<Bytes> receivedPaths = new TreeSet<>();
@@ -47,7 +44,6 @@ public final class StateRepair {
     private LostNodes lostNodes;
     private int lastSource;
     private long tick;
-    private long bansEndTick;
 
     public StateRepair(
             int self,
@@ -62,16 +58,14 @@ public final class StateRepair {
         this.outbox = outbox;
         this.eventListener = eventListener;
         this.requestIntervalTicks = Math.max(1, REQUEST_INTERVAL_MILLIS / tickMillis);
-        this.banTicks = StateSync.BAN_MILLIS / tickMillis;
+        this.bans = new SourceBans(members.ids().size() - 1, tickMillis);
         this.lastSource = self;
         this.lostNodes = store.lostNodes();
     }
 
     public void tick() {
         tick++;
-        if (tick >= bansEndTick) {
-            bannedSources.clear();
-        }
+        bans.liftIfDue(tick);
         if (tick % requestIntervalTicks == 0) {
             requestNodes();
         }
@@ -89,7 +83,7 @@ public final class StateRepair {
         do {
             lastSource = members.ids()
                     .get((members.rank(lastSource) + 1) % members.ids().size());
-        } while (lastSource == self || bannedSources.contains(lastSource));
+        } while (lastSource == self || bans.contains(lastSource));
         outbox.send(NodeId.replica(lastSource), new StateFetch(lostNodes.seq(), paths));
     }
 
@@ -105,7 +99,7 @@ public final class StateRepair {
     /** Handles a peer's response. */
     public void onNodes(int from, StateNodes response) {
         refreshLostNodes();
-        if (response.seq() != lostNodes.seq() || bannedSources.contains(from)) {
+        if (response.seq() != lostNodes.seq() || bans.contains(from)) {
             return;
         }
         for (StateNodes.Node node : response.nodes()) {
@@ -128,12 +122,8 @@ public final class StateRepair {
                 lostNodes.seq(),
                 "replica " + faultyReplica + " sent a node at path '" + path
                         + "' that does not belong to this checkpoint");
-        bannedSources.add(faultyReplica);
-        bansEndTick = tick + banTicks;
-        // At most f peers are faulty. If all appear to be, the error is local, so lift the bans early.
-        if (bannedSources.size() == members.ids().size() - 1) {
-            bannedSources.clear();
-        }
+        bans.add(faultyReplica, tick);
+        bans.liftIfDue(tick);
         requestNodes();
     }
 }

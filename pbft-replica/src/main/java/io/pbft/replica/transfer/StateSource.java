@@ -41,6 +41,7 @@ final class StateSource {
         }
     }
 
+    private final SourceBans bans;
     final int replica;
     final List<SentRequest> requestsInFlight = new ArrayList<>();
 
@@ -52,8 +53,6 @@ final class StateSource {
 
     /** The last tick in which the source sent only some of the requested nodes. The rest go to a different source. */
     long partialResponseTick = -1;
-
-    boolean banned;
 
     /** The tick at which the source's backoff ends. */
     long backoffUntilTick;
@@ -80,12 +79,17 @@ final class StateSource {
     /** The mean round trip in ticks, multiplied by {@link #ROUND_TRIP_SCALE}. Negative until the first sample. */
     long scaledRoundTripTicks = -1;
 
-    StateSource(int replica) {
+    StateSource(int replica, SourceBans bans) {
         this.replica = replica;
+        this.bans = bans;
+    }
+
+    boolean isBanned() {
+        return bans.contains(replica);
     }
 
     boolean isAvailable(long tick) {
-        return !banned && backoffUntilTick <= tick && partialResponseTick < tick;
+        return !isBanned() && backoffUntilTick <= tick && partialResponseTick < tick;
     }
 
     boolean hasRequestSentBy(long tick) {
@@ -106,7 +110,7 @@ final class StateSource {
     }
 
     String statusLabel(long tick) {
-        if (banned) {
+        if (isBanned()) {
             return "BANNED";
         }
         if (backoffUntilTick > tick) {

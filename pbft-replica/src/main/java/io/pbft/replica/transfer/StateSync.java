@@ -36,7 +36,7 @@ import org.jspecify.annotations.Nullable;
  * can only waste time:
  *
  * <ul>
- *   <li>A source that sends an invalid node is banned temporarily; see {@link #BAN_MILLIS}.
+ *   <li>A source that sends an invalid node is banned temporarily; see {@link SourceBans}.
  *   <li>A source that takes much longer than usual times out. Its nodes may be requested elsewhere, and it enters a
  * backoff that doubles until it responds. A late response is accepted and ends the backoff, but the source gets one
  * request at a time until it responds in time. The timeout is derived from measured round trips, including late ones,
@@ -118,12 +118,6 @@ public final class StateSync {
     /** The delay before retrying a source that does not have the checkpoint. */
     static final int RETRY_DELAY_MILLIS = 100;
 
-    /**
-     * All bans end this long after the latest one (rule: sources rotate). A correct source that has diverged also sends
-     * invalid nodes, and it may be the only available source after it has recovered.
-     */
-    static final int BAN_MILLIS = 10_000;
-
     /** A transfer is reported as stalled after this time without progress, if no source has the missing nodes. */
     static final int STALL_MILLIS = 10_000;
 
@@ -170,6 +164,7 @@ public final class StateSync {
     private final TreeMap<Bytes, Integer> pathsInFlight = new TreeMap<>();
 
     private final MissingNodeTracker missingNodes;
+    private final SourceBans bans;
 
     private @Nullable StateInstall currentInstall;
 
@@ -189,8 +184,6 @@ public final class StateSync {
 
     /** Whether a stall was reported, and neither a node nor a new target has arrived since. */
     private boolean isStalled;
-
-    private long bansEndTick;
 
     /** The earliest tick of the next probe. */
     private long nextProbeTick;
@@ -237,7 +230,8 @@ public final class StateSync {
         Collections.rotate(
                 others, -(int) others.stream().filter(replica -> replica < self).count());
         this.missingNodes = new MissingNodeTracker(others.size(), timeoutTicks);
-        others.forEach(replica -> sources.add(new StateSource(replica)));
+        this.bans = new SourceBans(others.size(), tickMillis);
+        others.forEach(replica -> sources.add(new StateSource(replica, bans)));
     }
 
     private static long ticks(int millis, int tickMillis) {
@@ -299,7 +293,7 @@ public final class StateSync {
     private boolean shouldKeepTarget(StateInstall current) {
         long holders = sources.stream()
                 .filter(source ->
-                        source.lastSuppliedSeq == current.seq() && source.stillHasCheckpoint && !source.banned)
+                        source.lastSuppliedSeq == current.seq() && source.stillHasCheckpoint && !source.isBanned())
                 .count();
         return urgency.mayKeepTarget(tick, Math.max(0, scaledMedianRoundTrip()) / StateSource.ROUND_TRIP_SCALE)
                 && holders > faultyMax;
@@ -330,7 +324,7 @@ public final class StateSync {
         }
         StateSource source = known.get();
         StateSource.SentRequest request = removeMatchingRequest(source, response);
-        if (request == null || source.banned) {
+        if (request == null || source.isBanned()) {
             return;
         }
         if (!response.nodes().isEmpty()) {
@@ -376,8 +370,7 @@ public final class StateSync {
     private void acceptNodes(StateSource source, StateNodes response, StateInstall current) {
         for (StateNodes.Node node : response.nodes()) {
             if (!current.offerNode(node)) {
-                source.banned = true;
-                bansEndTick = tick + ticks(BAN_MILLIS, tickMillis);
+                bans.add(source.replica, tick);
                 cancelRequests(source);
                 eventListener.onEvent(
                         CoreEvent.STATE_SOURCE_BANNED,
@@ -445,10 +438,7 @@ public final class StateSync {
             startOrRetarget(later);
             return;
         }
-        // At most f sources are faulty. If all are banned, the error is local, so lift the bans early.
-        if (tick >= bansEndTick || sources.stream().allMatch(source -> source.banned)) {
-            sources.forEach(source -> source.banned = false);
-        }
+        bans.liftIfDue(tick);
         if (tick >= nextProbeTick) {
             probeSourceInBackoff(current);
         }
@@ -483,7 +473,7 @@ public final class StateSync {
         for (int i = 0; i < sources.size(); i++) {
             lastProbedIndex = (lastProbedIndex + 1) % sources.size();
             StateSource source = sources.get(lastProbedIndex);
-            if (source.banned || source.backoffUntilTick - tick <= timeoutTicks << UNPROBED_DOUBLINGS) {
+            if (source.isBanned() || source.backoffUntilTick - tick <= timeoutTicks << UNPROBED_DOUBLINGS) {
                 continue;
             }
             List<Bytes> wanted =
@@ -692,7 +682,7 @@ public final class StateSync {
         StateInstall.Progress progress = current.progress();
         TransferReport.Source[] byReplica = new TransferReport.Source[members.idLimit()];
         for (StateSource source : sources) {
-            String label = isStalled && !installing && !source.banned ? "LACKS_IT" : source.statusLabel(tick);
+            String label = isStalled && !installing && !source.isBanned() ? "LACKS_IT" : source.statusLabel(tick);
             byReplica[source.replica] = new TransferReport.Source(source.replica, label, source.bytesReceived);
         }
         return Optional.of(new TransferReport(

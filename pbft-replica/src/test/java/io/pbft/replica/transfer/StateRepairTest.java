@@ -120,7 +120,7 @@ class StateRepairTest {
         pass();
         answer(1, SEQ, node("0102", "something else"));
         asked.clear();
-        for (int i = 0; i < StateSync.BAN_MILLIS / StateRepair.REQUEST_INTERVAL_MILLIS + REPLICAS; i++) {
+        for (int i = 0; i < SourceBans.BAN_MILLIS / StateRepair.REQUEST_INTERVAL_MILLIS + REPLICAS; i++) {
             pass();
         }
         assertThat(asked).contains(1);

@@ -123,12 +123,12 @@ class StateSyncTest extends StateSyncFixture {
             lies.set(id, message -> new StateNodes(SEQ, true, List.of(new StateNodes.Node(Bytes.EMPTY, Bytes.EMPTY))));
         }
         fetch(SEQ);
-        run(StateSync.BAN_MILLIS / TICK_MILLIS / 2);
+        run(SourceBans.BAN_MILLIS / TICK_MILLIS / 2);
         assertThat(notes)
                 .filteredOn(note -> note.startsWith(CoreEvent.STATE_SOURCE_BANNED.name()))
                 .hasSize(2);
         lies.set(1, UnaryOperator.identity());
-        run(StateSync.BAN_MILLIS / TICK_MILLIS);
+        run(SourceBans.BAN_MILLIS / TICK_MILLIS);
         isInstalled(SEQ);
     }
 
