@@ -105,7 +105,7 @@ public final class LmdbStateStore implements StateStore {
     private final StateTables writerTables;
     private final CheckpointWriter checkpointWriter;
     private final SpaceReclaimer reclaimer;
-    private final CorruptRecordRepairer corruptRecords;
+    private final CorruptRecordRefetcher corruptRecords;
     private final StagingArea staging;
     private final StateInstaller installer;
 
@@ -126,7 +126,7 @@ public final class LmdbStateStore implements StateStore {
         this.currentReader = new CurrentCheckpointReader(databases);
         this.writerTables = new StateTables(databases);
         this.reclaimer = new SpaceReclaimer(env, writerTables, this::growMap, currentReader::refresh);
-        this.corruptRecords = new CorruptRecordRepairer(env, writerTables, this::growMap, currentReader::refresh);
+        this.corruptRecords = new CorruptRecordRefetcher(env, writerTables, this::growMap, currentReader::refresh);
         this.overlay = new WriteOverlay(currentReader);
         this.staging = new StagingArea(writer::submit, this::writeStagedNodes);
         this.installer = new StateInstaller(env, writerTables, part, this::growMap, () -> pauseHook.run());

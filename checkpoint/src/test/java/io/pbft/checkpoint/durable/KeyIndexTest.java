@@ -150,7 +150,7 @@ class KeyIndexTest {
             do {
                 found.addAll(scrub.checkNextPages());
             } while (!scrub.isPassComplete());
-            new CorruptRecordRepairer(databases.env(), new StateTables(databases), Runnable::run, () -> {})
+            new CorruptRecordRefetcher(databases.env(), new StateTables(databases), Runnable::run, () -> {})
                     .reportCorrupt(found);
         });
         assertIntact();

@@ -70,7 +70,7 @@ class StateScrubberTest {
         env.write(txn -> tables.keyIndex().write(txn, key(5), null, false));
         List<CorruptRecordId> found = look();
         assertThat(found).containsExactly(new CorruptRecordId(CorruptRecordId.Kind.ENTRY, key(5)));
-        CorruptRecordRepairer damaged = new CorruptRecordRepairer(env, tables, Runnable::run, () -> {});
+        CorruptRecordRefetcher damaged = new CorruptRecordRefetcher(env, tables, Runnable::run, () -> {});
         damaged.reportCorrupt(found);
         assertThat(damaged.repairCounts()).isEqualTo(new LmdbStateStore.RepairCounts(1, 1));
         assertThat(look()).isEmpty();

@@ -38,7 +38,7 @@ import io.pbft.replica.limits.CallWork;
 import io.pbft.replica.outcome.DivergentBatch;
 import io.pbft.replica.outcome.RecentBatches;
 import io.pbft.replica.service.MissingJarError;
-import io.pbft.replica.transfer.StateRepair;
+import io.pbft.replica.transfer.StateRefetcher;
 import io.pbft.replica.transfer.StateServer;
 import io.pbft.replica.transfer.StateSync;
 import io.pbft.replica.transfer.TransferThrottle;
@@ -118,7 +118,7 @@ public final class ReplicaDriver {
     private final ReadThrottle readThrottle;
     private final StateSync stateSync;
     private final StateServer stateServer;
-    private final StateRepair stateRepair;
+    private final StateRefetcher stateRepair;
     private final ObsoleteVoteFilter obsoleteVotes;
     private final PeerVotes peerVotes;
 
@@ -202,7 +202,7 @@ public final class ReplicaDriver {
                 throttle);
         dependencies.store().setPauseHook(throttle::awaitPermit);
         this.stateServer = new StateServer(dependencies.store(), dependencies.outbox(), tickMillis);
-        this.stateRepair = new StateRepair(
+        this.stateRepair = new StateRefetcher(
                 config.self(), config.era().members(), tickMillis, dependencies.store(), dependencies.outbox(), notes);
     }
 

@@ -70,7 +70,7 @@ public final class VoterLedger implements LedgerSink {
     private final LedgerDirectory directory;
     private final LedgerAppender appender;
     private final LedgerServer server;
-    private final LedgerRepair repair;
+    private final LedgerRefetcher repair;
     private final Map<NodeId, RemoteLedgerSource> peers = new TreeMap<>();
 
     /** The head that waits for the executor. A newer one replaces it, so that a slow disk causes no backlog. */
@@ -106,7 +106,7 @@ public final class VoterLedger implements LedgerSink {
         // The first replica is often the primary, whose proposals would share the network with the responses.
         List<LedgerSource> sources = new ArrayList<>(peers.values());
         Collections.reverse(sources);
-        this.repair = new LedgerRepair(config, environment, directory, superseded, sources);
+        this.repair = new LedgerRefetcher(config, environment, directory, superseded, sources);
         this.olderSample = new GrowthSample(environment.nanoClock().getAsLong(), 0);
         this.newerSample = olderSample;
         this.status = repair.status(0);
@@ -120,8 +120,8 @@ public final class VoterLedger implements LedgerSink {
         if (file.equals(LedgerLayout.RANGES) || file.equals(UNTRUSTED_RANGES)) {
             return Optional.of(UNTRUSTED_RANGES);
         }
-        if (file.equals(LedgerLayout.PRUNED) || file.equals(LedgerRepair.UNTRUSTED_PRUNED)) {
-            return Optional.of(LedgerRepair.UNTRUSTED_PRUNED);
+        if (file.equals(LedgerLayout.PRUNED) || file.equals(LedgerRefetcher.UNTRUSTED_PRUNED)) {
+            return Optional.of(LedgerRefetcher.UNTRUSTED_PRUNED);
         }
         return Optional.of(file).filter(name -> name.contains("/") && LedgerLayout.isFileName(name));
     }

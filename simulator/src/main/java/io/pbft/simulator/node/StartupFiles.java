@@ -9,7 +9,7 @@ import io.pbft.protocol.Sealer;
 import io.pbft.protocol.membership.AdminResult;
 import io.pbft.replica.core.Config;
 import io.pbft.replica.core.ExecutionParameters;
-import io.pbft.replica.core.replicated.ProofRepair;
+import io.pbft.replica.core.replicated.ProofCorrection;
 import io.pbft.simulator.SimOptions;
 import java.util.List;
 import java.util.Map;
@@ -115,7 +115,7 @@ final class StartupFiles {
         Map<Long, Link> proofs = new TreeMap<>();
         Consumer<Link> store = proof -> proofs.put(proof.plan().plan().era(), proof);
         config.links().forEach(store);
-        ProofRepair.replacements(systemEntries, 1, era -> Optional.ofNullable(proofs.get(era)))
+        ProofCorrection.replacements(systemEntries, 1, era -> Optional.ofNullable(proofs.get(era)))
                 .forEach(store);
         config = new Config(
                 config.self(),

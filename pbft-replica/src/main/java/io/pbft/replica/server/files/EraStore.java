@@ -6,7 +6,7 @@ import io.pbft.crypto.Ed25519;
 import io.pbft.protocol.ClusterConfig;
 import io.pbft.protocol.Link;
 import io.pbft.protocol.codec.Codec;
-import io.pbft.replica.core.replicated.ProofRepair;
+import io.pbft.replica.core.replicated.ProofCorrection;
 import io.pbft.replica.server.ReplicaFolder;
 import io.pbft.replica.server.ReplicaServer;
 import java.nio.charset.StandardCharsets;
@@ -84,11 +84,11 @@ public final class EraStore {
     }
 
     /**
-     * Replaces the proofs from {@code fromEra} on whose approvals differ from those in a checkpoint; see {@link ProofRepair}.
+     * Replaces the proofs from {@code fromEra} on whose approvals differ from those in a checkpoint; see {@link ProofCorrection}.
      * A failure is only logged, because the replica does not need the approvals itself and the next start tries again.
      */
     public void repairProofs(List<StateView.Entry> systemEntries, long fromEra) {
-        for (Link proof : ProofRepair.replacements(systemEntries, fromEra, this::readIfIntact)) {
+        for (Link proof : ProofCorrection.replacements(systemEntries, fromEra, this::readIfIntact)) {
             long era = proof.plan().plan().era();
             try {
                 proofs.replace(proof);

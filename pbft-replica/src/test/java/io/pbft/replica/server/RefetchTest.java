@@ -29,7 +29,7 @@ import org.junit.jupiter.params.provider.EnumSource;
 
 /** Tests the detection and repair of state corruption on a running replica. */
 @Timeout(120)
-class RepairTest {
+class RefetchTest {
     private static final int ID = 3;
     private static final int KEYS = 64;
 
@@ -69,7 +69,7 @@ class RepairTest {
         /** A large value that a read needs. */
         LARGE_VALUE {
             @Override
-            void strike(RepairTest test, TestCluster cluster) throws Exception {
+            void strike(RefetchTest test, TestCluster cluster) throws Exception {
                 assertThat(test.flip(1)).isPositive();
                 cluster.run(new KvOperation.Get(key(1)).encode());
             }
@@ -77,7 +77,7 @@ class RepairTest {
         /** A small value in a leaf that a scan needs. */
         SMALL_VALUE {
             @Override
-            void strike(RepairTest test, TestCluster cluster) throws Exception {
+            void strike(RefetchTest test, TestCluster cluster) throws Exception {
                 assertThat(test.flip(2)).isPositive();
                 cluster.run(new KvOperation.Scan(Bytes.utf8("key "), Optional.empty(), KEYS).encode());
             }
@@ -85,7 +85,7 @@ class RepairTest {
         /** Tree leaves that the next checkpoint must read. */
         NODE {
             @Override
-            void strike(RepairTest test, TestCluster cluster) throws Exception {
+            void strike(RefetchTest test, TestCluster cluster) throws Exception {
                 for (int i = 0; i < KEYS; i += 2) {
                     assertThat(test.flip(i)).isPositive();
                 }
@@ -97,7 +97,7 @@ class RepairTest {
         /** The page number of every page except the first two, which the scrub detects. */
         PAGE {
             @Override
-            void strike(RepairTest test, TestCluster cluster) throws Exception {
+            void strike(RefetchTest test, TestCluster cluster) throws Exception {
                 try (FileChannel channel = FileChannel.open(test.data(), StandardOpenOption.WRITE)) {
                     for (long page = 2; page < channel.size() / 4096; page++) {
                         channel.write(ByteBuffer.wrap(new byte[] {1}), page * 4096 + 6);
@@ -106,7 +106,7 @@ class RepairTest {
             }
         };
 
-        abstract void strike(RepairTest test, TestCluster cluster) throws Exception;
+        abstract void strike(RefetchTest test, TestCluster cluster) throws Exception;
     }
 
     /** The replica halts with a remedy in its message, and that remedy is sufficient. */

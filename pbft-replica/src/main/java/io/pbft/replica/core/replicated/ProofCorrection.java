@@ -16,8 +16,8 @@ import java.util.function.LongFunction;
  * approvals. The state contains each plan with the approvals that execution accepted, and the replica needs that state
  * before it can serve clients.
  */
-public final class ProofRepair {
-    private ProofRepair() {}
+public final class ProofCorrection {
+    private ProofCorrection() {}
 
     /**
      * Returns the replacement for each stored proof whose approvals differ from those in a checkpoint.

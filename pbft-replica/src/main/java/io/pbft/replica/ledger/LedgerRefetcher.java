@@ -20,8 +20,8 @@ import org.slf4j.LoggerFactory;
  * Completes and checks a voter's copy of the ledger, in steps of bounded size. It fetches missing entries and transition
  * proofs, and verifies the stored entries so that corrupt ones are fetched again. Must run on the ledger's executor.
  */
-final class LedgerRepair {
-    private static final Logger LOG = LoggerFactory.getLogger(LedgerRepair.class);
+final class LedgerRefetcher {
+    private static final Logger LOG = LoggerFactory.getLogger(LedgerRefetcher.class);
 
     /** Exists after a proactive recovery if the old directory claimed to be pruned. Its content is ignored. */
     static final String UNTRUSTED_PRUNED = "pruned.untrusted";
@@ -46,7 +46,7 @@ final class LedgerRepair {
 
     private final long startNanos;
 
-    LedgerRepair(
+    LedgerRefetcher(
             Config config,
             VoterLedger.Environment environment,
             LedgerDirectory directory,

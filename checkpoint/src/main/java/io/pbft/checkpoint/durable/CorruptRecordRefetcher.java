@@ -6,7 +6,7 @@ import io.pbft.checkpoint.nodelog.CorruptRecord;
 import io.pbft.checkpoint.nodelog.LogWriter;
 import io.pbft.checkpoint.nodelog.NodeRef;
 import io.pbft.checkpoint.nodelog.StoredTree;
-import io.pbft.checkpoint.nodelog.TreeRepair;
+import io.pbft.checkpoint.nodelog.RecordReplacement;
 import io.pbft.checkpoint.store.StateStore;
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Digest;
@@ -29,8 +29,8 @@ import org.slf4j.LoggerFactory;
  *
  * <p>Confined to the writer thread, except for {@link #lostNodes} and {@link #repairCounts}.
  */
-final class CorruptRecordRepairer {
-    private static final Logger LOG = LoggerFactory.getLogger(CorruptRecordRepairer.class);
+final class CorruptRecordRefetcher {
+    private static final Logger LOG = LoggerFactory.getLogger(CorruptRecordRefetcher.class);
 
     /** Beyond this number of corrupt records, a state transfer is faster than repairing each. */
     private static final int UNREPAIRED_MAX = 4096;
@@ -54,7 +54,7 @@ final class CorruptRecordRepairer {
      * @param growMap enlarges the map while no read transaction is open
      * @param onRepaired called after a repair, so that readers can switch to a new transaction
      */
-    CorruptRecordRepairer(LmdbEnvironment env, StateTables tables, Consumer<Runnable> growMap, Runnable onRepaired) {
+    CorruptRecordRefetcher(LmdbEnvironment env, StateTables tables, Consumer<Runnable> growMap, Runnable onRepaired) {
         this.env = env;
         this.tables = tables;
         this.growMap = growMap;
@@ -114,7 +114,7 @@ final class CorruptRecordRepairer {
                         StoredTree tree = tables.tree(old);
                         LogWriter log = new LogWriter(tables.nodeLog(), parts);
                         StoredCheckpoints repaired = tables.checkpoints(old)
-                                .withMovedRoots(root -> new TreeRepair(
+                                .withMovedRoots(root -> new RecordReplacement(
                                                 tree, log, root, child -> below.add(CorruptRecordId.of(child)))
                                         .repairRecord(node.path(), node.content(), digest));
                         log.flush();

@@ -23,7 +23,7 @@ import java.util.TreeSet;
  *
  * <p>Not thread-safe; used only on the driver's thread.
  */
-public final class StateRepair {
+public final class StateRefetcher {
     /** The interval between requests. */
     static final int REQUEST_INTERVAL_MILLIS = 100;
 
@@ -45,7 +45,7 @@ public final class StateRepair {
     private int lastSource;
     private long tick;
 
-    public StateRepair(
+    public StateRefetcher(
             int self,
             Members members,
             int tickMillis,

@@ -20,7 +20,7 @@ import org.junit.jupiter.api.DisplayName;
 import org.junit.jupiter.api.Test;
 
 /** Replica 0 of seven requests individual nodes and receives various responses. */
-class StateRepairTest {
+class StateRefetcherTest {
     private static final int REPLICAS = 7;
     private static final int TICK_MILLIS = 50;
     private static final long SEQ = 80;
@@ -31,9 +31,9 @@ class StateRepairTest {
     private final List<Integer> asked = new ArrayList<>();
     private final List<StateFetch> questions = new ArrayList<>();
     private final List<String> notes = new ArrayList<>();
-    private final StateRepair restore = restoring();
+    private final StateRefetcher restore = restoring();
 
-    private StateRepair restoring() {
+    private StateRefetcher restoring() {
         lose(SEQ, FIRST, SECOND);
         Outbox outbox = new Outbox() {
             @Override
@@ -47,7 +47,7 @@ class StateRepairTest {
                 throw new IllegalStateException("repair must not broadcast");
             }
         };
-        return new StateRepair(
+        return new StateRefetcher(
                 0,
                 Members.initial(REPLICAS),
                 TICK_MILLIS,
@@ -74,7 +74,7 @@ class StateRepairTest {
 
     /** Advances time by one request interval. */
     private void pass() {
-        for (int i = 0; i < StateRepair.REQUEST_INTERVAL_MILLIS / TICK_MILLIS; i++) {
+        for (int i = 0; i < StateRefetcher.REQUEST_INTERVAL_MILLIS / TICK_MILLIS; i++) {
             restore.tick();
         }
     }
@@ -120,7 +120,7 @@ class StateRepairTest {
         pass();
         answer(1, SEQ, node("0102", "something else"));
         asked.clear();
-        for (int i = 0; i < SourceBans.BAN_MILLIS / StateRepair.REQUEST_INTERVAL_MILLIS + REPLICAS; i++) {
+        for (int i = 0; i < SourceBans.BAN_MILLIS / StateRefetcher.REQUEST_INTERVAL_MILLIS + REPLICAS; i++) {
             pass();
         }
         assertThat(asked).contains(1);

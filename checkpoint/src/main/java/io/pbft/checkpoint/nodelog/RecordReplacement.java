@@ -17,7 +17,7 @@ import java.util.function.Consumer;
  * <p>A peer sends a node without links. They are taken from the corrupt record, and each is accepted if it leads to the
  * expected content. A child that cannot be found is reported as corrupt, so that it is repaired next. Single use.
  */
-public final class TreeRepair {
+public final class RecordReplacement {
     private static final long NOT_FOUND = -1;
 
     private final StoredTree tree;
@@ -25,7 +25,7 @@ public final class TreeRepair {
     private final NodeRef root;
     private final Consumer<CorruptRecord> onCorrupt;
 
-    public TreeRepair(StoredTree tree, LogWriter log, NodeRef root, Consumer<CorruptRecord> onCorrupt) {
+    public RecordReplacement(StoredTree tree, LogWriter log, NodeRef root, Consumer<CorruptRecord> onCorrupt) {
         this.tree = tree;
         this.log = log;
         this.root = root;
