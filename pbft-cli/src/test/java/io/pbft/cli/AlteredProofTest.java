@@ -59,7 +59,7 @@ class AlteredProofTest {
 
     @Test
     @Tag("slow")
-    void laggingReplicaRepairsAnAlteredLinkWhenItFetchesTheState() {
+    void laggingReplicaCorrectsAnAlteredLinkWhenItFetchesTheState() {
         stop(2);
         reconfigure(1);
         stopAll();
@@ -81,9 +81,9 @@ class AlteredProofTest {
         assertThat(provenEra(List.of(storedProof(2, 1)))).isOne();
     }
 
-    /** Release 0.4.0 stored such proofs. The repair needs no peer, and also covers an era before the current one. */
+    /** Release 0.4.0 stored such proofs. The correction needs no peer, and also covers an era before the current one. */
     @Test
-    void replicaRepairsAlteredProofsAtStartup() throws IOException {
+    void replicaCorrectsAlteredProofsAtStartup() throws IOException {
         reconfigure(1);
         reconfigure(2);
         stopAll();

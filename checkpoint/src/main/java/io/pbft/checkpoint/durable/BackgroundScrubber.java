@@ -17,7 +17,7 @@ import org.slf4j.LoggerFactory;
 
 /**
  * Scans the journal and the state in the background, to detect corruption before the data is needed. Each pass reads
- * everything once, a few state pages at a time, and repairs as much as possible; see {@link SegmentJournal#scrub} and
+ * everything once, a few state pages at a time, and refetches as much as possible; see {@link SegmentJournal#scrub} and
  * {@link LmdbStateStore#lostNodes}.
  *
  * <p>Thread-safe. Close it before the journal and the state.
@@ -57,7 +57,7 @@ public final class BackgroundScrubber implements AutoCloseable {
      * Starts scanning continuously.
      *
      * @param pass the target duration of one pass, if the disk is fast enough
-     * @param onFailure called once, on the scrub thread, for corruption that cannot be repaired. The scrub then stops
+     * @param onFailure called once, on the scrub thread, for corruption that cannot be refetched. The scrub then stops
      */
     public static BackgroundScrubber start(
             SegmentJournal journal, LmdbStateStore state, Duration pass, Consumer<StorageFailure> onFailure) {

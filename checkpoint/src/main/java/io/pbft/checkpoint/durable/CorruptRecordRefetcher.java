@@ -5,8 +5,8 @@ import io.pbft.checkpoint.lmdb.LmdbEnvironment.TransactionLimit;
 import io.pbft.checkpoint.nodelog.CorruptRecord;
 import io.pbft.checkpoint.nodelog.LogWriter;
 import io.pbft.checkpoint.nodelog.NodeRef;
-import io.pbft.checkpoint.nodelog.StoredTree;
 import io.pbft.checkpoint.nodelog.RecordReplacement;
+import io.pbft.checkpoint.nodelog.StoredTree;
 import io.pbft.checkpoint.store.StateStore;
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Digest;
@@ -24,41 +24,41 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Tracks and repairs corrupt state records. The key index is repaired from the tree, and a block from the page cache.
+ * Tracks and refetches corrupt state records. The key index is rebuilt from the tree, and a block from the page cache.
  * A node or large value is fetched from peers. The tree contains its digest, so the sender need not be trusted.
  *
- * <p>Confined to the writer thread, except for {@link #lostNodes} and {@link #repairCounts}.
+ * <p>Confined to the writer thread, except for {@link #lostNodes} and {@link #refetchCounts}.
  */
 final class CorruptRecordRefetcher {
     private static final Logger LOG = LoggerFactory.getLogger(CorruptRecordRefetcher.class);
 
-    /** Beyond this number of corrupt records, a state transfer is faster than repairing each. */
-    private static final int UNREPAIRED_MAX = 4096;
+    /** Beyond this number of corrupt records, a state transfer is faster than refetching each. */
+    private static final int PENDING_MAX = 4096;
 
     private static final TransactionLimit ONE_TRANSACTION = new TransactionLimit(Long.MAX_VALUE, () -> {});
 
     private final LmdbEnvironment env;
     private final StateTables tables;
     private final Consumer<Runnable> growMap;
-    private final Runnable onRepaired;
+    private final Runnable onRefetched;
 
-    /** The records that are not repaired yet. */
-    private final TreeSet<CorruptRecordId> unrepaired = new TreeSet<>();
+    /** The records that are not refetched yet. */
+    private final TreeSet<CorruptRecordId> pending = new TreeSet<>();
 
     private volatile StateStore.LostNodes lostNodes = StateStore.LostNodes.NONE;
-    private volatile LmdbStateStore.RepairCounts repairCounts = new LmdbStateStore.RepairCounts(0, 0);
+    private volatile LmdbStateStore.RefetchCounts refetchCounts = new LmdbStateStore.RefetchCounts(0, 0);
 
     /**
      * Creates the tracker.
      *
      * @param growMap enlarges the map while no read transaction is open
-     * @param onRepaired called after a repair, so that readers can switch to a new transaction
+     * @param onRefetched called after a refetch, so that readers can switch to a new transaction
      */
-    CorruptRecordRefetcher(LmdbEnvironment env, StateTables tables, Consumer<Runnable> growMap, Runnable onRepaired) {
+    CorruptRecordRefetcher(LmdbEnvironment env, StateTables tables, Consumer<Runnable> growMap, Runnable onRefetched) {
         this.env = env;
         this.tables = tables;
         this.growMap = growMap;
-        this.onRepaired = onRepaired;
+        this.onRefetched = onRefetched;
     }
 
     /** Returns the records that must be fetched from peers. */
@@ -66,42 +66,44 @@ final class CorruptRecordRefetcher {
         return lostNodes;
     }
 
-    LmdbStateStore.RepairCounts repairCounts() {
-        return repairCounts;
+    LmdbStateStore.RefetchCounts refetchCounts() {
+        return refetchCounts;
     }
 
     void reportCorrupt(Collection<CorruptRecordId> places) {
-        if (addUnrepaired(places)) {
-            repairLocally();
+        if (addPending(places)) {
+            rebuildLocally();
         }
     }
 
-    private boolean addUnrepaired(Collection<CorruptRecordId> places) {
+    private boolean addPending(Collection<CorruptRecordId> places) {
         boolean more = false;
         for (CorruptRecordId place : places) {
-            if (unrepaired.add(place)) {
+            if (pending.add(place)) {
                 LOG.warn(
-                        "{} is damaged at {}. Repairing it. Check the disk's health", env.dataFile(), place.describe());
-                repairCounts = new LmdbStateStore.RepairCounts(repairCounts.found() + 1, repairCounts.repaired());
+                        "{} is damaged at {}. Refetching it. Check the disk's health",
+                        env.dataFile(),
+                        place.describe());
+                refetchCounts = new LmdbStateStore.RefetchCounts(refetchCounts.found() + 1, refetchCounts.refetched());
                 more = true;
             }
         }
-        if (unrepaired.size() > UNREPAIRED_MAX) {
-            throw env.corruptionFailure(unrepaired.size() + " records", "that is too many to repair one by one");
+        if (pending.size() > PENDING_MAX) {
+            throw env.corruptionFailure(pending.size() + " records", "that is too many to refetch one by one");
         }
         return more;
     }
 
     /** Locates the corrupt records again after a change of the state, which may also have found more. */
     void recheckAfterStateChange(Collection<CorruptRecordId> more) {
-        addUnrepaired(more);
-        if (!unrepaired.isEmpty()) {
-            repairLocally();
+        addPending(more);
+        if (!pending.isEmpty()) {
+            rebuildLocally();
         }
     }
 
-    /** Repairs a record in all retained checkpoints with a node from a peer. Ignores a node that is not needed. */
-    void repairFromPeer(StateNodes.Node node) {
+    /** Replaces a record in all retained checkpoints with a node from a peer. Ignores a node that is not needed. */
+    void replaceFromPeer(StateNodes.Node node) {
         Digest digest = StateStore.digest(node);
         if (!Objects.equals(digest, lostNodes.nodes().get(node.path()))) {
             return;
@@ -113,22 +115,22 @@ final class CorruptRecordRefetcher {
                     try (Txn<ByteBuffer> old = env.read()) {
                         StoredTree tree = tables.tree(old);
                         LogWriter log = new LogWriter(tables.nodeLog(), parts);
-                        StoredCheckpoints repaired = tables.checkpoints(old)
+                        StoredCheckpoints replaced = tables.checkpoints(old)
                                 .withMovedRoots(root -> new RecordReplacement(
                                                 tree, log, root, child -> below.add(CorruptRecordId.of(child)))
-                                        .repairRecord(node.path(), node.content(), digest));
+                                        .replaceRecord(node.path(), node.content(), digest));
                         log.flush();
-                        tables.putCheckpoints(parts.txn(), repaired);
+                        tables.putCheckpoints(parts.txn(), replaced);
                     } catch (CorruptRecord corrupt) {
                         throw env.corruptionFailure(corrupt.getMessage());
                     }
                 },
                 growMap);
-        onRepaired.run();
+        onRefetched.run();
         recheckAfterStateChange(below);
     }
 
-    private void repairLocally() {
+    private void rebuildLocally() {
         TreeMap<Bytes, Digest> missing = new TreeMap<>();
         List<CorruptRecordId> whole = new ArrayList<>();
         long[] seq = new long[1];
@@ -140,9 +142,9 @@ final class CorruptRecordRefetcher {
                         StoredCheckpoint current = tables.checkpoints(old).current();
                         StoredTree tree = tables.tree(old);
                         seq[0] = current.seq();
-                        for (CorruptRecordId place : unrepaired) {
+                        for (CorruptRecordId place : pending) {
                             try {
-                                repair(txn, tree, current.root(), place);
+                                rebuild(txn, tree, current.root(), place);
                                 whole.add(place);
                             } catch (CorruptRecord first) {
                                 missing.put(first.path(), first.digest());
@@ -152,15 +154,16 @@ final class CorruptRecordRefetcher {
                 },
                 growMap);
         if (!whole.isEmpty()) {
-            onRepaired.run();
+            onRefetched.run();
         }
-        whole.forEach(unrepaired::remove);
+        whole.forEach(pending::remove);
         lostNodes = new StateStore.LostNodes(seq[0], missing);
-        repairCounts = new LmdbStateStore.RepairCounts(repairCounts.found(), repairCounts.repaired() + whole.size());
+        refetchCounts =
+                new LmdbStateStore.RefetchCounts(refetchCounts.found(), refetchCounts.refetched() + whole.size());
     }
 
-    /** Repairs a record or finds it intact. Throws for the first record on its path that only peers can provide. */
-    private void repair(Txn<ByteBuffer> txn, StoredTree tree, NodeRef root, CorruptRecordId place) {
+    /** Rebuilds a record or finds it intact. Throws for the first record on its path that only peers can provide. */
+    private void rebuild(Txn<ByteBuffer> txn, StoredTree tree, NodeRef root, CorruptRecordId place) {
         switch (place.kind()) {
             case BLOCK -> tables.nodeLog().rewriteBlock(txn, place.id().getLong(0));
             case NODE -> tree.verifiedContent(root, place.id());

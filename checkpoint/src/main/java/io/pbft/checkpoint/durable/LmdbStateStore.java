@@ -58,8 +58,8 @@ import org.slf4j.LoggerFactory;
  * <p><b>Growth.</b> LMDB's map may be enlarged only while no read transaction is open. The store has one long-lived
  * read transaction, for the last durable checkpoint, which it closes and reopens for this purpose.
  *
- * <p><b>Repair.</b> {@link #scrubber} checks for corruption while the state is in use. Individual records are repaired and
- * verified against the tree, so their source need not be trusted. Corrupt pages are not repaired in place.
+ * <p><b>Corruption.</b> {@link #scrubber} checks for corruption while the state is in use. Individual records are refetched and
+ * verified against the tree, so their source need not be trusted. Corrupt pages are not replaced in place.
  *
  * <p><b>Threads.</b> One thread calls the store. The owner's executor must run the callbacks on that thread. Writes run
  * on the {@link StateWriterThread}, and reads go through the {@link CurrentCheckpointReader}.
@@ -258,12 +258,12 @@ public final class LmdbStateStore implements StateStore {
         return replica.resolve("state");
     }
 
-    /** The number of corrupt records that were found while the state was in use, and the number repaired. */
-    public record RepairCounts(long found, long repaired) {}
+    /** The number of corrupt records that were found while the state was in use, and the number refetched. */
+    public record RefetchCounts(long found, long refetched) {}
 
-    /** Returns the repair counters. Thread-safe. */
-    public RepairCounts repairCounts() {
-        return corruptRecords.repairCounts();
+    /** Returns the refetch counters. Thread-safe. */
+    public RefetchCounts refetchCounts() {
+        return corruptRecords.refetchCounts();
     }
 
     long recordReadCount() {
@@ -275,7 +275,7 @@ public final class LmdbStateStore implements StateStore {
     }
 
     /**
-     * Checks the next few pages. Corrupt records are repaired locally if possible, and are otherwise added to {@link
+     * Checks the next few pages. Corrupt records are rebuilt locally if possible, and are otherwise added to {@link
      * #lostNodes}. Only one thread may call this, which need not be the owner's thread.
      *
      * @return whether the pass is complete, in which case the next call starts a new pass
@@ -310,7 +310,7 @@ public final class LmdbStateStore implements StateStore {
         requireHealthy();
         writer.submit(() -> {
             reclaimer.cancelSweep();
-            corruptRecords.repairFromPeer(node);
+            corruptRecords.replaceFromPeer(node);
         });
     }
 
@@ -449,7 +449,7 @@ public final class LmdbStateStore implements StateStore {
                 if (isCorruptInCurrent(view, corrupt)) {
                     writer.submit(() -> corruptRecords.reportCorrupt(List.of(CorruptRecordId.of(corrupt))));
                 } else {
-                    // It is not repaired, because the checkpoint will expire.
+                    // It is not refetched, because the checkpoint will expire.
                     LOG.warn("Cannot serve part of checkpoint {} to peers: {}", seq, corrupt.getMessage());
                 }
                 return Optional.empty();

@@ -81,7 +81,7 @@ final class SpaceReclaimer {
         stableSeq = seq;
     }
 
-    /** Must precede every repair and install; see {@link UnusedBlockSweep}. */
+    /** Must precede every refetch and install; see {@link UnusedBlockSweep}. */
     void cancelSweep() {
         sweep = null;
     }

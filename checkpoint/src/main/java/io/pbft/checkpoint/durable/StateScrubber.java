@@ -68,7 +68,7 @@ final class StateScrubber {
      * Checks the next pages.
      *
      * @return the corrupt records
-     * @throws StorageFailure if the corruption cannot be repaired record by record
+     * @throws StorageFailure if the corruption cannot be refetched record by record
      */
     List<CorruptRecordId> checkNextPages() {
         List<CorruptRecordId> damaged = new ArrayList<>();

@@ -112,7 +112,7 @@ final class SegmentWriter {
                     SegmentFiles.recycleOrDelete(directory, old.number());
                 } else {
                     closedSegments.add(new ClosedSegment(old.number(), old.highestSeq()));
-                    repairHeader(old);
+                    rewriteHeader(old);
                 }
             }
             ClosedSegment last = closedSegments.removeLast();
@@ -135,7 +135,7 @@ final class SegmentWriter {
         markFile.force();
     }
 
-    private void repairHeader(JournalScan.Segment damaged) throws IOException {
+    private void rewriteHeader(JournalScan.Segment damaged) throws IOException {
         if (!damaged.headerCorrupt()) {
             return;
         }

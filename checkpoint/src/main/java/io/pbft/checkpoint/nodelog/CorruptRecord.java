@@ -4,7 +4,7 @@ import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Digest;
 import org.jspecify.annotations.Nullable;
 
-/** Thrown if a node or large value is missing or corrupt. It identifies the content that would repair it. */
+/** Thrown if a node or large value is missing or corrupt. It identifies the content that would replace it. */
 public final class CorruptRecord extends RuntimeException {
     private static final long serialVersionUID = 1L;
 

@@ -57,7 +57,7 @@ public final class NodeLog {
         table.reserve(txn, key(block), content.remaining(), PutFlags.MDB_APPEND).put(content);
     }
 
-    /** Writes a block to new pages, if it still exists. This repairs the disk if the page cache is intact. */
+    /** Writes a block to new pages, if it still exists. This corrects the disk if the page cache is intact. */
     public void rewriteBlock(Txn<ByteBuffer> txn, long block) {
         ByteBuffer stored = readBlock(txn, block);
         if (stored != null) {

@@ -15,7 +15,7 @@ import java.util.function.Consumer;
  * gets a new address and keeps its digest.
  *
  * <p>A peer sends a node without links. They are taken from the corrupt record, and each is accepted if it leads to the
- * expected content. A child that cannot be found is reported as corrupt, so that it is repaired next. Single use.
+ * expected content. A child that cannot be found is reported as corrupt, so that it is refetched next. Single use.
  */
 public final class RecordReplacement {
     private static final long NOT_FOUND = -1;
@@ -33,7 +33,7 @@ public final class RecordReplacement {
     }
 
     /** Returns the new root, or the old one unless the record at {@code path} is corrupt and has this digest. */
-    public NodeRef repairRecord(Bytes path, Bytes content, Digest digest) {
+    public NodeRef replaceRecord(Bytes path, Bytes content, Digest digest) {
         try {
             tree.verifiedContent(root, path);
             return root;
@@ -77,7 +77,7 @@ public final class RecordReplacement {
             long oldest = oldestBlock(address, targets.get(link));
             if (oldest < root.oldestBlock()) {
                 onCorrupt.accept(targets.get(link));
-                // The target's own links may help to repair it, so a plausible address stays and protects all blocks.
+                // The target's own links may help to rebuild it, so a plausible address stays and protects all blocks.
                 long block = NodeLog.blockOf(address);
                 boolean plausible = oldest == NOT_FOUND && block >= root.oldestBlock() && block < log.currentBlock();
                 address = plausible ? address : NodeLog.address(root.oldestBlock(), 0);

@@ -77,7 +77,7 @@ public final class TreeUpdate {
         }
         StoredNode.BaseRecord base = node.base();
         boolean cleans = ref != null && ref.oldestBlock() < moveBefore;
-        // After a repair, a link may protect more blocks than its subtree needs. Rewriting the node corrects it.
+        // After a refetch, a link may protect more blocks than its subtree needs. Rewriting the node corrects it.
         boolean mustMove = cleans
                 && base != null
                 && (NodeLog.blockOf(base.address()) < moveBefore

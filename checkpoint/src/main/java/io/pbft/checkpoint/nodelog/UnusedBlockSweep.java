@@ -17,7 +17,7 @@ import org.lmdbjava.Txn;
  *
  * <p>A sweep advances in steps, and each step may see later checkpoints. That is safe because a new tree takes an old
  * record only from a retained tree, at the same path or for the same key. The record was therefore in a retained tree
- * when the sweep passed its position. Blocks that were appended after the sweep started are never deleted. A repair can
+ * when the sweep passed its position. Blocks that were appended after the sweep started are never deleted. A refetch can
  * revive an unused record, and an install can reuse block numbers, so both must discard the sweep. Single use.
  */
 public final class UnusedBlockSweep {
@@ -56,7 +56,7 @@ public final class UnusedBlockSweep {
             try {
                 nextPathToMark = markSubtrees(tree, roots, Bytes.EMPTY, from);
             } catch (CorruptRecord corrupt) {
-                // The blocks below this node are unknown, so nothing may be deleted. The scrub repairs the node.
+                // The blocks below this node are unknown, so nothing may be deleted. The scrub refetches the node.
                 nextBlockToSweep = endBlock;
                 return 0;
             }

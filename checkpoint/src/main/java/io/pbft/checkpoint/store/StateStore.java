@@ -135,7 +135,7 @@ public interface StateStore extends AutoCloseable {
     default void setPauseHook(Runnable pause) {}
 
     /**
-     * The corrupt parts of a checkpoint that cannot be repaired locally.
+     * The corrupt parts of a checkpoint that cannot be rebuilt locally.
      *
      * @param seq the sequence number of the checkpoint, from which peers can serve the nodes and large values
      * @param nodes the expected {@link StateStore#digest} of each node, by path
@@ -157,7 +157,7 @@ public interface StateStore extends AutoCloseable {
     LostNodes lostNodes();
 
     /**
-     * Offers a node for the repair of {@link #lostNodes}. A node that does not match the tree is ignored. The repair is
+     * Offers a node to replace one of the {@link #lostNodes}. A node that does not match the tree is ignored. The replacement is
      * asynchronous and removes the node from {@link #lostNodes} once it is durable.
      */
     void restoreNode(StateNodes.Node node);

@@ -50,7 +50,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 import org.lmdbjava.Txn;
 
-/** Tests that the scrub detects and repairs corruption while the replica is running. */
+/** Tests that the scrub detects and refetches corruption while the replica is running. */
 @Timeout(120)
 class BackgroundScrubberTest {
     private static final int ENTRIES = 3_000;
@@ -112,8 +112,8 @@ class BackgroundScrubberTest {
         pass(store);
         checkpoint(store);
         assertThat(store.lostNodes().nodes()).isEmpty();
-        assertThat(store.repairCounts().repaired())
-                .isEqualTo(store.repairCounts().found());
+        assertThat(store.refetchCounts().refetched())
+                .isEqualTo(store.refetchCounts().found());
         assertThat(failures).isEmpty();
         Digest root = store.durableRoot();
         store.close();
@@ -143,7 +143,7 @@ class BackgroundScrubberTest {
                 steps++;
             } while (!store.scrub());
             assertThat(steps).isGreaterThan(5);
-            assertThat(store.repairCounts()).isEqualTo(new LmdbStateStore.RepairCounts(0, 0));
+            assertThat(store.refetchCounts()).isEqualTo(new LmdbStateStore.RefetchCounts(0, 0));
             assertThat(failures).isEmpty();
         }
     }
@@ -185,7 +185,7 @@ class BackgroundScrubberTest {
         assertThat(seen.values()).allMatch(times -> times == 1);
     }
 
-    /** Execution cannot wait for a repair, so it must fail instead of returning a wrong value. */
+    /** Execution cannot wait for a refetch, so it must fail instead of returning a wrong value. */
     @ParameterizedTest
     @ValueSource(ints = {17, 40})
     void readOfCorruptValueFails(int key) throws Exception {
@@ -205,7 +205,7 @@ class BackgroundScrubberTest {
     /** Peers cannot supply links, so the children of a node that lost them are fetched too. */
     @ParameterizedTest
     @ValueSource(booleans = {false, true})
-    void corruptInnerNodeIsRepairedWithOrWithoutItsLinks(boolean linksLost) throws Exception {
+    void corruptInnerNodeIsRefetchedWithOrWithoutItsLinks(boolean linksLost) throws Exception {
         LmdbStateStore store = open("one");
         fill(store);
         checkpoint(store);
@@ -257,7 +257,7 @@ class BackgroundScrubberTest {
         }
     }
 
-    /** Cleaning leaves a corrupt record in place, reports it, and continues after the repair. */
+    /** Cleaning leaves a corrupt record in place, reports it, and continues after the refetch. */
     @Test
     void cleaningReportsCorruptRecordsInsteadOfFailing() throws Exception {
         LmdbStateStore store = open("one");
@@ -282,9 +282,9 @@ class BackgroundScrubberTest {
         assertWhole(store);
     }
 
-    /** A corrupt node that a peer requests is repaired instead of served, and the replica does not halt. */
+    /** A corrupt node that a peer requests is refetched instead of served, and the replica does not halt. */
     @Test
-    void corruptNodeRequestedByPeerIsRepaired() throws Exception {
+    void corruptNodeRequestedByPeerIsRefetched() throws Exception {
         LmdbStateStore store = open("one");
         fill(store);
         checkpoint(store);
@@ -331,7 +331,7 @@ class BackgroundScrubberTest {
     }
 
     @Test
-    void repairAcceptsOnlyMatchingNodesFromPeers() throws Exception {
+    void refetchAcceptsOnlyMatchingNodesFromPeers() throws Exception {
         LmdbStateStore store = open("one");
         fill(store);
         checkpoint(store);
@@ -345,7 +345,7 @@ class BackgroundScrubberTest {
             flip(40);
             pass(store);
             checkpoint(store);
-            assertThat(store.repairCounts()).isEqualTo(new LmdbStateStore.RepairCounts(3, 0));
+            assertThat(store.refetchCounts()).isEqualTo(new LmdbStateStore.RefetchCounts(3, 0));
             assertThat(store.lostNodes().nodes()).hasSize(3);
 
             // A forged node and an unrequested node.
@@ -412,9 +412,9 @@ class BackgroundScrubberTest {
         store.close();
     }
 
-    /** The leaf of a large value is also corrupt, so the value's path is unknown until the leaf is repaired. */
+    /** The leaf of a large value is also corrupt, so the value's path is unknown until the leaf is refetched. */
     @Test
-    void corruptLeafIsRepairedBeforeItsValue() throws Exception {
+    void corruptLeafIsRefetchedBeforeItsValue() throws Exception {
         LmdbStateStore store = open("one");
         fill(store);
         checkpoint(store);
@@ -429,7 +429,7 @@ class BackgroundScrubberTest {
             checkpoint(store);
             assertThat(store.lostNodes().nodes()).hasSize(1);
             restoreFrom(other, store);
-            assertThat(store.repairCounts().found()).isEqualTo(2);
+            assertThat(store.refetchCounts().found()).isEqualTo(2);
             assertThat(store.lostNodes().nodes()).hasSize(1);
             restoreFrom(other, store);
         }
@@ -456,7 +456,7 @@ class BackgroundScrubberTest {
         assertThat(flipped).isPositive();
     }
 
-    /** A corrupt page header cannot be repaired safely by writing through LMDB. */
+    /** A corrupt page header cannot be refetched safely by writing through LMDB. */
     @Test
     void damagedPagesAreReportedAsDamageOfTheWholeState() throws Exception {
         try (LmdbStateStore store = open("one")) {

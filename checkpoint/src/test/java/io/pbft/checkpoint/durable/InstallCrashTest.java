@@ -290,7 +290,7 @@ class InstallCrashTest {
             install.commit(installed -> {});
             callbacks.take().run();
             betweenParts = () -> {};
-            assertThat(store.repairCounts()).isEqualTo(new LmdbStateStore.RepairCounts(0, 0));
+            assertThat(store.refetchCounts()).isEqualTo(new LmdbStateStore.RefetchCounts(0, 0));
         }
         assertThat(failures).isEmpty();
         assertWhole();

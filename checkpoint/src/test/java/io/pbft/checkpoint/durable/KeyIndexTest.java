@@ -142,7 +142,7 @@ class KeyIndexTest {
     }
 
     @Test
-    void missingLinkIsRepairedByTheScrub() {
+    void missingLinkIsRebuiltByTheScrub() {
         edit(databases -> {
             deleteLink(databases);
             StateScrubber scrub = new StateScrubber(databases.env(), new StateTables(databases));

@@ -65,14 +65,14 @@ class StateScrubberTest {
     }
 
     @Test
-    void missingKeyIsRepairedFromTheTree() {
+    void missingKeyIsRebuiltFromTheTree() {
         assertThat(look()).isEmpty();
         env.write(txn -> tables.keyIndex().write(txn, key(5), null, false));
         List<CorruptRecordId> found = look();
         assertThat(found).containsExactly(new CorruptRecordId(CorruptRecordId.Kind.ENTRY, key(5)));
         CorruptRecordRefetcher damaged = new CorruptRecordRefetcher(env, tables, Runnable::run, () -> {});
         damaged.reportCorrupt(found);
-        assertThat(damaged.repairCounts()).isEqualTo(new LmdbStateStore.RepairCounts(1, 1));
+        assertThat(damaged.refetchCounts()).isEqualTo(new LmdbStateStore.RefetchCounts(1, 1));
         assertThat(look()).isEmpty();
     }
 

@@ -625,7 +625,7 @@ class SegmentJournalTest {
 
     /** The segment header is redundant. */
     @Test
-    void aDamagedFirstBlockIsRepaired() throws IOException {
+    void aDamagedFirstBlockIsRewritten() throws IOException {
         try (SegmentJournal journal = open()) {
             fill(journal, 1, 300);
         }

@@ -202,7 +202,7 @@ class LmdbFileCheckTest {
         while (!store.scrub()) {
             // Run one full pass.
         }
-        return store.repairCounts().found() == 0;
+        return store.refetchCounts().found() == 0;
     }
 
     private void write(int at, int value) throws IOException {

@@ -76,7 +76,7 @@ public final class ReplicaMetrics implements MeterBinder, AutoCloseable {
                 registry,
                 tags,
                 "pbft.disk.repaired",
-                "corrupt state records repaired",
+                "corrupt state records refetched",
                 status -> status.disk().repaired());
         for (String event : now.events().keySet()) {
             registerCounter(

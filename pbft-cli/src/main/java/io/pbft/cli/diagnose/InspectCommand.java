@@ -190,8 +190,7 @@ public final class InspectCommand implements Callable<Integer> {
             printLine(out, "Journaled votes may be lost, so the replica starts only with --rejoin.");
         } else if (!found.corruptions().isEmpty()) {
             printLine(
-                    out,
-                    "No journaled vote is lost. The replica can start and will repair its data from its" + " peers.");
+                    out, "No journaled vote is lost. The replica can start and will refetch its data from its peers.");
         }
     }
 

@@ -302,7 +302,7 @@ public final class StatusCommand implements Callable<Integer> {
             }
             if (status.disk().damaged() > 0) {
                 out.println("         found " + Failures.pluralize(status.disk().damaged(), "record")
-                        + " corrupt in the state, " + status.disk().repaired() + " repaired");
+                        + " corrupt in the state, " + status.disk().repaired() + " refetched");
             }
             status.disk().journal().forEach(damage -> out.println("         corrupt journal: " + damage));
             if (status.halted() != null) {

@@ -127,7 +127,7 @@ final class Observer implements AutoCloseable {
         @Override
         public void onCorruption(RuntimeException cause) {
             corruptions.incrementAndGet();
-            LOG.warn("Repairing corrupt data: {}", cause.getMessage());
+            LOG.warn("Refetching corrupt data: {}", cause.getMessage());
         }
     }
 

@@ -208,7 +208,7 @@ class DiskIT {
                     .contains("is damaged", "Quarantining the state and" + " fetching it from peers");
             cluster.awaitCaughtUp(3, 0);
 
-            // With a second replica down, every quorum includes the repaired replica.
+            // With a second replica down, every quorum includes the recovered replica.
             cluster.kill(2);
             assertThat(service.increment(COUNTER, 1)).isEqualTo(81);
             assertThat(service.get(Bytes.utf8("large 7"))).contains(value(7));

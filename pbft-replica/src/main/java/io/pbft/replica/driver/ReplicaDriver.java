@@ -118,7 +118,7 @@ public final class ReplicaDriver {
     private final ReadThrottle readThrottle;
     private final StateSync stateSync;
     private final StateServer stateServer;
-    private final StateRefetcher stateRepair;
+    private final StateRefetcher stateRefetcher;
     private final ObsoleteVoteFilter obsoleteVotes;
     private final PeerVotes peerVotes;
 
@@ -202,7 +202,7 @@ public final class ReplicaDriver {
                 throttle);
         dependencies.store().setPauseHook(throttle::awaitPermit);
         this.stateServer = new StateServer(dependencies.store(), dependencies.outbox(), tickMillis);
-        this.stateRepair = new StateRefetcher(
+        this.stateRefetcher = new StateRefetcher(
                 config.self(), config.era().members(), tickMillis, dependencies.store(), dependencies.outbox(), notes);
     }
 
@@ -376,7 +376,7 @@ public final class ReplicaDriver {
                     stateSync.isTargetOutdated() && core.report().status() == ReplicaReport.Status.REJOINING);
             stateServer.tick();
             if (!stateSync.isActive()) {
-                stateRepair.tick();
+                stateRefetcher.tick();
             }
             return false;
         }
@@ -392,7 +392,7 @@ public final class ReplicaDriver {
             if (stateSync.isActive()) {
                 stateSync.onNodes(from, nodes);
             } else {
-                stateRepair.onNodes(from, nodes);
+                stateRefetcher.onNodes(from, nodes);
             }
             return true;
         }

@@ -16,7 +16,7 @@ import java.util.stream.Collectors;
 
 /**
  * Keeps the heads of each segment in ascending order, because two heads for one sequence number identify the replicas
- * that forked the history. A file that is unreadable or corrupt accepts no heads until the scrubber repairs it, because
+ * that forked the history. A file that is unreadable or corrupt accepts no heads until the scrubber refetches it, because
  * rewriting it would delete heads unnoticed. Not thread-safe.
  */
 final class HeadLog {
@@ -73,7 +73,7 @@ final class HeadLog {
     }
 
     /** Like {@link #merge}, but also drops {@code corrupt} and whatever cannot be read or decoded. */
-    void repair(List<CheckpointCertificate> heads, Optional<CheckpointCertificate> corrupt) {
+    void replace(List<CheckpointCertificate> heads, Optional<CheckpointCertificate> corrupt) {
         if (!heads.isEmpty()) {
             NavigableMap<Long, CheckpointCertificate> stored =
                     bySeq(HeadFrames.decodeAll(files.readOrEmpty(fileOf(heads.get(0)), 0, FILE_BYTES_MAX)));

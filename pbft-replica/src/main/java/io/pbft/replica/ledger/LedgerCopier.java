@@ -58,8 +58,8 @@ public final class LedgerCopier {
     private final SourceRotation rotation;
     private volatile Optional<String> lastFailure = Optional.empty();
 
-    /** The repair that the next step tries with each source. The scrubber requests it again if it fails. */
-    private final AtomicReference<@Nullable Function<LedgerReader, CompletableFuture<Boolean>>> repair =
+    /** The refetch that the next step tries with each source. The scrubber requests it again if it fails. */
+    private final AtomicReference<@Nullable Function<LedgerReader, CompletableFuture<Boolean>>> refetch =
             new AtomicReference<>();
 
     /** Creates a copier that verifies and writes on {@code executor}, which must run one task at a time. */
@@ -94,7 +94,7 @@ public final class LedgerCopier {
                 .thenCompose(known -> known.isEmpty() || known.get().era().number() >= era
                         ? NO_PROGRESS
                         : localOrAny(sources, source -> copyEras(source, known.get(), era)));
-        Function<LedgerReader, CompletableFuture<Boolean>> requested = repair.getAndSet(null);
+        Function<LedgerReader, CompletableFuture<Boolean>> requested = refetch.getAndSet(null);
         return orElse(
                 requested == null ? eras : eras.thenCompose(progress -> any(sources, requested)),
                 () -> copyEntries(sources, directory::gaps, true));
@@ -108,7 +108,7 @@ public final class LedgerCopier {
     /** Makes the next step fetch the transition proof that follows an era again. */
     void replaceEraAfter(ClusterConfig before) {
         long era = before.era().number() + 1;
-        repair.set(source -> source.era(era)
+        refetch.set(source -> source.era(era)
                 .thenCompose(proof -> isOwnEra(LedgerReader.verifyEra(before, proof, scheme), source)
                         .thenApply(isOwn -> {
                             if (isOwn) {
@@ -134,11 +134,11 @@ public final class LedgerCopier {
     void replaceHeads(long entry, Optional<CheckpointCertificate> corrupt) {
         long from = LedgerLayout.segmentOf(entry) * LedgerLayout.SEGMENT_ENTRIES;
         LedgerHead tree = HeadFrames.tree(directory.head().orElseThrow());
-        repair.set(source -> local.provenRecords(from, Math.min(tree.size(), LedgerLayout.segmentEnd(from)), tree)
+        refetch.set(source -> local.provenRecords(from, Math.min(tree.size(), LedgerLayout.segmentEnd(from)), tree)
                 .thenCompose(proven -> source.heads(LedgerLayout.segmentOf(from))
                         .thenCompose(offered -> verifiedHeads(offered, proven.before(), proven.records())))
                 .thenApply(verified -> {
-                    directory.repairHeads(verified, corrupt);
+                    directory.replaceHeads(verified, corrupt);
                     return false;
                 }));
     }

@@ -262,7 +262,7 @@ public final class LedgerDirectory implements AutoCloseable {
     }
 
     /** Writes the file {@code pruned} again if it is corrupt, and returns whether it was. */
-    boolean repairPruneMark() {
+    boolean correctPruneMark() {
         boolean corrupt = PruneMark.read(files).isEmpty();
         if (corrupt) {
             putFile(LedgerLayout.PRUNED, PruneMark.readOrDerive(files).encode());
@@ -303,9 +303,9 @@ public final class LedgerDirectory implements AutoCloseable {
     }
 
     /** Adds verified heads to a corrupt file. If there are any, removes {@code corrupt}. */
-    void repairHeads(List<CheckpointCertificate> heads, Optional<CheckpointCertificate> corrupt) {
+    void replaceHeads(List<CheckpointCertificate> heads, Optional<CheckpointCertificate> corrupt) {
         synchronized (syncLock) {
-            headLog.repair(heads, corrupt);
+            headLog.replace(heads, corrupt);
         }
     }
 

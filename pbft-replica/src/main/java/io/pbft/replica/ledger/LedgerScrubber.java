@@ -33,7 +33,7 @@ public final class LedgerScrubber {
 
     /** Verifies the next 8 MiB or so, and a few signatures. Returns false once everything has been verified. */
     public boolean step() {
-        if (directory.repairPruneMark()) {
+        if (directory.correctPruneMark()) {
             onCorruption.accept(new LedgerException(LedgerLayout.PRUNED, "the number of pruned entries is corrupt"));
         }
         entriesChecked |= !verifyNextEntries();

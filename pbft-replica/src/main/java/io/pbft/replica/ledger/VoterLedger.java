@@ -70,7 +70,7 @@ public final class VoterLedger implements LedgerSink {
     private final LedgerDirectory directory;
     private final LedgerAppender appender;
     private final LedgerServer server;
-    private final LedgerRefetcher repair;
+    private final LedgerRefetcher refetcher;
     private final Map<NodeId, RemoteLedgerSource> peers = new TreeMap<>();
 
     /** The head that waits for the executor. A newer one replaces it, so that a slow disk causes no backlog. */
@@ -106,10 +106,10 @@ public final class VoterLedger implements LedgerSink {
         // The first replica is often the primary, whose proposals would share the network with the responses.
         List<LedgerSource> sources = new ArrayList<>(peers.values());
         Collections.reverse(sources);
-        this.repair = new LedgerRefetcher(config, environment, directory, superseded, sources);
+        this.refetcher = new LedgerRefetcher(config, environment, directory, superseded, sources);
         this.olderSample = new GrowthSample(environment.nanoClock().getAsLong(), 0);
         this.newerSample = olderSample;
-        this.status = repair.status(0);
+        this.status = refetcher.status(0);
     }
 
     /**
@@ -170,7 +170,7 @@ public final class VoterLedger implements LedgerSink {
     @Override
     public void onClientsChanged(Effect.PublishClientKeys clients) {
         server.setObservers(clients.observers());
-        repair.setSuccessions(clients.successions());
+        refetcher.setSuccessions(clients.successions());
     }
 
     /**
@@ -196,10 +196,11 @@ public final class VoterLedger implements LedgerSink {
             if (++ticks >= nextFillTick) {
                 if (ticks >= nextScrubTick) {
                     nextScrubTick = ticks + SCRUB_TICKS;
-                    repair.scrub();
+                    refetcher.scrub();
                 }
                 nextFillTick = Long.MAX_VALUE;
-                var unused = repair.fill()
+                var unused = refetcher
+                        .fill()
                         .whenCompleteAsync(
                                 (progress, failure) -> runOrHalt(() -> onFilled(progress, failure)),
                                 environment.executor());
@@ -224,7 +225,7 @@ public final class VoterLedger implements LedgerSink {
         }
         long nanos = now.nanos() - olderSample.nanos();
         double bytesPerNano = nanos < GROWTH_NANOS_MIN ? 0 : (double) (now.bytes() - olderSample.bytes()) / nanos;
-        status = repair.status((long) (bytesPerNano * TimeUnit.DAYS.toNanos(1)));
+        status = refetcher.status((long) (bytesPerNano * TimeUnit.DAYS.toNanos(1)));
     }
 
     private void runOrHalt(Runnable work) {

@@ -14,7 +14,7 @@ import java.util.List;
 import java.util.TreeSet;
 
 /**
- * Repairs individual corrupt state nodes by fetching them from peers while the replica keeps running.
+ * Refetches individual corrupt state nodes from peers while the replica keeps running.
  *
  * <p>Peers are tried in turn until one has the nodes. Requests name the checkpoint of the local state, which peers
  * retain while it is recent. The local tree has the expected digest of each node, so a peer that sends different
@@ -87,7 +87,7 @@ public final class StateRefetcher {
         outbox.send(NodeId.replica(lastSource), new StateFetch(lostNodes.seq(), paths));
     }
 
-    /** Refreshes the set of lost nodes, which changes when a node is repaired or the state advances. */
+    /** Refreshes the set of lost nodes, which changes when a node is refetched or the state advances. */
     private void refreshLostNodes() {
         LostNodes now = store.lostNodes();
         if (!now.equals(lostNodes)) {

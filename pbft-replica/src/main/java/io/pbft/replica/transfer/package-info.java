@@ -1,2 +1,2 @@
-/** State transfer: fetches, serves and repairs the state of certified checkpoints. Not public API. */
+/** State transfer: fetches, serves and refetches the state of certified checkpoints. Not public API. */
 package io.pbft.replica.transfer;

@@ -73,7 +73,7 @@ class CheckpointTest {
         assertThat(world.node(3).report().lastExecuted()).isEqualTo(8);
         assertThat(world.node(3).report().stableCheckpoint()).isEqualTo(8);
         assertThat(world.node(3).executed).isEqualTo(world.node(0).executed);
-        // After this crash, the next checkpoints need the repaired replica.
+        // After this crash, the next checkpoints need the recovered replica.
         world.crash(2);
         order(9, 30);
         assertThat(world.node(0).executed).hasSize(30);
@@ -142,7 +142,7 @@ class CheckpointTest {
     }
 
     @Test
-    void repairedReplicaDoesNotSignCheckpointTwice() {
+    void replicaWithReplacedStateDoesNotSignCheckpointTwice() {
         world.link = letter -> !(letter.to() == 3
                 && CoreHarness.carries(letter, Checkpoint.class)
                 && !letter.from().equals(NodeId.replica(3)));

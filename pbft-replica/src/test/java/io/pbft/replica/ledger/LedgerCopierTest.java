@@ -224,7 +224,7 @@ class LedgerCopierTest {
 
     @Test
     @Tag("slow")
-    void scrubberAndCopierRepairAnyCorruptByte() {
+    void scrubberAndCopierRefetchAnyCorruptByte() {
         LedgerSource correct = complete(history);
         for (String file : List.of("index/0/0", "bodies/0/0")) {
             for (int offset = 0; offset < 3_100; offset += 53) {

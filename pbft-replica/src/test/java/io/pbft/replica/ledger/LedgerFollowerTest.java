@@ -153,7 +153,7 @@ class LedgerFollowerTest {
     }
 
     @Test
-    void corruptionAfterTheFirstPassIsRepaired() {
+    void corruptionAfterTheFirstPassIsRefetched() {
         LedgerSource source = copyOf(history);
         for (int step = 0; step < 20; step++) {
             if (step == 10) {

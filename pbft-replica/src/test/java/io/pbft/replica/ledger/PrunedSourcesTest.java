@@ -99,7 +99,7 @@ class PrunedSourcesTest {
     }
 
     @Test
-    void markWithoutAChecksumIsRepairedIfItCoversEntriesThatAreNotPruned() {
+    void markWithoutAChecksumIsCorrectedIfItCoversEntriesThatAreNotPruned() {
         MemoryLedgerFiles pruned = prunedCopy();
         LedgerDirectory owner = HISTORY.open(pruned);
         for (long entries : List.of((long) SEGMENT, 2L * SEGMENT, SEGMENT + (1L << 62))) {
@@ -108,7 +108,7 @@ class PrunedSourcesTest {
                     Bytes.wrap(ByteBuffer.allocate(Long.BYTES).putLong(entries).array()));
 
             assertThat(owner.pruned()).isEqualTo(SEGMENT);
-            assertThat(owner.repairPruneMark()).isEqualTo(entries != SEGMENT);
+            assertThat(owner.correctPruneMark()).isEqualTo(entries != SEGMENT);
             assertThat(new LedgerReader(owner.source()).pruned()).isCompletedWithValue((long) SEGMENT);
         }
     }
@@ -118,7 +118,7 @@ class PrunedSourcesTest {
     }
 
     @Test
-    void corruptMarkAndCorruptIndexOfPrunedEntriesAreRepairedWithoutTheBodies() {
+    void corruptMarkAndCorruptIndexOfPrunedEntriesAreRefetchedWithoutTheBodies() {
         MemoryLedgerFiles pruned = prunedCopy();
         Bytes mark = pruned.read(LedgerLayout.PRUNED, 0, 100);
         Bytes index = pruned.read(LedgerLayout.indexFile(0), 0, 1 << 20);

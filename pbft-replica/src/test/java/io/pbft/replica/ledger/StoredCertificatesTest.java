@@ -13,7 +13,7 @@ import java.util.List;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
-/** Tests that neither a read error nor a repair destroys intact heads or transition proofs. */
+/** Tests that neither a read error nor a refetch destroys intact heads or transition proofs. */
 class StoredCertificatesTest {
     private static final String HEADS = "heads/0/0";
 

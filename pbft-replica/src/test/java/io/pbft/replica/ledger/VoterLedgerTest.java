@@ -260,7 +260,7 @@ class VoterLedgerTest {
     }
 
     @Test
-    void recoveryLeavesEntriesPrunedThatMoreThanFPeersHavePrunedAndRepairsTheirIndex() {
+    void recoveryLeavesEntriesPrunedThatMoreThanFPeersHavePrunedAndRefetchesTheirIndex() {
         VoterLedger voter = recoverPruned();
         Bytes index = files.read(LedgerLayout.indexFile(0), 0, 1 << 20);
         files.write(LedgerLayout.indexFile(0), 10, Bytes.utf8("forged"));

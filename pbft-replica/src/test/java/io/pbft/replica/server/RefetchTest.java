@@ -27,7 +27,7 @@ import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
 
-/** Tests the detection and repair of state corruption on a running replica. */
+/** Tests the detection and refetching of corrupt state on a running replica. */
 @Timeout(120)
 class RefetchTest {
     private static final int ID = 3;
@@ -113,7 +113,7 @@ class RefetchTest {
     @ParameterizedTest
     @EnumSource
     @Tag("slow")
-    void corruptionThatHaltsTheReplicaIsRepairedByARestart(CorruptionScenario damage) throws Exception {
+    void corruptionThatHaltsTheReplicaIsRefetchedAfterARestart(CorruptionScenario damage) throws Exception {
         Duration scrub = damage == CorruptionScenario.PAGE ? Duration.ofMillis(50) : Duration.ZERO;
         try (TestCluster cluster = new TestCluster(directory, true, scrub)) {
             for (int i = 0; i < KEYS; i++) {
@@ -130,7 +130,7 @@ class RefetchTest {
             cluster.stop(ID);
             cluster.start(ID);
             cluster.stop(1);
-            // Only three replicas remain, so every operation needs the repaired one.
+            // Only three replicas remain, so every operation needs the recovered one.
             for (int i = 0; i < KEYS; i++) {
                 assertThat(KvResult.decode(cluster.run(new KvOperation.Get(key(i)).encode())))
                         .isEqualTo(new KvResult.Value(Optional.of(value(i))));
@@ -155,7 +155,7 @@ class RefetchTest {
     }
 
     @Test
-    void corruptRecordsAreRepairedOnlineFromPeers() throws Exception {
+    void corruptRecordsAreRefetchedOnlineFromPeers() throws Exception {
         try (TestCluster cluster = new TestCluster(directory, true, Duration.ofMillis(50))) {
             for (int i = 0; i < KEYS; i++) {
                 cluster.run(new KvOperation.Put(key(i), value(i)).encode());
@@ -173,8 +173,8 @@ class RefetchTest {
                     cluster,
                     status -> status.disk().damaged() >= 7
                             && status.disk().repaired() == status.disk().damaged());
-            ReplicaStatus repaired = cluster.servers.get(ID).status();
-            assertThat(repaired.events().get("STATE_TRANSFER_STARTED")).isZero();
+            ReplicaStatus recovered = cluster.servers.get(ID).status();
+            assertThat(recovered.events().get("STATE_TRANSFER_STARTED")).isZero();
 
             cluster.stop(1);
             for (int i = 0; i < KEYS; i++) {

@@ -48,7 +48,7 @@ class LostStatesTest extends StateSyncFixture {
 
     /** Each replica lacks a different quarter of the tree. */
     @Test
-    void replicasWithDisjointLossesRepairEachOther() {
+    void replicasWithDisjointLossesSupplyEachOther() {
         allLoseTheirStates(
                 List.of(Set.of(0, 4, 8, 12), Set.of(1, 5, 9, 13), Set.of(2, 6, 10, 14), Set.of(3, 7, 11, 15)));
         for (int i = 0; i < 100 && installed.size() < REPLICAS; i++) {

@@ -52,7 +52,7 @@ public final class GuestService {
         }
 
         @Override
-        public void pageRepaired(String guest) {
+        public void pageReloaded(String guest) {
             LOG.warn("guest {}: reloaded a corrupt memory page. Check this machine's memory", guest);
         }
 

@@ -38,7 +38,7 @@ interface ProcessHost {
     void onEraTransition(Link proof);
 
     /** Restores the approvals of the stored transition proofs from the system entries of a checkpoint. */
-    void repairProofs(List<StateView.Entry> systemEntries);
+    void correctProofs(List<StateView.Entry> systemEntries);
 
     /** Decides on an offered repair, and adds the pending one, as a server does at startup. */
     Recovered withRepair(Recovered recovered, Verifier verifier);

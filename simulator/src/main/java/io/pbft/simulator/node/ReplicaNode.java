@@ -297,8 +297,8 @@ public final class ReplicaNode implements SimNetwork.Endpoint, ProcessHost {
     }
 
     @Override
-    public void repairProofs(List<StateView.Entry> systemEntries) {
-        startupFiles.repairProofs(systemEntries);
+    public void correctProofs(List<StateView.Entry> systemEntries) {
+        startupFiles.correctProofs(systemEntries);
     }
 
     /** Starts the process for the next era unless the replica was stopped meanwhile. Returns whether it started. */

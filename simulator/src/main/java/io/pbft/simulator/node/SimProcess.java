@@ -84,7 +84,7 @@ final class SimProcess {
                 JournalRecovery.recover(
                         config, resources.journal(), resources.store(), journalVerifier, host.name(), rejoin),
                 journalVerifier);
-        host.repairProofs(recovered.system());
+        host.correctProofs(recovered.system());
         this.lostVoteDetector = new LostVoteDetector(host.index(), recovered);
         boolean isMember = config.era().members().has(host.index());
         if (isMember && era.number() > 0) {
@@ -299,7 +299,7 @@ final class SimProcess {
 
         @Override
         public void onStateInstalled(List<StateView.Entry> systemEntries) {
-            host.repairProofs(systemEntries);
+            host.correctProofs(systemEntries);
         }
 
         @Override

@@ -111,7 +111,7 @@ final class StartupFiles {
     }
 
     /** Restores the approvals of the stored transition proofs from a checkpoint, as a server does. */
-    void repairProofs(List<StateView.Entry> systemEntries) {
+    void correctProofs(List<StateView.Entry> systemEntries) {
         Map<Long, Link> proofs = new TreeMap<>();
         Consumer<Link> store = proof -> proofs.put(proof.plan().plan().era(), proof);
         config.links().forEach(store);

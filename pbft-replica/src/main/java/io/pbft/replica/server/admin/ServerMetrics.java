@@ -146,7 +146,7 @@ public final class ServerMetrics implements AutoCloseable {
         registerDiskCounter("scrubs", "Completed disk scrubs", DiskStatus::scrubs);
         registerDiskCounter(
                 "damaged", "Corrupt state records found. Replace the disk if this is not 0", DiskStatus::damaged);
-        registerDiskCounter("repaired", "Corrupt state records repaired", DiskStatus::repaired);
+        registerDiskCounter("repaired", "Corrupt state records refetched", DiskStatus::repaired);
         stageTimer.register(registry);
         new JvmMemoryMetrics().bindTo(registry);
         gcMetrics.bindTo(registry);

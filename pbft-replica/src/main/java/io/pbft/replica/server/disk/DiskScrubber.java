@@ -27,8 +27,8 @@ public final class DiskScrubber implements AutoCloseable {
         return new DiskScrubber(
                 () -> new DiskStatus(
                         scrub.report().passes(),
-                        store.repairCounts().found(),
-                        store.repairCounts().repaired(),
+                        store.refetchCounts().found(),
+                        store.refetchCounts().refetched(),
                         scrub.report().journalProblems()),
                 scrub::close);
     }

@@ -41,7 +41,7 @@ public final class SharedStorage implements Executor, AutoCloseable {
         coreInbox.execute(completion);
     }
 
-    /** Reports a failed write or corruption that cannot be repaired. */
+    /** Reports a failed write or corruption that cannot be refetched. */
     public void reportFailure(Throwable cause) {
         Consumer<Throwable> now;
         synchronized (this) {

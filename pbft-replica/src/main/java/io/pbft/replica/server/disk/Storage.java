@@ -101,7 +101,7 @@ public interface Storage {
      * Starts scrubbing the storage that {@link #open} returned.
      *
      * @param pass the duration of one complete scan
-     * @param failed called once, on any thread, for corruption that cannot be repaired online
+     * @param failed called once, on any thread, for corruption that cannot be refetched online
      */
     DiskScrubber startScrubber(OpenStores disk, Duration pass, Consumer<Throwable> failed);
 

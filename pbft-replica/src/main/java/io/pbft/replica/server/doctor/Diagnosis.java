@@ -44,7 +44,7 @@ public final class Diagnosis {
     /** The threshold for primary changes in ten minutes. A rolling restart of a small cluster causes fewer. */
     private static final int PRIMARY_CHANGES_THRESHOLD = 5;
 
-    /** A single divergence may be a bit flip, which a state transfer repairs, so only repeated ones are reported. */
+    /** A single divergence may be a bit flip, which a state transfer corrects, so only repeated ones are reported. */
     private static final long DIVERGENCE_THRESHOLD = 2;
 
     private final Quorum quorum;
@@ -399,7 +399,7 @@ public final class Diagnosis {
                     Kind.DISK_FAILING.summary(seen.id()),
                     status.disk().damaged() + " state records were corrupt, "
                             + status.disk().repaired()
-                            + " were repaired"
+                            + " were refetched"
                             + status.disk().journal().stream()
                                     .map(damage -> "; " + damage)
                                     .collect(Collectors.joining())

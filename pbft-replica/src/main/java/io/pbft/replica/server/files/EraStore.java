@@ -87,17 +87,17 @@ public final class EraStore {
      * Replaces the proofs from {@code fromEra} on whose approvals differ from those in a checkpoint; see {@link ProofCorrection}.
      * A failure is only logged, because the replica does not need the approvals itself and the next start tries again.
      */
-    public void repairProofs(List<StateView.Entry> systemEntries, long fromEra) {
+    public void correctProofs(List<StateView.Entry> systemEntries, long fromEra) {
         for (Link proof : ProofCorrection.replacements(systemEntries, fromEra, this::readIfIntact)) {
             long era = proof.plan().plan().era();
             try {
                 proofs.replace(proof);
                 LOG.warn(
-                        "Repaired the transition proof of era {} in {}, whose approvals a faulty replica had altered",
+                        "Corrected the transition proof of era {} in {}, whose approvals a faulty replica had altered",
                         era,
                         directory.path());
             } catch (StorageFailure e) {
-                LOG.warn("Cannot repair the transition proof of era {}: {}", era, e.getMessage());
+                LOG.warn("Cannot correct the transition proof of era {}: {}", era, e.getMessage());
             }
         }
     }

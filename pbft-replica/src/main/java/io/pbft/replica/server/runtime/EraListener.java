@@ -152,7 +152,7 @@ final class EraListener implements DriverListener {
 
     @Override
     public void onStateInstalled(List<StateView.Entry> systemEntries) {
-        new EraStore(context.directory).repairProofs(systemEntries, 1);
+        new EraStore(context.directory).correctProofs(systemEntries, 1);
     }
 
     @Override

@@ -158,7 +158,7 @@ public final class EraServer implements AutoCloseable {
         Recovered recovered = context.resources.add(eraStorage).recover(config, verifier, storage, context.options);
         // After an era change, this process has already checked the earlier proofs.
         long fromEra = followsEra ? config.era().number() : 1;
-        new EraStore(context.directory).repairProofs(recovered.system(), fromEra);
+        new EraStore(context.directory).correctProofs(recovered.system(), fromEra);
         context.executedBatches = Optional.of(ExecutedBatches.open(context.directory));
         return new RepairStore(context.directory).recover(config, recovered, verifier, context.cluster.clusterId());
     }

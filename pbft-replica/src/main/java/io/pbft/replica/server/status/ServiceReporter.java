@@ -54,7 +54,7 @@ public final class ServiceReporter {
             try {
                 found.add(describe(service, state));
             } catch (RuntimeException e) {
-                // The status must not halt the replica. The record may be corrupt but repairable, or belong to a
+                // The status must not halt the replica. The record may be waiting to be refetched, or belong to a
                 // pinned jar by now.
                 LOG.debug("Cannot read the active version of {}", service.name(), e);
             }
@@ -112,7 +112,7 @@ public final class ServiceReporter {
             }
             conditions = found.stream().limit(CONDITIONS_MAX).toList();
         } catch (RuntimeException e) {
-            // The status must not halt the replica, because a corrupt record may be repairable.
+            // The status must not halt the replica, because a corrupt record can be refetched.
             LOG.debug("Cannot read the conditions of the services", e);
         }
     }

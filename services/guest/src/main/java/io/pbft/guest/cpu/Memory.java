@@ -350,7 +350,7 @@ public final class Memory {
         invalidateCodeTlb();
     }
 
-    /** Compares one loaded clean page, in rotation, with its source. Returns false if it was corrupt and is now repaired. */
+    /** Compares one loaded clean page, in rotation, with its source. Returns false if it was corrupt and is now reloaded. */
     public boolean verifyCleanPage() {
         boolean intact = pages.verifyNext(mappings);
         if (!intact) {

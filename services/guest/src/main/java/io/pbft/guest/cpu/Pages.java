@@ -174,7 +174,7 @@ final class Pages {
         }
     }
 
-    /** Compares the next loaded clean page with its source. Returns false if it differed and was repaired. */
+    /** Compares the next loaded clean page with its source. Returns false if it differed and was reloaded. */
     boolean verifyNext(Mappings mappings) {
         for (int i = 0; i < TABLES_PER_VERIFICATION && cleanCount > 0; i++) {
             Map.Entry<Long, PageTable> entry = tables.ceilingEntry(nextToVerify & -PageTable.COVERED_BYTES);

@@ -91,7 +91,7 @@ final class CachedGuest {
             Bytes stored = state().get(Keys.logEntry(keySpaceId, i)).orElseThrow();
             LogEntry entry = FieldCodec.decode(stored.view(Digest.SIZE, stored.size()), LogEntry::read);
             // Memory may have been corrupt during the first execution. The replica must then keep running, because it
-            // repairs its state only after its next checkpoint differs from those of its peers.
+            // refetches its state only after its next checkpoint differs from those of its peers.
             if (!outcomeDigest(entry.execute(guest())).isAt(stored, 0) && same) {
                 same = false;
                 listener.replayDiverged(name, head.stepCount - head.logEntryCount + i);
@@ -129,7 +129,7 @@ final class CachedGuest {
     LogEntry.StepOutcome execute(LogEntry entry) {
         cachedHistoryDigest = null;
         if (!guest().memory().verifyCleanPage()) {
-            listener.pageRepaired(name);
+            listener.pageReloaded(name);
         }
         return entry.execute(guest());
     }

@@ -16,7 +16,7 @@ public interface GuestListener {
     default void replayDiverged(String guest, long step) {}
 
     /** Reports that a cached memory page differed from the state and was loaded again. */
-    default void pageRepaired(String guest) {}
+    default void pageReloaded(String guest) {}
 
     /** Reports a defect in the emulator, because of which the guest's process is killed. */
     default void emulatorFailed(String guest, RuntimeException cause) {}

@@ -254,7 +254,7 @@ class MemoryTest {
     }
 
     @Test
-    void verificationRepairsAFlippedBit() {
+    void verificationCorrectsAFlippedBit() {
         memory.map(0, PAGE, READ, 0, 0);
         memory.flipBit(5);
         assertThat(memory.readByte(5)).isZero();

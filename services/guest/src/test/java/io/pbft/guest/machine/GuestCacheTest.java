@@ -101,7 +101,7 @@ class GuestCacheTest {
     }
 
     @Test
-    void stateTransferRepairsAReplicaWhoseGuestMemoryWasCorrupted() {
+    void stateTransferRecoversAReplicaWhoseGuestMemoryWasCorrupted() {
         connectBoth();
         assertThat(disturbed.increment(NAME, 2)).isEqualTo(steady.increment(NAME, 2));
         flipBit(COUNTER);
@@ -141,7 +141,7 @@ class GuestCacheTest {
         for (int step = 20; step < 80; step++) {
             assertThat(disturbed.increment(NAME, step)).isEqualTo(steady.increment(NAME, step));
         }
-        assertThat(disturbed.notes).containsExactly("repaired");
+        assertThat(disturbed.notes).containsExactly("reloaded");
         assertThat(disturbed.root()).isEqualTo(steady.root());
     }
 

@@ -69,8 +69,8 @@ final class TestReplica implements GuestListener {
     }
 
     @Override
-    public void pageRepaired(String guest) {
-        notes.add("repaired");
+    public void pageReloaded(String guest) {
+        notes.add("reloaded");
     }
 
     @Override

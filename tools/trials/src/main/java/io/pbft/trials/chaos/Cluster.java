@@ -158,7 +158,7 @@ final class Cluster {
         }
     }
 
-    /** A replica repairs a wrong state or ledger from its peers, which would hide the bug from the other checks. */
+    /** A replica refetches a wrong state or ledger from its peers, which would hide the bug from the other checks. */
     static void checkIntact(String name, ReplicaStatus status, boolean wasCorrupted) {
         if (status.events().getOrDefault("CHECKPOINT_DIVERGED", 0L) > 0) {
             throw new Violation(Violation.Check.DIVERGENCE, name + " computed a different state than its peers");

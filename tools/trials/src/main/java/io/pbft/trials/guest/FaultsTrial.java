@@ -48,7 +48,7 @@ final class FaultsTrial {
         long divergences = cluster.divergenceCount(id);
         cluster.awaitAgreement(id);
         Shell.check(cluster.divergenceCount(id) == divergences, "Replica " + id + " keeps diverging");
-        awaitProgressAndReport("a bit of guest memory flipped, and the replica repaired itself");
+        awaitProgressAndReport("a bit of guest memory flipped, and the replica recovered");
     }
 
     private void loseDisk(int id) throws IOException, InterruptedException {

@@ -110,7 +110,7 @@ class ChecksTest {
     }
 
     @Test
-    void repairedStateOrLedgerFailsUnlessTheTrialCorruptedIt() {
+    void refetchedStateOrLedgerFailsUnlessTheTrialCorruptedIt() {
         for (String json : List.of("{\"ledger\":{\"corruptions\":1}}", "{\"disk\":{\"damaged\":1,\"journal\":[]}}")) {
             Cluster.checkIntact("replica", ReplicaStatus.parse(json), true);
             assertThatThrownBy(() -> Cluster.checkIntact("replica", ReplicaStatus.parse(json), false))
