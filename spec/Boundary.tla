@@ -1,4 +1,4 @@
-------------------------------- MODULE Border -------------------------------
+------------------------------- MODULE Boundary -------------------------------
 (* Specifies the transition between two eras when a member is replaced (docs/how-to/reconfigure.md). Pbft.tla covers *)
 (* agreement within an era. Here, a vote represents a COMMIT and all phases before it, and views are omitted. *)
 EXTENDS Integers, FiniteSets, TLC
@@ -36,12 +36,12 @@ Max(x, y) == IF x > y THEN x ELSE y
 (* The reconfiguration was adopted at sequence number 1, and the window size is 2. [ReconfigurationState.adopt] *)
 Adopted == 1
 Window == 2
-Border == IF Mistake = "border-at-the-next-checkpoint" THEN Adopted ELSE Adopted + Window
+Boundary == IF Mistake = "boundary-at-the-next-checkpoint" THEN Adopted ELSE Adopted + Window
 
 (* Only votes near the era boundary are modeled, and earlier sequence numbers are assumed to be decided. Every *)
 (* sequence number is a checkpoint. The last one before the boundary represents all checkpoints since the adoption. *)
-Seqs == {Border, Border + 1}
-Checkpoints == {0, Border - 1, Border}
+Seqs == {Boundary, Boundary + 1}
+Checkpoints == {0, Boundary - 1, Boundary}
 Batches == {a, b}
 
 ---------------------------------------------------------------------------
@@ -55,7 +55,7 @@ Certified(n, enough) == n = 0 \/ Cardinality({r \in Members(0) : r \in liars \/ 
 
 (* The era transition proof: a quorum for the checkpoint at the boundary, which also determines the next era. *)
 (* [protocol.Link] *)
-Linked == Certified(Border, IF Mistake = "crosses-before-it-is-certified" THEN F ELSE Quorum)
+Linked == Certified(Boundary, IF Mistake = "crosses-before-it-is-certified" THEN F ELSE Quorum)
 
 HasVoted(r, n) == \E v \in votes : v.by = r /\ v.era = era[r] /\ v.seq = n
 
@@ -63,15 +63,15 @@ HasVoted(r, n) == \E v \in votes : v.by = r /\ v.era = era[r] /\ v.seq = n
 (* state or from that checkpoint. [ReplicaState.inWindow, .eraBoundary] *)
 MayVoteBefore(r, n) == \E c \in Checkpoints :
     /\ Certified(c, Quorum) /\ n <= c + Window
-    /\ LET named == executed[r] >= Adopted \/ (c >= Adopted /\ Mistake /= "border-in-the-state-alone")
-       IN  named => n <= Border
+    /\ LET named == executed[r] >= Adopted \/ (c >= Adopted /\ Mistake /= "boundary-in-the-state-alone")
+       IN  named => n <= Boundary
 
 (* Voting in the new era requires that era's initial state. [ReplicaState.lacksInitialState] *)
-MayVoteAfter(r, n) == n = Border + 1 /\ (executed[r] >= Border \/ Mistake = "votes-without-the-state")
+MayVoteAfter(r, n) == n = Boundary + 1 /\ (executed[r] >= Boundary \/ Mistake = "votes-without-the-state")
 
 Vote(r, n, d) ==
     /\ r \in Members(era[r]) \ liars
-    /\ IF r \in lost THEN Mistake = "border-gives-votes-back" /\ era[r] = 1 ELSE ~HasVoted(r, n)
+    /\ IF r \in lost THEN Mistake = "boundary-gives-votes-back" /\ era[r] = 1 ELSE ~HasVoted(r, n)
     /\ IF era[r] = 0 THEN MayVoteBefore(r, n) ELSE MayVoteAfter(r, n)
     /\ votes' = votes \cup {[by |-> r, era |-> era[r], seq |-> n, batch |-> d]}
     /\ step' = <<r, "votes in era", era[r], "at", n, "for", d>>
@@ -81,54 +81,54 @@ Vote(r, n, d) ==
 (* separate step. *)
 Execute(r, n) ==
     /\ r \in Members(0) \ Faulty /\ era[r] = 0
-    /\ IF n = Border THEN executed[r] = Border - 1 /\ \E d \in Batches : Decided(0, n, d) ELSE n > executed[r]
+    /\ IF n = Boundary THEN executed[r] = Boundary - 1 /\ \E d \in Batches : Decided(0, n, d) ELSE n > executed[r]
     /\ executed' = [executed EXCEPT ![r] = n]
-    /\ vouched' = IF n = Border /\ "rollback" \in Accidents THEN vouched ELSE [vouched EXCEPT ![r] = Max(@, n)]
+    /\ vouched' = IF n = Boundary /\ "rollback" \in Accidents THEN vouched ELSE [vouched EXCEPT ![r] = Max(@, n)]
     /\ step' = <<r, "executes up to", n>>
     /\ UNCHANGED <<liars, lost, era, votes, damaged, compared, diverged, missigned>>
 
 (* Fetches a state that a correct replica has signed or, after the boundary, the new era's initial state. *)
 Install(r, n) ==
     /\ r \notin Faulty /\ n > executed[r]
-    /\ IF era[r] = 1 THEN n = Border ELSE r \in Members(0) /\ Certified(n, Weak)
+    /\ IF era[r] = 1 THEN n = Boundary ELSE r \in Members(0) /\ Certified(n, Weak)
     /\ executed' = [executed EXCEPT ![r] = n]
     /\ vouched' = IF era[r] = 1 THEN vouched ELSE [vouched EXCEPT ![r] = Max(@, n)]
     /\ diverged' = diverged \ {r}
     /\ step' = <<r, "installs the state at", n>>
     /\ UNCHANGED <<liars, lost, era, votes, damaged, compared, missigned>>
 
-InLastInterval(r) == "rollback" \in Accidents /\ r \in Members(0) \ Faulty /\ era[r] = 0 /\ executed[r] >= Border - 1
+InLastInterval(r) == "rollback" \in Accidents /\ r \in Members(0) \ Faulty /\ era[r] = 0 /\ executed[r] >= Boundary - 1
 
 (* Finds that the certificate of the checkpoint before the boundary matches the local state. *)
 (* [EraBoundary.onStateMatchedStable] *)
 Compare(r) ==
-    /\ InLastInterval(r) /\ Certified(Border - 1, Quorum) /\ r \notin compared \cup diverged
-    /\ vouched[r] < Border
+    /\ InLastInterval(r) /\ Certified(Boundary - 1, Quorum) /\ r \notin compared \cup diverged
+    /\ vouched[r] < Boundary
     /\ compared' = compared \cup {r}
-    /\ step' = <<r, "compares its state with the certificate at", Border - 1>>
+    /\ step' = <<r, "compares its state with the certificate at", Boundary - 1>>
     /\ UNCHANGED <<liars, lost, era, executed, vouched, votes, damaged, diverged, missigned>>
 
 (* Installs the certified state before the boundary, even after signing the boundary. The journal is unchanged. *)
 (* [DivergenceRecovery.shouldRollBack, StateTransferTrigger.targetToSignBoundary] *)
 RollBack(r) ==
-    /\ InLastInterval(r) /\ Certified(Border - 1, Quorum)
-    /\ executed' = [executed EXCEPT ![r] = Border - 1]
+    /\ InLastInterval(r) /\ Certified(Boundary - 1, Quorum)
+    /\ executed' = [executed EXCEPT ![r] = Boundary - 1]
     /\ diverged' = diverged \ {r}
-    /\ compared' = IF vouched[r] < Border THEN compared \cup {r} ELSE compared
-    /\ step' = <<r, "rolls back to", Border - 1>>
+    /\ compared' = IF vouched[r] < Boundary THEN compared \cup {r} ELSE compared
+    /\ step' = <<r, "rolls back to", Boundary - 1>>
     /\ UNCHANGED <<liars, lost, era, vouched, votes, damaged, missigned>>
 
 (* The peers that have signed the same state at the boundary as `r' has. *)
-SameSigners(r) == {p \in Members(0) \ {r} : p \in liars \/ (vouched[p] = Border /\ (p \in missigned) = (r \in diverged))}
+SameSigners(r) == {p \in Members(0) \ {r} : p \in liars \/ (vouched[p] = Boundary /\ (p \in missigned) = (r \in diverged))}
 
 (* A replica signs the boundary once, and only a state that it has compared or that f + 1 peers have signed. Knowing *)
 (* the certificate is not enough. [EraBoundary.maySign] *)
 Sign(r) ==
-    /\ InLastInterval(r) /\ executed[r] = Border /\ vouched[r] < Border
+    /\ InLastInterval(r) /\ executed[r] = Boundary /\ vouched[r] < Boundary
     /\ \/ r \in compared
        \/ Cardinality(SameSigners(r)) >= IF Mistake = "signs-after-one-peer" THEN F ELSE Weak
-       \/ Mistake = "signs-without-comparing" /\ Certified(Border - 1, Quorum)
-    /\ vouched' = [vouched EXCEPT ![r] = Border]
+       \/ Mistake = "signs-without-comparing" /\ Certified(Boundary - 1, Quorum)
+    /\ vouched' = [vouched EXCEPT ![r] = Boundary]
     /\ missigned' = missigned \cup (diverged \cap {r})
     /\ compared' = compared \ {r}
     /\ step' = <<r, "signs the boundary">>
@@ -138,12 +138,12 @@ Sign(r) ==
 (* [EraBoundary.endEraIfReached, .onTransitionProof, EraStore] *)
 EnterEra(r) ==
     /\ r \in Members(1) \ liars /\ era[r] = 0 /\ Linked
-    /\ r \in lost => Mistake = "border-gives-votes-back"
+    /\ r \in lost => Mistake = "boundary-gives-votes-back"
     /\ era' = [era EXCEPT ![r] = 1]
     \* The proof reveals a diverged state, which the replica then replaces.
-    /\ executed' = [executed EXCEPT ![r] = IF r \in lost THEN Border ELSE IF r \in diverged THEN 0 ELSE @]
+    /\ executed' = [executed EXCEPT ![r] = IF r \in lost THEN Boundary ELSE IF r \in diverged THEN 0 ELSE @]
     /\ compared' = compared \ {r} /\ diverged' = diverged \ {r}
-    /\ step' = <<r, "crosses the border">>
+    /\ step' = <<r, "crosses the boundary">>
     /\ UNCHANGED <<liars, lost, vouched, votes, damaged, missigned>>
 
 ---------------------------------------------------------------------------
@@ -190,12 +190,12 @@ DamageState(r) ==
 (* The replica has run a different version of the application. Null requests follow the checkpoint before the *)
 (* boundary, so a state that was compared there cannot diverge. One replica has diverged at a time. *)
 Diverge(r) ==
-    /\ InLastInterval(r) /\ r \notin compared /\ vouched[r] < Border /\ diverged = {}
+    /\ InLastInterval(r) /\ r \notin compared /\ vouched[r] < Boundary /\ diverged = {}
     /\ diverged' = {r}
     /\ step' = <<r, "has a diverged state">>
     /\ UNCHANGED <<liars, lost, era, executed, vouched, votes, damaged, compared, missigned>>
 
-BorderInit ==
+BoundaryInit ==
     /\ liars = {} /\ lost = {} /\ votes = {} /\ damaged = {}
     /\ compared = {} /\ diverged = {} /\ missigned = {}
     /\ era = [r \in Replicas |-> 0]
@@ -203,7 +203,7 @@ BorderInit ==
     /\ vouched = [r \in Replicas |-> 0]
     /\ step = <<"all is quiet">>
 
-BorderNext == \E r \in Replicas :
+BoundaryNext == \E r \in Replicas :
     \/ \E n \in Seqs, d \in Batches : Vote(r, n, d)
     \/ \E n \in Checkpoints \ {0} : Execute(r, n) \/ Install(r, n)
     \/ Compare(r) \/ RollBack(r) \/ Sign(r) \/ EnterEra(r)
@@ -225,18 +225,18 @@ Agreement == \A n \in Seqs : \A d, e \in Batches :
 (* A correct replica never equivocates within an era. *)
 OneVote == \A v, w \in votes : v.by = w.by /\ v.era = w.era /\ v.seq = w.seq => v = w
 
-HasBegun == \E d \in Batches : Decided(1, Border + 1, d)
+HasBegun == \E d \in Batches : Decided(1, Boundary + 1, d)
 
 (* The old era decides nothing above the boundary, so no rollback is needed. *)
-EndsAtTheBorder == \A d \in Batches : ~Decided(0, Border + 1, d)
+EndsAtTheBoundary == \A d \in Batches : ~Decided(0, Boundary + 1, d)
 
 (* The new era's initial state was agreed on in the old era. *)
 ExecutedIsCommitted ==
-    \A r \in Replicas \ Faulty : executed[r] >= Border => \E d \in Batches : Decided(0, Border, d)
+    \A r \in Replicas \ Faulty : executed[r] >= Boundary => \E d \in Batches : Decided(0, Boundary, d)
 
 (* A replica that takes part in a decision of the new era has all decisions of the old era. *)
 AnsweredStays ==
-    HasBegun => Cardinality({r \in Members(1) : r \in Faulty \cup damaged \/ executed[r] >= Border}) >= Quorum
+    HasBegun => Cardinality({r \in Members(1) : r \in Faulty \cup damaged \/ executed[r] >= Boundary}) >= Quorum
 
 (* No correct replica spends its only signature for the boundary on a diverged state. *)
 SignsCertifiedState == missigned = {}
@@ -246,7 +246,7 @@ SignsCertifiedState == missigned = {}
 (* [ReadHandler.onRead, ReplicaState.mayEraHaveEnded] *)
 Answers(r) ==
     /\ r \notin lost /\ era[r] = 0
-    /\ \/ executed[r] < Border /\ (vouched[r] < Border \/ Mistake = "reads-after-rollback")
-       \/ Mistake = "reads-at-the-border"
+    /\ \/ executed[r] < Boundary /\ (vouched[r] < Boundary \/ Mistake = "reads-after-rollback")
+       \/ Mistake = "reads-at-the-boundary"
 ReadsAreFresh == HasBegun => Cardinality({r \in Members(0) : r \in liars \/ Answers(r)}) < Quorum
 =============================================================================

@@ -30,13 +30,13 @@ VARIABLES
     executed,       \* [replica -> the last number that it has executed]
     reserved,       \* [replica -> view and upTo: the range in which a crash may have lost its votes]
     awaited,        \* [replica -> the stable checkpoint it needs before it votes again after a disk loss]
-    proposals,      \* PRE-PREPAREs
+    prePrepares,      \* PRE-PREPAREs
     prepares, commits, checkpoints, changes, newViews,
     restarts,
     step            \* the last action, shown in counterexamples; ignored when states are compared
 
 replicaState == <<view, status, begun, stable, executed, reserved, awaited>>
-said == <<proposals, prepares, commits, checkpoints, changes, newViews>>
+said == <<prePrepares, prepares, commits, checkpoints, changes, newViews>>
 vars == <<liars, replicaState, said, restarts>>
 
 ---------------------------------------------------------------------------
@@ -58,7 +58,7 @@ Correct == Replicas \ liars
 Voters(votes, group, v, n, d) ==
     {r \in group : r \in liars \/ [by |-> r, view |-> v, seq |-> n, batch |-> d] \in votes}
 
-Proposed(v, n, d) == Primary(v) \in liars \/ [view |-> v, seq |-> n, batch |-> d] \in proposals
+Proposed(v, n, d) == Primary(v) \in liars \/ [view |-> v, seq |-> n, batch |-> d] \in prePrepares
 
 (* prepared(m, v, n): the PRE-PREPARE and matching PREPAREs of enough backups [Agreement.checkPrepared]. *)
 Prepared(v, n, d) ==
@@ -77,7 +77,7 @@ Certified(n, enough) ==
 Checkpoints == {n \in 0 .. LastSeq : n % Interval = 0}
 
 ---------------------------------------------------------------------------
-(* The start of a view: the VIEW-CHANGE set V, and the proposals O computed from it. [NewViewPlan.of] *)
+(* The start of a view: the VIEW-CHANGE set V, and the PRE-PREPAREs O computed from it. [NewViewPlan.of] *)
 
 (* For each sequence number above `low' that `shown' covers, selects the certificate of the highest view. *)
 Chosen(shown, n) ==
@@ -125,7 +125,7 @@ Plans(w) ==
 AnyPlan == {[stable |-> 0, batches |-> <<d>>] : d \in Batches \cup {Null}}
 NewViewsFor(w) ==
     IF Primary(w) \notin liars THEN {[stable |-> m.stable, batches |-> m.batches] : m \in {x \in newViews : x.view = w}}
-    ELSE IF Mistake = "proposals-not-recomputed" /\ Plans(w) /= {} THEN Plans(w) \cup AnyPlan
+    ELSE IF Mistake = "pre-prepares-not-recomputed" /\ Plans(w) /= {} THEN Plans(w) \cup AnyPlan
     ELSE Plans(w)
 
 (* The digest that the NEW-VIEW of r's view carries over at `n', or {} if the primary is free to choose. *)
@@ -150,15 +150,15 @@ Spent(r, n, known) ==
 ---------------------------------------------------------------------------
 (* The normal case *)
 
-(* Sends a PRE-PREPARE for a new batch. Concurrent proposals may be sent out of order. *)
+(* Sends a PRE-PREPARE for a new batch. Concurrent PRE-PREPAREs may be sent out of order. *)
 (* [Agreement.sendPrePrepare, Promise.SendPrePrepare] *)
 Propose(r, n, d) ==
     /\ status[r] = "normal" /\ Primary(view[r]) = r
     /\ n > begun[r].stable + Len(begun[r].batches)
     \* This range fits every window. Null requests may be needed beyond it to reach a stable checkpoint.
     /\ n <= stable[r] + Window - (IF d = Null THEN 0 ELSE Interval)
-    /\ ~Spent(r, n, \E p \in proposals : p.view = view[r] /\ p.seq = n)
-    /\ proposals' = proposals \cup {[view |-> view[r], seq |-> n, batch |-> d]}
+    /\ ~Spent(r, n, \E p \in prePrepares : p.view = view[r] /\ p.seq = n)
+    /\ prePrepares' = prePrepares \cup {[view |-> view[r], seq |-> n, batch |-> d]}
     /\ step' = <<r, "PRE-PREPARE", view[r], n, d>>
     /\ UNCHANGED <<liars, replicaState, prepares, commits, checkpoints, changes, newViews, restarts>>
 
@@ -171,7 +171,7 @@ Prepare(r, n, d) ==
     /\ ~Spent(r, n, \E p \in prepares : p.by = r /\ p.view = view[r] /\ p.seq = n)
     /\ prepares' = prepares \cup {[by |-> r, view |-> view[r], seq |-> n, batch |-> d]}
     /\ step' = <<r, "PREPARE", view[r], n, d>>
-    /\ UNCHANGED <<liars, replicaState, proposals, commits, checkpoints, changes, newViews, restarts>>
+    /\ UNCHANGED <<liars, replicaState, prePrepares, commits, checkpoints, changes, newViews, restarts>>
 
 (* Sends a COMMIT for a locally prepared batch. [Agreement.checkPrepared, Promise.SendCommit] *)
 Commit(r, n, d) ==
@@ -185,7 +185,7 @@ Commit(r, n, d) ==
     /\ ~\E c \in commits : c.by = r /\ c.view = view[r] /\ c.seq = n /\ n > awaited[r]
     /\ commits' = commits \cup {[by |-> r, view |-> view[r], seq |-> n, batch |-> d]}
     /\ step' = <<r, "COMMIT", view[r], n, d>>
-    /\ UNCHANGED <<liars, replicaState, proposals, prepares, checkpoints, changes, newViews, restarts>>
+    /\ UNCHANGED <<liars, replicaState, prePrepares, prepares, checkpoints, changes, newViews, restarts>>
 
 (* Executes the next sequence number once a quorum has committed it. [Execution.runNext] *)
 Execute(r) ==
@@ -206,7 +206,7 @@ SendCheckpoint(r, n) ==
     /\ [by |-> r, seq |-> n] \notin checkpoints
     /\ checkpoints' = checkpoints \cup {[by |-> r, seq |-> n]}
     /\ step' = <<r, "CHECKPOINT", n>>
-    /\ UNCHANGED <<liars, replicaState, proposals, prepares, commits, changes, newViews, restarts>>
+    /\ UNCHANGED <<liars, replicaState, prePrepares, prepares, commits, changes, newViews, restarts>>
 
 (* Advances the window when a quorum has signed the checkpoint at `n', even if the replica lacks that state. *)
 (* [Checkpoints.moveWindow] *)
@@ -253,7 +253,7 @@ LeaveView(r, w) ==
     /\ status' = [status EXCEPT ![r] = "changing"]
     /\ changes' = changes \cup {[by |-> r, view |-> w, stable |-> stable[r], prepared |-> Shown(r, stable[r])]}
     /\ step' = <<r, "VIEW-CHANGE", w, stable[r], Shown(r, stable[r])>>
-    /\ UNCHANGED <<liars, begun, stable, executed, reserved, awaited, proposals, prepares, commits, checkpoints,
+    /\ UNCHANGED <<liars, begun, stable, executed, reserved, awaited, prePrepares, prepares, commits, checkpoints,
                    newViews, restarts>>
 
 Enter(r, w, plan) ==
@@ -272,7 +272,7 @@ SendNewView(r, plan) ==
         /\ plan \in Plans(w)
         /\ Enter(r, w, plan)
         /\ newViews' = newViews \cup {[view |-> w, stable |-> plan.stable, batches |-> plan.batches]}
-        /\ proposals' = proposals \cup
+        /\ prePrepares' = prePrepares \cup
                 {[view |-> w, seq |-> plan.stable + i, batch |-> plan.batches[i]] : i \in 1 .. Len(plan.batches)}
         /\ step' = <<r, "NEW-VIEW", w, plan.stable, plan.batches>>
         /\ UNCHANGED <<liars, executed, reserved, awaited, prepares, commits, checkpoints, changes, restarts>>
@@ -291,7 +291,7 @@ EnterView(r, w, plan) ==
 
 Own(r) ==
     {p.seq : p \in {x \in prepares : x.by = r /\ x.view = view[r]}}
-        \cup (IF Primary(view[r]) = r THEN {p.seq : p \in {x \in proposals : x.view = view[r]}} ELSE {})
+        \cup (IF Primary(view[r]) = r THEN {p.seq : p \in {x \in prePrepares : x.view = view[r]}} ELSE {})
 
 (* A replica crashes and recovers from its disk. All messages are durable except PREPAREs and PRE-PREPAREs, which may *)
 (* be sent before they are written. The disk contains some of those (`kept') and a reserved range up to `u' that *)
@@ -366,7 +366,7 @@ Init(faulty) ==
     /\ executed = [r \in Replicas |-> 0]
     /\ reserved = [r \in Replicas |-> [view |-> 0, upTo |-> 0]]
     /\ awaited = [r \in Replicas |-> 0]
-    /\ proposals = {} /\ prepares = {} /\ commits = {} /\ checkpoints = {} /\ changes = {} /\ newViews = {}
+    /\ prePrepares = {} /\ prepares = {} /\ commits = {} /\ checkpoints = {} /\ changes = {} /\ newViews = {}
     /\ restarts = 0
     /\ step = <<"all is quiet">>
 
@@ -397,7 +397,7 @@ Agreement == \A n \in Seqs : \A d, e \in Digests : Committed(n, d) /\ Committed(
 OneVote ==
     /\ \A p, q \in prepares : p.by = q.by /\ p.view = q.view /\ p.seq = q.seq => p = q
     /\ \A p, q \in commits : p.by = q.by /\ p.view = q.view /\ p.seq = q.seq => p = q
-    /\ \A p, q \in proposals : p.view = q.view /\ p.seq = q.seq => p = q
+    /\ \A p, q \in prePrepares : p.view = q.view /\ p.seq = q.seq => p = q
     /\ \A p, q \in changes : p.by = q.by /\ p.view = q.view => p = q
 
 (* Every later view of a correct replica starts above a decided batch or proposes it again. *)

@@ -18,7 +18,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Tests a replica that was offline during its key rotation and restarts with an outdated cluster.json. */
-class MissedBorderTest {
+class MissedBoundaryTest {
     @TempDir
     private Path dir;
 

@@ -28,9 +28,9 @@ import io.pbft.protocol.codec.Codec;
 import io.pbft.protocol.codec.CompactReplyCodec;
 import io.pbft.protocol.message.Message;
 import io.pbft.protocol.message.Signed;
-import io.pbft.protocol.message.client.BroadcastRequest;
 import io.pbft.protocol.message.client.ReadReply;
 import io.pbft.protocol.message.client.Request;
+import io.pbft.protocol.message.client.SpreadRequest;
 import io.pbft.protocol.proof.EraProofChain;
 import java.util.ArrayList;
 import java.util.BitSet;
@@ -645,8 +645,8 @@ final class ClientLoop implements Network.Listener, Following.SubscriptionContro
     private void executeEffects(Effect effect) {
         if (effect instanceof Effect.SendRequest send) {
             sendRequest(send.to(), send.request());
-        } else if (effect instanceof Effect.BroadcastLargeRequest broadcast) {
-            send(broadcast.to(), new BroadcastRequest(signRequest(broadcast.request())));
+        } else if (effect instanceof Effect.SpreadLargeRequest spread) {
+            send(spread.to(), new SpreadRequest(signRequest(spread.request())));
         } else if (effect instanceof Effect.SendUnsigned send) {
             network.send(send.to(), Bytes.wrap(Codec.encode(send.message())));
         } else if (effect instanceof Effect.DiscardSignedRequest forget) {

@@ -3,7 +3,7 @@ package io.pbft.replica;
 import io.pbft.protocol.NodeId;
 import io.pbft.protocol.message.Message;
 import io.pbft.protocol.message.Outline;
-import io.pbft.protocol.message.Proposal;
+import io.pbft.protocol.message.ProposedBatch;
 import java.util.Map;
 import org.jetbrains.annotations.ApiStatus;
 
@@ -21,8 +21,8 @@ public interface Outbox {
     /** Sends a message to all other replicas. */
     void broadcast(Message message);
 
-    /** Broadcasts {@code proposal}; a backup that has an entry in {@code outlines} may be sent that instead. */
-    default void propose(Proposal proposal, Map<Integer, Outline> outlines) {
-        broadcast(proposal);
+    /** Broadcasts {@code proposed}; a backup that has an entry in {@code outlines} may be sent that instead. */
+    default void propose(ProposedBatch proposed, Map<Integer, Outline> outlines) {
+        broadcast(proposed);
     }
 }

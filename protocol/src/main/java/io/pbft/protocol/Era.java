@@ -12,7 +12,7 @@ import io.pbft.protocol.message.Message;
 import io.pbft.protocol.message.NewView;
 import io.pbft.protocol.message.OutcomeVote;
 import io.pbft.protocol.message.Outline;
-import io.pbft.protocol.message.Proposal;
+import io.pbft.protocol.message.ProposedBatch;
 import io.pbft.protocol.message.Signed;
 import io.pbft.protocol.message.StableProof;
 import io.pbft.protocol.message.Status;
@@ -160,8 +160,8 @@ public record Era(
     public static long of(Message message) {
         if (message instanceof Signed<?> signed) {
             return of(signed.statement());
-        } else if (message instanceof Proposal proposal) {
-            return of(proposal.prePrepare().statement());
+        } else if (message instanceof ProposedBatch proposed) {
+            return of(proposed.prePrepare().statement());
         } else if (message instanceof Outline outline) {
             return of(outline.prePrepare().statement());
         } else if (message instanceof Decision decision) {

@@ -7,7 +7,7 @@ import io.pbft.protocol.membership.LearnerIds;
 import io.pbft.protocol.message.Batch;
 import io.pbft.protocol.message.NewView;
 import io.pbft.protocol.message.PrePrepare;
-import io.pbft.protocol.message.Proposal;
+import io.pbft.protocol.message.ProposedBatch;
 import io.pbft.protocol.message.Signed;
 import io.pbft.protocol.message.ViewChange;
 import java.util.ArrayList;
@@ -18,7 +18,7 @@ import org.jetbrains.annotations.ApiStatus;
  * Signs the statements of one replica or client. A node trusts itself, so the results are {@link Verified} by
  * construction. Thread-safe if the {@link Signer} is.
  *
- * <p>Methods throw {@link IllegalArgumentException} if the statement names a different signer, or if a proposal's
+ * <p>Methods throw {@link IllegalArgumentException} if the statement names a different signer, or if a PRE-PREPARE's
  * digest does not match its batch. Both indicate a bug in the local node.
  */
 @ApiStatus.Internal
@@ -74,19 +74,19 @@ public final class Sealer {
     }
 
     /** Signs a PRE-PREPARE and attaches its batch. */
-    public Verified<Proposal> propose(PrePrepare header, Batch batch) {
+    public Verified<ProposedBatch> propose(PrePrepare header, Batch batch) {
         if (!header.digest().equals(batch.digest())) {
             throw new IllegalArgumentException(header + " for a batch with digest " + batch.digest());
         }
-        return new Verified<>(self, new Proposal(sign(header), batch));
+        return new Verified<>(self, new ProposedBatch(sign(header), batch));
     }
 
     /** Signs each PRE-PREPARE of O and then the NEW-VIEW that contains them (OSDI'99, section 4.4). */
     public Verified<Signed<NewView>> newView(
-            long view, List<Signed<ViewChange>> viewChanges, List<PrePrepare> proposals, int replica) {
-        List<Signed<PrePrepare>> signed = new ArrayList<>(proposals.size());
-        for (PrePrepare proposal : proposals) {
-            signed.add(sign(proposal));
+            long view, List<Signed<ViewChange>> viewChanges, List<PrePrepare> prePrepares, int replica) {
+        List<Signed<PrePrepare>> signed = new ArrayList<>(prePrepares.size());
+        for (PrePrepare prePrepare : prePrepares) {
+            signed.add(sign(prePrepare));
         }
         return seal(new NewView(view, viewChanges, signed, replica));
     }

@@ -23,7 +23,7 @@ import io.pbft.protocol.message.NewView;
 import io.pbft.protocol.message.OutcomeCertificate;
 import io.pbft.protocol.message.Outline;
 import io.pbft.protocol.message.PreparedCertificate;
-import io.pbft.protocol.message.Proposal;
+import io.pbft.protocol.message.ProposedBatch;
 import io.pbft.protocol.message.RequestNotice;
 import io.pbft.protocol.message.Signed;
 import io.pbft.protocol.message.StableProof;
@@ -31,14 +31,14 @@ import io.pbft.protocol.message.StateFetch;
 import io.pbft.protocol.message.StateNodes;
 import io.pbft.protocol.message.Status;
 import io.pbft.protocol.message.ViewChange;
-import io.pbft.protocol.message.client.BroadcastRequest;
 import io.pbft.protocol.message.client.Events;
+import io.pbft.protocol.message.client.FollowRequest;
 import io.pbft.protocol.message.client.ReadReply;
 import io.pbft.protocol.message.client.ReadRequest;
 import io.pbft.protocol.message.client.Reply;
 import io.pbft.protocol.message.client.ReplyFetch;
 import io.pbft.protocol.message.client.Request;
-import io.pbft.protocol.message.client.SubscribeRequest;
+import io.pbft.protocol.message.client.SpreadRequest;
 import io.pbft.protocol.validation.ApprovalVerifier;
 import io.pbft.protocol.validation.ParallelChecks;
 import io.pbft.protocol.validation.SignatureCache;
@@ -337,9 +337,9 @@ public final class Verifier {
             }
             case SPREAD -> {
                 checkSender(Kind.CLIENT, from, message);
-                return checkRequest(from, ((BroadcastRequest) message).request());
+                return checkRequest(from, ((SpreadRequest) message).request());
             }
-            case PROPOSAL -> checkProposal(from, (Proposal) message);
+            case PROPOSAL -> checkProposedBatch(from, (ProposedBatch) message);
             case OUTLINE -> checkOutline(from, (Outline) message);
             case DECISION -> checkDecision(from, (Decision) message);
             case BATCH_BODY -> {
@@ -383,8 +383,8 @@ public final class Verifier {
             case LINK -> checkTransitionProof(from, (Link) message);
             case FOLLOW -> {
                 checkSender(Kind.CLIENT, from, message);
-                checkRange("until", ((SubscribeRequest) message).untilSeq(), Long.MAX_VALUE);
-                checkRange("era", ((SubscribeRequest) message).era(), Era.NUMBER_MAX);
+                checkRange("until", ((FollowRequest) message).untilSeq(), Long.MAX_VALUE);
+                checkRange("era", ((FollowRequest) message).era(), Era.NUMBER_MAX);
             }
             case EVENTS -> {
                 checkSender(Kind.REPLICA, from, message);
@@ -448,16 +448,16 @@ public final class Verifier {
         return key;
     }
 
-    private void checkProposal(NodeId from, Proposal proposal) {
-        checkSender(Kind.REPLICA, from, proposal);
-        validator.checkStatement(proposal.prePrepare().statement());
-        validator.checkBatch(proposal.batch());
-        checkSignature(proposal.prePrepare());
-        checkBatchDigest(proposal.prePrepare().statement().digest(), proposal.batch());
-        checkRequests(proposal.batch());
+    private void checkProposedBatch(NodeId from, ProposedBatch proposed) {
+        checkSender(Kind.REPLICA, from, proposed);
+        validator.checkStatement(proposed.prePrepare().statement());
+        validator.checkBatch(proposed.batch());
+        checkSignature(proposed.prePrepare());
+        checkBatchDigest(proposed.prePrepare().statement().digest(), proposed.batch());
+        checkRequests(proposed.batch());
     }
 
-    /** The batch is verified after the receiver has reassembled the proposal. */
+    /** The batch is verified after the receiver has reassembled it. */
     private void checkOutline(NodeId from, Outline outline) {
         validator.checkOutline(from, outline);
         checkSignature(outline.prePrepare());
@@ -571,7 +571,7 @@ public final class Verifier {
         if (signed.statement() instanceof ViewChange change) {
             checkNestedSignatures(change);
         } else if (signed.statement() instanceof NewView newView) {
-            checkSignatures(newView.proposals());
+            checkSignatures(newView.prePrepares());
             checkSignatures(newView.viewChanges());
             for (Signed<ViewChange> change : newView.viewChanges()) {
                 checkNestedSignatures(change.statement());

@@ -12,12 +12,12 @@ import io.pbft.protocol.membership.Plan;
 import io.pbft.protocol.message.Batch;
 import io.pbft.protocol.message.BatchBody;
 import io.pbft.protocol.message.BatchFetch;
-import io.pbft.protocol.message.BroadcastAck;
 import io.pbft.protocol.message.Checkpoint;
 import io.pbft.protocol.message.CheckpointCertificate;
 import io.pbft.protocol.message.Commit;
 import io.pbft.protocol.message.CommitCertificate;
 import io.pbft.protocol.message.Decision;
+import io.pbft.protocol.message.Held;
 import io.pbft.protocol.message.Message;
 import io.pbft.protocol.message.NewView;
 import io.pbft.protocol.message.OutcomeVote;
@@ -25,7 +25,7 @@ import io.pbft.protocol.message.Outline;
 import io.pbft.protocol.message.PrePrepare;
 import io.pbft.protocol.message.Prepare;
 import io.pbft.protocol.message.PreparedCertificate;
-import io.pbft.protocol.message.Proposal;
+import io.pbft.protocol.message.ProposedBatch;
 import io.pbft.protocol.message.RequestNotice;
 import io.pbft.protocol.message.Signed;
 import io.pbft.protocol.message.StableProof;
@@ -34,8 +34,8 @@ import io.pbft.protocol.message.StateNodes;
 import io.pbft.protocol.message.StateNodes.Node;
 import io.pbft.protocol.message.Status;
 import io.pbft.protocol.message.ViewChange;
-import io.pbft.protocol.message.client.BroadcastRequest;
 import io.pbft.protocol.message.client.Events;
+import io.pbft.protocol.message.client.FollowRequest;
 import io.pbft.protocol.message.client.ReadReply;
 import io.pbft.protocol.message.client.ReadRequest;
 import io.pbft.protocol.message.client.Refusal;
@@ -43,7 +43,7 @@ import io.pbft.protocol.message.client.Reply;
 import io.pbft.protocol.message.client.Reply.Item;
 import io.pbft.protocol.message.client.ReplyFetch;
 import io.pbft.protocol.message.client.Request;
-import io.pbft.protocol.message.client.SubscribeRequest;
+import io.pbft.protocol.message.client.SpreadRequest;
 import java.io.IOException;
 import java.io.InputStream;
 import java.nio.charset.StandardCharsets;
@@ -115,7 +115,7 @@ class GoldenTest {
                                 6, List.of(viewChange()), List.of(signed(new PrePrepare(6, 257, digest(0), 2), 9)), 2),
                         10);
             case REPLY_ROOT -> signed(new ReplyRoot(5, digest(0xcc), 100, 2), 11);
-            case PROPOSAL -> new Proposal(signed(new PrePrepare(5, 0x102, digest(0xaa), 1), 1), batch());
+            case PROPOSAL -> new ProposedBatch(signed(new PrePrepare(5, 0x102, digest(0xaa), 1), 1), batch());
             case REPLY -> reply();
             case REPLY_FETCH -> new ReplyFetch(0x0123456789abcdefL, 7);
             case REFUSAL -> new Refusal(0x0123456789abcdefL, 7, Refusal.Reason.SESSION_EXPIRED);
@@ -137,12 +137,12 @@ class GoldenTest {
             case STABLE_PROOF -> new StableProof(stable());
             case BATCH_FETCH -> new BatchFetch(List.of(digest(0xaa), digest(0)));
             case BATCH_BODY -> new BatchBody(Batch.NULL);
-            case SPREAD -> new BroadcastRequest(request());
+            case SPREAD -> new SpreadRequest(request());
             case NOTICE -> RequestNotice.of(request().statement()).asFetch();
-            case HELD -> new BroadcastAck(digest(0xaa));
+            case HELD -> new Held(digest(0xaa));
             case OUTLINE ->
                 Outline.of(
-                        (Proposal) message(MessageType.PROPOSAL),
+                        (ProposedBatch) message(MessageType.PROPOSAL),
                         Set.of(request().statement().digest()));
             case STATE_FETCH -> new StateFetch(256, List.of(Bytes.EMPTY, Bytes.fromHex("0102")));
             case STATE_NODES ->
@@ -154,7 +154,7 @@ class GoldenTest {
                                 new Node(Bytes.fromHex("01"), Bytes.EMPTY)));
             case LINK -> link();
             case FOLLOW ->
-                new SubscribeRequest(
+                new FollowRequest(
                         0x0123456789abcdefL, 7, Bytes.utf8("k"), Bytes.EMPTY, new Place(0x102, 3), 300, false, true);
             case EVENTS ->
                 new Events(

@@ -11,12 +11,12 @@ import io.pbft.protocol.membership.Plan;
 import io.pbft.protocol.message.Batch;
 import io.pbft.protocol.message.BatchBody;
 import io.pbft.protocol.message.BatchFetch;
-import io.pbft.protocol.message.BroadcastAck;
 import io.pbft.protocol.message.Checkpoint;
 import io.pbft.protocol.message.CheckpointCertificate;
 import io.pbft.protocol.message.Commit;
 import io.pbft.protocol.message.CommitCertificate;
 import io.pbft.protocol.message.Decision;
+import io.pbft.protocol.message.Held;
 import io.pbft.protocol.message.Message;
 import io.pbft.protocol.message.NewView;
 import io.pbft.protocol.message.OutcomeVote;
@@ -24,7 +24,7 @@ import io.pbft.protocol.message.Outline;
 import io.pbft.protocol.message.PrePrepare;
 import io.pbft.protocol.message.Prepare;
 import io.pbft.protocol.message.PreparedCertificate;
-import io.pbft.protocol.message.Proposal;
+import io.pbft.protocol.message.ProposedBatch;
 import io.pbft.protocol.message.RequestNotice;
 import io.pbft.protocol.message.Signed;
 import io.pbft.protocol.message.StableProof;
@@ -33,8 +33,8 @@ import io.pbft.protocol.message.StateNodes;
 import io.pbft.protocol.message.StateNodes.Node;
 import io.pbft.protocol.message.Status;
 import io.pbft.protocol.message.ViewChange;
-import io.pbft.protocol.message.client.BroadcastRequest;
 import io.pbft.protocol.message.client.Events;
+import io.pbft.protocol.message.client.FollowRequest;
 import io.pbft.protocol.message.client.ReadReply;
 import io.pbft.protocol.message.client.ReadRequest;
 import io.pbft.protocol.message.client.Refusal;
@@ -42,7 +42,7 @@ import io.pbft.protocol.message.client.Reply;
 import io.pbft.protocol.message.client.Reply.Item;
 import io.pbft.protocol.message.client.ReplyFetch;
 import io.pbft.protocol.message.client.Request;
-import io.pbft.protocol.message.client.SubscribeRequest;
+import io.pbft.protocol.message.client.SpreadRequest;
 import io.pbft.protocol.proof.EventChain;
 import java.util.ArrayList;
 import java.util.List;
@@ -80,7 +80,7 @@ public final class Messages {
             case NEW_VIEW -> newView();
             case REPLY_ROOT ->
                 signed(new ReplyRoot(number(), digest(), random.nextInt(Limits.REPLY_LEAVES_MAX + 1), replica()));
-            case PROPOSAL -> new Proposal(prePrepare(number(), number()), batch());
+            case PROPOSAL -> new ProposedBatch(prePrepare(number(), number()), batch());
             case REPLY -> reply();
             case REPLY_FETCH -> new ReplyFetch(number(), number());
             case REFUSAL -> new Refusal(number(), number(), one(Refusal.Reason.values()));
@@ -96,7 +96,7 @@ public final class Messages {
             case BATCH_BODY -> new BatchBody(batch());
             case STATE_FETCH ->
                 new StateFetch(number(), list(random.nextInt(5), i -> bytes(Limits.STATE_PATH_BYTES_MAX)));
-            case SPREAD -> new BroadcastRequest(signedRequest());
+            case SPREAD -> new SpreadRequest(signedRequest());
             case NOTICE ->
                 new RequestNotice(
                         random.nextInt(Limits.CLIENTS_MAX),
@@ -104,13 +104,13 @@ public final class Messages {
                         number(),
                         random.nextInt(Limits.REQUEST_OPERATIONS_MAX + 1),
                         random.nextBoolean());
-            case HELD -> new BroadcastAck(digest());
+            case HELD -> new Held(digest());
             case OUTLINE ->
                 new Outline(prePrepare(number(), number()), batch(), list(random.nextInt(5), i -> digest()));
             case STATE_NODES -> stateNodes();
             case LINK -> link();
             case FOLLOW ->
-                new SubscribeRequest(
+                new FollowRequest(
                         random.nextLong(),
                         random.nextLong(),
                         bytes(20),

@@ -49,9 +49,9 @@ class SealerTest {
     void aNewViewHasEachOfItsPrePreparesSigned() {
         Signed<NewView> newView =
                 cluster.newView(5, cluster.stable(4, DIGEST), List.of(cluster.prepared(2, 6, DIGEST)), List.of(5L, 6L));
-        assertThat(newView.statement().proposals()).hasSize(2);
-        for (Signed<PrePrepare> proposal : newView.statement().proposals()) {
-            assertThat(verifier.isValidlySigned(proposal)).isTrue();
+        assertThat(newView.statement().prePrepares()).hasSize(2);
+        for (Signed<PrePrepare> prePrepare : newView.statement().prePrepares()) {
+            assertThat(verifier.isValidlySigned(prePrepare)).isTrue();
         }
         assertThat(verifier.verify(NodeId.replica(3), newView)).isInstanceOf(VerifierResult.Accepted.class);
     }
@@ -69,7 +69,7 @@ class SealerTest {
     }
 
     @Test
-    void aProposalNamesItsBatch() {
+    void aPrePrepareNamesItsBatch() {
         Sealer sealer = cluster.sealer(NodeId.replica(1));
         assertThatThrownBy(() -> sealer.propose(new PrePrepare(1, 1, DIGEST, 1), Batch.NULL))
                 .isInstanceOf(IllegalArgumentException.class)

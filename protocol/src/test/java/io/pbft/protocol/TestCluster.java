@@ -15,7 +15,7 @@ import io.pbft.protocol.message.NewView;
 import io.pbft.protocol.message.PrePrepare;
 import io.pbft.protocol.message.Prepare;
 import io.pbft.protocol.message.PreparedCertificate;
-import io.pbft.protocol.message.Proposal;
+import io.pbft.protocol.message.ProposedBatch;
 import io.pbft.protocol.message.Signed;
 import io.pbft.protocol.message.ViewChange;
 import io.pbft.protocol.message.client.Request;
@@ -93,7 +93,7 @@ public final class TestCluster {
         return sign(new Request(client, 1L << 20, 1, first, -1, List.of(operations)));
     }
 
-    public Proposal proposal(long view, long seq, Batch batch) {
+    public ProposedBatch proposedBatch(long view, long seq, Batch batch) {
         int primary = quorum().primary(view);
         return sealer(NodeId.replica(primary))
                 .propose(new PrePrepare(view, seq, batch.digest(), primary), batch)
@@ -142,12 +142,12 @@ public final class TestCluster {
         for (int i = 0; i < quorum().quorum(); i++) {
             changes.add(sign(new ViewChange(view, stable, prepared, i)));
         }
-        List<PrePrepare> proposals = new ArrayList<>();
+        List<PrePrepare> prePrepares = new ArrayList<>();
         for (long seq : seqs) {
-            proposals.add(new PrePrepare(view, seq, Batch.NULL.digest(), primary));
+            prePrepares.add(new PrePrepare(view, seq, Batch.NULL.digest(), primary));
         }
         return sealer(NodeId.replica(primary))
-                .newView(view, changes, proposals, primary)
+                .newView(view, changes, prePrepares, primary)
                 .message();
     }
 }

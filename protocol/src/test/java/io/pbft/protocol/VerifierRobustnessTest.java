@@ -13,7 +13,7 @@ import io.pbft.protocol.message.Decision;
 import io.pbft.protocol.message.Message;
 import io.pbft.protocol.message.PrePrepare;
 import io.pbft.protocol.message.Prepare;
-import io.pbft.protocol.message.Proposal;
+import io.pbft.protocol.message.ProposedBatch;
 import io.pbft.protocol.message.Signed;
 import io.pbft.protocol.message.StableProof;
 import io.pbft.protocol.message.ViewChange;
@@ -44,7 +44,7 @@ class VerifierRobustnessTest {
             if (verdict instanceof VerifierResult.Rejected rejected) {
                 seen.add(rejected.reason());
             } else {
-                assertThat(message).isNotInstanceOfAny(Signed.class, Proposal.class, Decision.class, Reply.class);
+                assertThat(message).isNotInstanceOfAny(Signed.class, ProposedBatch.class, Decision.class, Reply.class);
             }
         }
         assertThat(seen).contains(Rejection.WRONG_SENDER, Rejection.UNKNOWN_SIGNER, Rejection.WRONG_COUNT);
@@ -64,7 +64,7 @@ class VerifierRobustnessTest {
                 cluster.sign(new ReplyRoot(0, DIGEST, 3, 1)),
                 cluster.sign(new ViewChange(2, cluster.stable(4, DIGEST), List.of(cluster.prepared(1, 5, DIGEST)), 3)),
                 cluster.newView(1, CheckpointCertificate.GENESIS, List.of(cluster.prepared(0, 1, DIGEST)), List.of(1L)),
-                cluster.proposal(1, 1, batch),
+                cluster.proposedBatch(1, 1, batch),
                 new Decision(cluster.committed(1, 1, batch.digest()), batch),
                 new StableProof(cluster.stable(4, DIGEST))));
         NodeId from = NodeId.replica(2);

@@ -10,19 +10,19 @@ import io.pbft.protocol.codec.Codec;
 import io.pbft.protocol.message.Batch;
 import io.pbft.protocol.message.BatchBody;
 import io.pbft.protocol.message.BatchFetch;
-import io.pbft.protocol.message.BroadcastAck;
 import io.pbft.protocol.message.Checkpoint;
 import io.pbft.protocol.message.CheckpointCertificate;
 import io.pbft.protocol.message.Commit;
 import io.pbft.protocol.message.CommitCertificate;
 import io.pbft.protocol.message.Decision;
+import io.pbft.protocol.message.Held;
 import io.pbft.protocol.message.Message;
 import io.pbft.protocol.message.NewView;
 import io.pbft.protocol.message.Outline;
 import io.pbft.protocol.message.PrePrepare;
 import io.pbft.protocol.message.Prepare;
 import io.pbft.protocol.message.PreparedCertificate;
-import io.pbft.protocol.message.Proposal;
+import io.pbft.protocol.message.ProposedBatch;
 import io.pbft.protocol.message.RequestNotice;
 import io.pbft.protocol.message.Signed;
 import io.pbft.protocol.message.StableProof;
@@ -30,8 +30,8 @@ import io.pbft.protocol.message.StateFetch;
 import io.pbft.protocol.message.StateNodes;
 import io.pbft.protocol.message.Status;
 import io.pbft.protocol.message.ViewChange;
-import io.pbft.protocol.message.client.BroadcastRequest;
 import io.pbft.protocol.message.client.Events;
+import io.pbft.protocol.message.client.FollowRequest;
 import io.pbft.protocol.message.client.ReadReply;
 import io.pbft.protocol.message.client.ReadRequest;
 import io.pbft.protocol.message.client.Refusal;
@@ -39,7 +39,7 @@ import io.pbft.protocol.message.client.Reply;
 import io.pbft.protocol.message.client.Reply.Item;
 import io.pbft.protocol.message.client.ReplyFetch;
 import io.pbft.protocol.message.client.Request;
-import io.pbft.protocol.message.client.SubscribeRequest;
+import io.pbft.protocol.message.client.SpreadRequest;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.Collections;
@@ -236,33 +236,33 @@ class VerifierTest {
     @Nested
     class Batches {
         @Test
-        void proposalsAreAccepted() {
-            accepted(REPLICA, cluster.proposal(0, 1, batch()));
-            accepted(REPLICA, cluster.proposal(7, 1, Batch.NULL));
+        void prePreparesAreAccepted() {
+            accepted(REPLICA, cluster.proposedBatch(0, 1, batch()));
+            accepted(REPLICA, cluster.proposedBatch(7, 1, Batch.NULL));
             accepted(REPLICA, new BatchBody(batch()));
-            rejected(CLIENT, cluster.proposal(0, 1, batch()), Rejection.WRONG_SENDER);
+            rejected(CLIENT, cluster.proposedBatch(0, 1, batch()), Rejection.WRONG_SENDER);
             rejected(CLIENT, new BatchBody(batch()), Rejection.WRONG_SENDER);
         }
 
         @Test
         void spreadRequiresItsClientAndHeldRequiresAReplica() {
             Signed<Request> request = cluster.request(1, 1, Bytes.utf8("x"));
-            accepted(CLIENT, new BroadcastRequest(request));
-            rejected(NodeId.client(0), new BroadcastRequest(request), Rejection.WRONG_SENDER);
-            rejected(REPLICA, new BroadcastRequest(request), Rejection.WRONG_SENDER);
-            rejected(CLIENT, new BroadcastRequest(flipped(request)), Rejection.BAD_SIGNATURE);
+            accepted(CLIENT, new SpreadRequest(request));
+            rejected(NodeId.client(0), new SpreadRequest(request), Rejection.WRONG_SENDER);
+            rejected(REPLICA, new SpreadRequest(request), Rejection.WRONG_SENDER);
+            rejected(CLIENT, new SpreadRequest(flipped(request)), Rejection.BAD_SIGNATURE);
             accepted(REPLICA, RequestNotice.of(request.statement()));
             rejected(CLIENT, RequestNotice.of(request.statement()), Rejection.WRONG_SENDER);
             rejected(REPLICA, new RequestNotice(1, 1, Long.MAX_VALUE, 2, false), Rejection.BAD_FIELD);
-            accepted(REPLICA, new BroadcastAck(DIGEST));
-            rejected(CLIENT, new BroadcastAck(DIGEST), Rejection.WRONG_SENDER);
+            accepted(REPLICA, new Held(DIGEST));
+            rejected(CLIENT, new Held(DIGEST), Rejection.WRONG_SENDER);
         }
 
         @Test
         void outlineMustComeFromPrimaryWithADigestPerGap() {
             NodeId primary = NodeId.replica(0);
             Digest first = batch().requests().get(0).statement().digest();
-            Outline right = Outline.of(cluster.proposal(0, 1, batch()), Set.of(first));
+            Outline right = Outline.of(cluster.proposedBatch(0, 1, batch()), Set.of(first));
             accepted(primary, right);
             rejected(REPLICA, right, Rejection.WRONG_SENDER);
             rejected(NodeId.client(0), right, Rejection.WRONG_SENDER);
@@ -275,16 +275,16 @@ class VerifierTest {
         }
 
         @Test
-        void outlineAndHeldRequestsRestoreTheProposal() {
-            Proposal proposal = cluster.proposal(0, 1, batch());
+        void outlineAndHeldRequestsRestoreThePrePrepare() {
+            ProposedBatch proposed = cluster.proposedBatch(0, 1, batch());
             Request first = batch().requests().get(0).statement();
-            Outline outline = (Outline) Codec.decode(Codec.encode(Outline.of(proposal, Set.of(first.digest()))));
-            assertThat(outline.reassemble(digest -> Optional.of(first))).contains(proposal);
+            Outline outline = (Outline) Codec.decode(Codec.encode(Outline.of(proposed, Set.of(first.digest()))));
+            assertThat(outline.reassemble(digest -> Optional.of(first))).contains(proposed);
             assertThat(outline.reassemble(digest -> Optional.empty())).isEmpty();
 
             Bytes large = Bytes.wrap(new byte[Limits.OPERATION_BYTES_MAX]);
             Signed<Request> one = cluster.request(1, 1, large);
-            Proposal huge = new Proposal(proposal.prePrepare(), new Batch(1, Collections.nCopies(17, one)));
+            ProposedBatch huge = new ProposedBatch(proposed.prePrepare(), new Batch(1, Collections.nCopies(17, one)));
             assertThat(Outline.of(huge, Set.of(one.statement().digest()))
                             .reassemble(digest -> Optional.of(one.statement())))
                     .as("an outline cannot expand beyond the batch size limit")
@@ -292,22 +292,23 @@ class VerifierTest {
         }
 
         @Test
-        void proposalNotSignedByPrimaryIsRejected() {
+        void prePrepareNotSignedByPrimaryIsRejected() {
             Signed<PrePrepare> header = cluster.sign(new PrePrepare(1, 1, batch().digest(), 0));
-            rejected(REPLICA, new Proposal(header, batch()), Rejection.NOT_BY_PRIMARY);
+            rejected(REPLICA, new ProposedBatch(header, batch()), Rejection.NOT_BY_PRIMARY);
             rejected(
                     REPLICA,
-                    new Proposal(flipped(cluster.proposal(0, 1, batch()).prePrepare()), batch()),
+                    new ProposedBatch(
+                            flipped(cluster.proposedBatch(0, 1, batch()).prePrepare()), batch()),
                     Rejection.BAD_SIGNATURE);
         }
 
         // The digest is recomputed from the bytes that will be executed.
         @Test
         void batchWithMismatchedDigestIsRejected() {
-            Proposal proposal = cluster.proposal(0, 1, batch());
+            ProposedBatch proposed = cluster.proposedBatch(0, 1, batch());
             Batch other = new Batch(1_001, batch().requests());
-            rejected(REPLICA, new Proposal(proposal.prePrepare(), other), Rejection.DIGEST_MISMATCH);
-            rejected(REPLICA, new Proposal(proposal.prePrepare(), Batch.NULL), Rejection.DIGEST_MISMATCH);
+            rejected(REPLICA, new ProposedBatch(proposed.prePrepare(), other), Rejection.DIGEST_MISMATCH);
+            rejected(REPLICA, new ProposedBatch(proposed.prePrepare(), Batch.NULL), Rejection.DIGEST_MISMATCH);
             Decision decision = new Decision(cluster.committed(0, 1, batch().digest()), other);
             rejected(REPLICA, decision, Rejection.DIGEST_MISMATCH);
         }
@@ -320,7 +321,7 @@ class VerifierTest {
                     new Request(1, asked.statement().epoch(), 1, 1, -1, List.of(Bytes.utf8("+1000"))),
                     asked.signature());
             Batch batch = new Batch(1_000, List.of(cluster.request(0, 1, Bytes.utf8("a")), changed));
-            rejected(REPLICA, cluster.proposal(0, 1, batch), Rejection.BAD_SIGNATURE);
+            rejected(REPLICA, cluster.proposedBatch(0, 1, batch), Rejection.BAD_SIGNATURE);
             rejected(REPLICA, new BatchBody(batch), Rejection.BAD_SIGNATURE);
             rejected(REPLICA, new Decision(cluster.committed(0, 1, batch.digest()), batch), Rejection.BAD_SIGNATURE);
         }
@@ -329,15 +330,15 @@ class VerifierTest {
         void duplicateRequestIsRejected() {
             Signed<Request> request = cluster.request(1, 1, Bytes.utf8("x"));
             Batch twice = new Batch(1_000, List.of(request, cluster.request(0, 1, Bytes.EMPTY), request));
-            rejected(REPLICA, cluster.proposal(0, 1, twice), Rejection.DUPLICATE_REQUEST);
+            rejected(REPLICA, cluster.proposedBatch(0, 1, twice), Rejection.DUPLICATE_REQUEST);
         }
 
         @Test
         void onlyTheNullBatchHasNoTime() {
             accepted(REPLICA, new BatchBody(new Batch(5, List.of())));
-            rejected(REPLICA, cluster.proposal(0, 1, new Batch(-5, List.of())), Rejection.BAD_BATCH);
-            rejected(REPLICA, cluster.proposal(0, 1, new Batch(0, batch().requests())), Rejection.BAD_BATCH);
-            rejected(REPLICA, cluster.proposal(0, 1, new Batch(-1, batch().requests())), Rejection.BAD_BATCH);
+            rejected(REPLICA, cluster.proposedBatch(0, 1, new Batch(-5, List.of())), Rejection.BAD_BATCH);
+            rejected(REPLICA, cluster.proposedBatch(0, 1, new Batch(0, batch().requests())), Rejection.BAD_BATCH);
+            rejected(REPLICA, cluster.proposedBatch(0, 1, new Batch(-1, batch().requests())), Rejection.BAD_BATCH);
         }
 
         @Test
@@ -362,9 +363,9 @@ class VerifierTest {
         void aBadRequestInABatchIsRejectedBeforeAnySignatureIsChecked() {
             FakeSignatureScheme scheme = (FakeSignatureScheme) cluster.scheme();
             Signed<Request> bad = cluster.sign(new Request(1, 1, 2, 1, -1, List.of(Bytes.EMPTY)));
-            Proposal proposal = cluster.proposal(0, 1, new Batch(1, List.of(bad)));
+            ProposedBatch proposed = cluster.proposedBatch(0, 1, new Batch(1, List.of(bad)));
             long before = scheme.verifications();
-            rejected(REPLICA, proposal, Rejection.BAD_REQUEST);
+            rejected(REPLICA, proposed, Rejection.BAD_REQUEST);
             assertThat(scheme.verifications()).isEqualTo(before);
         }
     }
@@ -454,7 +455,7 @@ class VerifierTest {
 
         /** The first replica to enter the new era still receives this proof from correct peers. */
         @Test
-        void theProofOfABorderBelongsToTheEraThatEndsThere() {
+        void transitionProofBelongsToTheEraThatItEnds() {
             CheckpointCertificate boundary = cluster.stable(4, DIGEST);
             CheckpointCertificate base = new CheckpointCertificate(4, DIGEST, List.of());
             VerifierContext before = VerifierContext.of(cluster.config());
@@ -554,16 +555,17 @@ class VerifierTest {
                 for (Signed<ViewChange> variant : variants) {
                     rejected(
                             REPLICA,
-                            cluster.sign(new NewView(2, replaced(good.viewChanges(), i, variant), good.proposals(), 2)),
+                            cluster.sign(
+                                    new NewView(2, replaced(good.viewChanges(), i, variant), good.prePrepares(), 2)),
                             Rejection.BAD_SIGNATURE);
                 }
             }
-            for (int i = 0; i < good.proposals().size(); i++) {
-                List<Signed<PrePrepare>> proposals =
-                        replaced(good.proposals(), i, flipped(good.proposals().get(i)));
+            for (int i = 0; i < good.prePrepares().size(); i++) {
+                List<Signed<PrePrepare>> prePrepares = replaced(
+                        good.prePrepares(), i, flipped(good.prePrepares().get(i)));
                 rejected(
                         REPLICA,
-                        cluster.sign(new NewView(2, good.viewChanges(), proposals, 2)),
+                        cluster.sign(new NewView(2, good.viewChanges(), prePrepares, 2)),
                         Rejection.BAD_SIGNATURE);
             }
             rejected(REPLICA, flipped(cluster.sign(good)), Rejection.BAD_SIGNATURE);
@@ -574,7 +576,7 @@ class VerifierTest {
         void newViewMustBeWellFormed() {
             NewView good = cluster.newView(2, stable, prepared, List.of(5L, 6L)).statement();
             List<Signed<ViewChange>> changes = good.viewChanges();
-            List<Signed<PrePrepare>> o = good.proposals();
+            List<Signed<PrePrepare>> o = good.prePrepares();
             rejected(new NewView(2, changes, o, 1), Rejection.NOT_BY_PRIMARY);
             rejected(new NewView(0, changes, o, 0), Rejection.BAD_VIEW);
             rejected(new NewView(6, changes, o, 2), Rejection.BAD_VIEW);
@@ -710,8 +712,8 @@ class VerifierTest {
 
     @Nested
     class UnsignedRecords {
-        private static final SubscribeRequest FOLLOW =
-                new SubscribeRequest(1, 1, Bytes.EMPTY, Bytes.EMPTY, Place.START, 0, false, true);
+        private static final FollowRequest FOLLOW =
+                new FollowRequest(1, 1, Bytes.EMPTY, Bytes.EMPTY, Place.START, 0, false, true);
 
         private final List<Message> replicas = List.of(
                 new Status(1, true, 2, 0, false),

@@ -145,7 +145,7 @@ public final class OptionWarnings {
     static List<String> afterRun(World world) {
         SimOptions options = world.options();
         List<String> warnings = new ArrayList<>();
-        if (options.broadcastThresholdBytes() > 0 && !world.network().traffic().containsKey(MessageType.SPREAD)) {
+        if (options.spreadThresholdBytes() > 0 && !world.network().traffic().containsKey(MessageType.SPREAD)) {
             warnings.add("--spread had no effect, because no client broadcast a request of that size.");
         }
         for (long id : world.faultPlan().unusedIds()) {

@@ -25,7 +25,7 @@ import java.util.TreeSet;
  * #toArguments} convert from and to command-line arguments, and are inverses of each other.
  *
  * @param seed the source of all randomness in the run
- * @param broadcastThresholdBytes the size from which clients broadcast requests to all replicas, or 0 for never
+ * @param spreadThresholdBytes the size from which clients spread requests to all replicas, or 0 for never
  * @param byzantineReplicas the behaviours of each Byzantine replica
  * @param byzantineClients the behaviours of each Byzantine client
  * @param administratorsMin see {@link #administratorCount}
@@ -49,7 +49,7 @@ public record SimOptions(
         Workload workload,
         long thinkTimeMicros,
         double readShare,
-        int broadcastThresholdBytes,
+        int spreadThresholdBytes,
         SortedMap<Integer, List<BehaviourSpec>> byzantineReplicas,
         SortedMap<Integer, List<BehaviourSpec>> byzantineClients,
         Net net,
@@ -159,9 +159,7 @@ public record SimOptions(
         return faults.stream()
                 .filter(fault -> fault.kind().needsAdministrators())
                 .mapToInt(fault -> fault.kind() == NodeFault.Kind.ROTATE_ADMINISTRATOR ? fault.targetId() + 1 : 1)
-                .reduce(
-                        Math.max(administratorsMin, broadcastThresholdBytes > 0 || !parties.isEmpty() ? 1 : 0),
-                        Math::max);
+                .reduce(Math.max(administratorsMin, spreadThresholdBytes > 0 || !parties.isEmpty() ? 1 : 0), Math::max);
     }
 
     /** Returns the number of clients that are registered from the start. */
@@ -371,7 +369,7 @@ public record SimOptions(
         Workload workload = Workload.KV;
         long thinkTimeMicros = 20_000;
         double readShare = 0.2;
-        int broadcastThresholdBytes;
+        int spreadThresholdBytes;
         SortedMap<Integer, List<BehaviourSpec>> byzantineReplicas = new TreeMap<>();
         SortedMap<Integer, List<BehaviourSpec>> byzantineClients = new TreeMap<>();
         Topology topology = Topology.LAN;
@@ -415,7 +413,7 @@ public record SimOptions(
             workload = options.workload;
             thinkTimeMicros = options.thinkTimeMicros;
             readShare = options.readShare;
-            broadcastThresholdBytes = options.broadcastThresholdBytes;
+            spreadThresholdBytes = options.spreadThresholdBytes;
             byzantineReplicas.putAll(options.byzantineReplicas);
             byzantineClients.putAll(options.byzantineClients);
             topology = options.net.topology;
@@ -506,7 +504,7 @@ public record SimOptions(
                     workload,
                     thinkTimeMicros,
                     readShare,
-                    broadcastThresholdBytes,
+                    spreadThresholdBytes,
                     byzantineReplicas,
                     byzantineClients,
                     new Net(

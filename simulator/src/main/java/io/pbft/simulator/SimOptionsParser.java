@@ -214,7 +214,7 @@ final class SimOptionsParser {
             case "--think" -> options.thinkTimeMicros = OptionText.parseMicros(name, value);
             case "--read-share" -> options.readShare = OptionText.probability(name, value);
             case "--spread" ->
-                options.broadcastThresholdBytes = OptionText.parseInt(name, value, 0, Limits.REQUEST_BYTES_MAX);
+                options.spreadThresholdBytes = OptionText.parseInt(name, value, 0, Limits.REQUEST_BYTES_MAX);
             case "--byzantine" -> parseByzantine(name, value);
             case "--byzantine-client" -> parseByzantineClient(name, value);
             case "--clock-skew" -> parseClockSkew(name, value);
@@ -406,7 +406,7 @@ final class SimOptionsParser {
                 OptionText.formatTime(options.thinkTimeMicros()),
                 OptionText.formatTime(defaults.thinkTimeMicros()));
         words.addProbability("--read-share", options.readShare(), defaults.readShare());
-        words.addUnlessDefault("--spread", options.broadcastThresholdBytes(), defaults.broadcastThresholdBytes());
+        words.addUnlessDefault("--spread", options.spreadThresholdBytes(), defaults.spreadThresholdBytes());
         options.byzantineReplicas()
                 .forEach((node, specs) -> words.add("--byzantine", node + "=" + joinBehaviours(specs)));
         options.byzantineClients()

@@ -66,7 +66,7 @@ public final class SwarmGenerator {
     /** A behaviour that requires administrators. */
     private static final String FORGE_REQUESTS_BEHAVIOUR = "own-keys";
 
-    /** A behaviour that requires clients to broadcast requests. */
+    /** A behaviour that requires clients to spread requests. */
     private static final String FALSE_OUTLINES_BEHAVIOUR = "false-outlines";
 
     /** The behaviours that affect only clients. */
@@ -128,12 +128,12 @@ public final class SwarmGenerator {
         SimOptions.Builder plain = base.toBuilder();
         plain.parties = Parties.NONE;
         plain.administrators = 0;
-        plain.broadcastThresholdBytes = 0;
+        plain.spreadThresholdBytes = 0;
         plain.faults.removeIf(fault -> fault.kind().needsAdministrators());
         SimOptions.Builder drawn = new SwarmGenerator(seed, plain.build(), allowMoreThanFFaulty).generate().toBuilder();
         drawn.parties = base.parties();
         drawn.administrators = base.administratorsMin();
-        drawn.broadcastThresholdBytes = base.broadcastThresholdBytes();
+        drawn.spreadThresholdBytes = base.spreadThresholdBytes();
         drawn.clients = Math.max(drawn.clients, base.clients());
         drawn.faults.removeIf(fault -> fault.kind() == NodeFault.Kind.CONFIGURE);
         base.faults().stream()
@@ -200,7 +200,7 @@ public final class SwarmGenerator {
             }
             addSubscribers();
             addAdminChanges(!calm);
-            addRequestBroadcast(calm);
+            addSpreadRequests(calm);
             addPreferredPrimary();
             return options.build();
         }
@@ -250,7 +250,7 @@ public final class SwarmGenerator {
         if (style != Style.NETWORK && baseOptions.administratorCount() == 0 && options.clients > 1 && chance(5)) {
             addGreedyClient();
         }
-        addRequestBroadcast(style != Style.NETWORK && chance(40));
+        addSpreadRequests(style != Style.NETWORK && chance(40));
         addPreferredPrimary();
         return options.build();
     }
@@ -273,7 +273,7 @@ public final class SwarmGenerator {
             overrides.putAll(Map.of("pipelineDepth", 1, "batchOperationsMax", (int) randomBetween(2, 8)));
         }
         options.parameters = ParameterFields.withOverrides(options.parameters, overrides);
-        addRequestBroadcast(false);
+        addSpreadRequests(false);
         return options.build();
     }
 
@@ -288,20 +288,20 @@ public final class SwarmGenerator {
         }
     }
 
-    /** In runs with administrators, adds clients that broadcast requests and nodes that abuse this mechanism. */
-    private void addRequestBroadcast(boolean toSomeOnly) {
+    /** In runs with administrators, adds clients that spread requests and nodes that abuse this mechanism. */
+    private void addSpreadRequests(boolean toSomeOnly) {
         if (baseOptions.administratorCount() == 0) {
             return;
         }
         if (chance(30)) {
-            // Makes even small requests count as large, so that proposals reference them by digest.
+            // Makes even small requests count as large, so that PRE-PREPAREs reference them by digest.
             options.parameters = ParameterFields.withOverrides(
                     options.parameters, Map.of("batchBytesMax", (int) randomBetween(64, 1_000)));
         }
         if (!chance(35)) {
             return;
         }
-        options.broadcastThresholdBytes = chance(70) ? 1 : (int) randomBetween(10, 60);
+        options.spreadThresholdBytes = chance(70) ? 1 : (int) randomBetween(10, 60);
         if (!options.byzantineReplicas.isEmpty() && chance(60)) {
             addReplicaBehaviour(FALSE_OUTLINES_BEHAVIOUR);
         }

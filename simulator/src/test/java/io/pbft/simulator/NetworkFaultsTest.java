@@ -168,7 +168,7 @@ class NetworkFaultsTest {
 
     /** With up to 5% drift, the timestamps that a primary proposes deviate from the simulated time. */
     @Test
-    void clockDriftSkewsProposalTimestamps() {
+    void clockDriftSkewsPrePrepareTimestamps() {
         // A core uses the time of its last tick.
         int tickMillis = SimOptions.DEFAULT_PARAMETERS.tickMillis();
         long right = 0;
@@ -182,7 +182,7 @@ class NetworkFaultsTest {
         assertThat(wrong).isGreaterThan(2L * tickMillis);
     }
 
-    /** Returns how many milliseconds the proposal timestamps have drifted between the first and the last proposal. */
+    /** Returns how many milliseconds the timestamps have drifted between the first and the last PRE-PREPARE. */
     private static long lateness(TracedRun traced) {
         List<JsonNode> sent = traced.sent("r0", "PROPOSAL");
         JsonNode first = sent.get(0);

@@ -11,8 +11,8 @@ import io.pbft.protocol.Statement;
 import io.pbft.protocol.governance.Action;
 import io.pbft.protocol.membership.FeatureLevel;
 import io.pbft.protocol.message.OutcomeVote;
+import io.pbft.protocol.message.client.FollowRequest;
 import io.pbft.protocol.message.client.ReadRequest;
-import io.pbft.protocol.message.client.SubscribeRequest;
 import io.pbft.protocol.repair.Repair;
 import io.pbft.protocol.service.JarVersion;
 import io.pbft.protocol.service.Service;
@@ -183,8 +183,7 @@ public final class OutcomeScenario {
         cluster.send(sessions.get(Math.max(0, sessions.size() - 1 - random.nextInt(4))));
         Place after = Place.endOf(cluster.stableSeq(1));
         long era = cluster.replicas.get(1).config().era().number();
-        cluster.send(
-                0, new SubscribeRequest(0, random.nextInt(1 << 30), PREFIX, Bytes.EMPTY, after, 0, false, true, era));
+        cluster.send(0, new FollowRequest(0, random.nextInt(1 << 30), PREFIX, Bytes.EMPTY, after, 0, false, true, era));
         for (int nonce = 0; nonce < 4; nonce++) {
             cluster.send(0, new ReadRequest(nonce, random.nextBoolean(), true, PREFIX.concat(Bytes.utf8("get")), era));
         }

@@ -71,8 +71,8 @@ class ProcessFaultsTest {
 
     /**
      * After the clocks are set back, the agreed time stays constant until they catch up. Backups would reject a
-     * proposal made with the old time at the moment of the step, which costs one view change, but this run has no such
-     * proposal.
+     * PRE-PREPARE made with the old time at the moment of the step, which costs one view change, but this run has no such
+     * PRE-PREPARE.
      */
     @Test
     void agreedTimeNeverGoesBackward() {

@@ -222,7 +222,7 @@ class RegressionSeedsTest {
             + " --parameters eventBytesMax=65536,window=16,checkpointInterval=4";
 
     /** An era transition proof reached a replica that had already moved on, and was treated as misbehaviour. */
-    private static final String PROOF_OF_A_BORDER_IS_LATE = "--seed 145 --clients 4 --administrators 2 --workload"
+    private static final String LATE_TRANSITION_PROOF = "--seed 145 --clients 4 --administrators 2 --workload"
             + " counter --think 42313us --read-share 0.04 --byzantine 0=beyond-border --latency 1ms..55078us"
             + " --drop-type state_nodes=0.8 --partition 34088us..423139us:{3}|{0,1,2} --gst 706951us"
             + " --change-parameters 170056us=checkpointInterval=4,window=14 --parameters checkpointInterval=3,"
@@ -230,7 +230,7 @@ class RegressionSeedsTest {
             + "viewChangeTimeoutMaxMillis=2000,viewChangeTimeoutMillis=480,window=10";
 
     @ParameterizedTest
-    @ValueSource(strings = {BEGAN_TWICE, PROOF_OF_A_BORDER_IS_LATE})
+    @ValueSource(strings = {BEGAN_TWICE, LATE_TRANSITION_PROOF})
     void eraTransitionRegressionsPass(String line) {
         SimResult result = Simulation.run(recorded(line), true);
         assertThat(result.verdict()).as(result.violations().toString()).isEqualTo(SimResult.Verdict.OK);

@@ -9,7 +9,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/** Tests a primary that delays all proposals by less than the request timeout. */
+/** Tests a primary that delays all PRE-PREPAREs by less than the request timeout. */
 class SlowPrimaryTest {
     /** The timeouts of a cluster with default parameters. */
     private static final String DEFAULTS = " --parameters requestTimeoutMillis=1000,disconnectedTimeoutMillis=150,"

@@ -7,7 +7,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
-class BroadcastRequestsTest {
+class SpreadRequestsTest {
     private static SimResult run(String line) {
         SimResult result = Simulation.run(SimOptions.parse(List.of((line + " --spread 1 --codec").split(" "))), true);
         assertThat(result.verdict())
@@ -23,7 +23,7 @@ class BroadcastRequestsTest {
                 "--replicas 7",
                 "--replicas 5 --topology wan5 --parameters requestTimeoutMillis=1000,fairnessTimeoutMillis=4000"
             })
-    void partialBroadcastCausesNoViewChange(String world) {
+    void partialSpreadCausesNoViewChange(String world) {
         SimResult result = run("--seed 1 --clients 2 --ops 60 --byzantine-client 1=partial-spread " + world);
         assertThat(result.trace()).contains("partial-spread", "\"m\":\"OUTLINE\"");
         assertThat(result.highestView()).isZero();

@@ -4,7 +4,7 @@ import io.pbft.protocol.NodeId;
 import io.pbft.protocol.Sealer;
 import io.pbft.protocol.message.Message;
 import io.pbft.protocol.message.Outline;
-import io.pbft.protocol.message.Proposal;
+import io.pbft.protocol.message.ProposedBatch;
 import io.pbft.replica.Outbox;
 import io.pbft.replica.core.Config;
 import io.pbft.replica.core.Core;
@@ -115,11 +115,11 @@ final class FaultInjector implements Corruption {
         }
 
         @Override
-        public void propose(Proposal proposal, Map<Integer, Outline> outlines) {
+        public void propose(ProposedBatch proposed, Map<Integer, Outline> outlines) {
             if (blockedPeers.isEmpty()) {
-                outbox.propose(proposal, outlines);
+                outbox.propose(proposed, outlines);
             } else {
-                broadcast(proposal);
+                broadcast(proposed);
             }
         }
     }

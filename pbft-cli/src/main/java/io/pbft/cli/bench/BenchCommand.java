@@ -125,7 +125,7 @@ public final class BenchCommand implements Callable<Integer> {
             defaultValue = "0",
             description = "Broadcast requests of B bytes or more to all replicas instead of sending them through"
                     + " the primary; 0 disables this (${DEFAULT-VALUE}).")
-    private int broadcastThresholdBytes;
+    private int spreadThresholdBytes;
 
     @Option(
             names = "--keys",
@@ -156,7 +156,7 @@ public final class BenchCommand implements Callable<Integer> {
         CliException.checkRange("--outstanding", inFlightPerClient, 1, 1 << 16);
         CliException.checkRange("--size", writeValueBytes, 0, KvOperation.VALUE_BYTES_MAX);
         CliException.checkRange("--reply-size", readValueBytes, 0, KvOperation.VALUE_BYTES_MAX);
-        CliException.checkRange("--spread", broadcastThresholdBytes, 0, Limits.REQUEST_BYTES_MAX);
+        CliException.checkRange("--spread", spreadThresholdBytes, 0, Limits.REQUEST_BYTES_MAX);
         CliException.checkRange("--seconds", seconds, 1, 86_400);
         CliException.checkRange("--warm-up", warmUp, 0, 86_400);
         if (!(readShare >= 0 && readShare <= 1)) {
@@ -232,7 +232,7 @@ public final class BenchCommand implements Callable<Integer> {
         for (int id : ids) {
             ClientConfig identity = ClientConfig.of(
                             cluster, id, directory.clientDirectory(id).resolve("key.pem"))
-                    .withSpreadBytes(broadcastThresholdBytes);
+                    .withSpreadBytes(spreadThresholdBytes);
             identities.add(identity.withOutstandingMax(
                     Math.max(most, identity.outstandingMax()), identity.outstandingBytesMax()));
         }

@@ -32,7 +32,7 @@ import org.junit.jupiter.api.io.TempDir;
 
 /** Checks that retired replica keys cannot vouch for anything after the end of their era. */
 class BackupTrustTest {
-    private static final long BORDER = 256;
+    private static final long BOUNDARY = 256;
     private static final Digest STATE = Digest.of(Bytes.utf8("state"));
 
     @TempDir
@@ -51,9 +51,9 @@ class BackupTrustTest {
     void retiredQuorumVouchesOnlyUpToTheEndOfItsEra() {
         ClusterConfig second = secondEra(3);
         KnownEras known = new KnownEras(second, List.of(second, first), List.of());
-        assertThatCode(() -> BackupTrust.requireTrusted(signed(first, BORDER), known))
+        assertThatCode(() -> BackupTrust.requireTrusted(signed(first, BOUNDARY), known))
                 .doesNotThrowAnyException();
-        assertThatThrownBy(() -> BackupTrust.requireTrusted(signed(first, 2 * BORDER), known))
+        assertThatThrownBy(() -> BackupTrust.requireTrusted(signed(first, 2 * BOUNDARY), known))
                 .hasMessageContaining("ended before its checkpoint 512");
     }
 
@@ -61,9 +61,9 @@ class BackupTrustTest {
     void namingAnEarlierEraDoesNotLowerTheThresholdForARecentCheckpoint() {
         ClusterConfig second = secondEra(1);
         KnownEras known = new KnownEras(second, List.of(second), List.of());
-        assertThatCode(() -> BackupTrust.requireTrusted(signed(first, BORDER), known))
+        assertThatCode(() -> BackupTrust.requireTrusted(signed(first, BOUNDARY), known))
                 .doesNotThrowAnyException();
-        assertThatThrownBy(() -> BackupTrust.requireTrusted(signed(first, 2 * BORDER), known))
+        assertThatThrownBy(() -> BackupTrust.requireTrusted(signed(first, 2 * BOUNDARY), known))
                 .hasMessageContaining("ended before its checkpoint 512");
     }
 
@@ -74,7 +74,7 @@ class BackupTrustTest {
         Era era = new Era(9, first.clusterId(), second.era().base(), first.era().members(), 0);
         ClusterConfig invented = new ClusterConfig(
                 first.clusterId(), first.replicas(), first.clients(), first.parameters(), first.administrators(), era);
-        assertThatThrownBy(() -> BackupTrust.requireTrusted(signed(invented, 2 * BORDER), known))
+        assertThatThrownBy(() -> BackupTrust.requireTrusted(signed(invented, 2 * BOUNDARY), known))
                 .hasMessageContaining("too few of the signers");
     }
 
@@ -82,8 +82,8 @@ class BackupTrustTest {
     void configurationIsExcludedAfterItsLastSequenceNumber() {
         ClusterConfig second = secondEra(3);
         KnownEras known = new KnownEras(second, List.of(second, first), List.of());
-        assertThat(known.eligibleForSeq(BORDER).configs()).containsExactly(second, first);
-        assertThat(known.eligibleForSeq(BORDER + 1).configs()).containsExactly(second);
+        assertThat(known.eligibleForSeq(BOUNDARY).configs()).containsExactly(second, first);
+        assertThat(known.eligibleForSeq(BOUNDARY + 1).configs()).containsExactly(second);
     }
 
     /** Returns the configuration of era 1, in which the first {@code rotated} replicas have new keys. */
@@ -95,7 +95,8 @@ class BackupTrustTest {
             replicas.set(id, new ReplicaInfo(id, "127.0.0.1", 7001 + id, key));
         }
         Plan plan = new Plan(1, replicas, first.parameters(), 0, Long.MAX_VALUE);
-        CheckpointCertificate boundary = new CheckpointCertificate(BORDER, Digest.of(Bytes.utf8("border")), List.of());
+        CheckpointCertificate boundary =
+                new CheckpointCertificate(BOUNDARY, Digest.of(Bytes.utf8("border")), List.of());
         return first.next(new Link(new Plan.Approved(plan, List.of()), boundary));
     }
 

@@ -195,7 +195,7 @@ class JournalPlanTest {
     }
 
     private PreparedBatch prepared(int view, long seq, Batch batch) {
-        Signed<PrePrepare> proposal = replica(view)
+        Signed<PrePrepare> prePrepare = replica(view)
                 .seal(new PrePrepare(view, seq, batch.digest(), view))
                 .message();
         List<Signed<Prepare>> votes = new ArrayList<>();
@@ -203,7 +203,7 @@ class JournalPlanTest {
             votes.add(
                     replica(id).seal(new Prepare(view, seq, batch.digest(), id)).message());
         }
-        return new PreparedBatch(new PreparedCertificate(proposal, votes), batch);
+        return new PreparedBatch(new PreparedCertificate(prePrepare, votes), batch);
     }
 
     private Sealer replica(int id) {

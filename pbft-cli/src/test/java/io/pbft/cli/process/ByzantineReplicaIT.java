@@ -73,7 +73,7 @@ class ByzantineReplicaIT {
 
     @Test
     @Tag("slow")
-    void broadcastRequestsSavePrimaryBandwidthDespiteAFaultyBackup() throws Exception {
+    void spreadRequestsSavePrimaryBandwidthDespiteAFaultyBackup() throws Exception {
         startCluster(2, "false-outlines");
         JsonNode report = json(PbftProcess.run(
                 "bench",

@@ -110,7 +110,7 @@ class DiskIT {
 
     /**
      * Kills all four replicas under load. They recover from their disks and continue in the next view, because the
-     * restarted primary may have lost some of its proposals.
+     * restarted primary may have lost some of its PRE-PREPAREs.
      */
     @Test
     @Tag("slow")

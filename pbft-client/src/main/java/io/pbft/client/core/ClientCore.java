@@ -362,7 +362,7 @@ public final class ClientCore {
     /** Switches to a new era. Its correct replicas know the earlier executions, so no operation is repeated. */
     private void onMembershipChanged(Input.MembershipChanged next, Effects out) {
         config = ClientCoreConfig.of(
-                config.client(), next.members(), next.era(), next.parameters(), config.broadcastBytesMin());
+                config.client(), next.members(), next.era(), next.parameters(), config.spreadBytesMin());
         replicas.switchMembership(next.members(), next.era());
         viewEstimator.switchMembership(next.members());
         reads.switchMembership();

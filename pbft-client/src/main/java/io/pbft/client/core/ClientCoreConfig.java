@@ -25,7 +25,7 @@ import io.pbft.protocol.message.client.Request;
  * @param readTimeoutTicks how long a read waits for enough matching replies before it falls back to ordering
  * @param smallResultBytes while recent results are smaller than this, all replicas send full results
  * @param bufferedBytesMax the maximum total size of the results buffered per replica before a digest is agreed
- * @param broadcastBytesMin the total operation size at which a request is sent to all replicas, or 0 to disable this
+ * @param spreadBytesMin the total operation size at which a request is sent to all replicas, or 0 to disable this
  * @param tickMillis the length of a tick
  */
 public record ClientCoreConfig(
@@ -42,7 +42,7 @@ public record ClientCoreConfig(
         int readTimeoutTicks,
         int smallResultBytes,
         int bufferedBytesMax,
-        int broadcastBytesMin,
+        int spreadBytesMin,
         int tickMillis) {
 
     /** The default limit on requests in flight. It covers the round trip, but forces larger requests under load. */
@@ -64,11 +64,11 @@ public record ClientCoreConfig(
         RangeCheck.check("readTicks", readTimeoutTicks, 1, Integer.MAX_VALUE);
         RangeCheck.check("smallBytes", smallResultBytes, 0, Limits.RESULT_BYTES_MAX);
         RangeCheck.check("heldBytesMax", bufferedBytesMax, 0, Integer.MAX_VALUE);
-        RangeCheck.check("spreadBytes", broadcastBytesMin, 0, Limits.REQUEST_BYTES_MAX);
+        RangeCheck.check("spreadBytes", spreadBytesMin, 0, Limits.REQUEST_BYTES_MAX);
     }
 
     boolean isLargeRequest(Request request) {
-        return broadcastBytesMin > 0 && request.operationBytes() >= broadcastBytesMin;
+        return spreadBytesMin > 0 && request.operationBytes() >= spreadBytesMin;
     }
 
     /** Derives the configuration for a cluster in era 0. */

@@ -20,9 +20,9 @@ public sealed interface Effect {
         }
     }
 
-    /** Sends the first transmission of a request as a {@link io.pbft.protocol.message.client.BroadcastRequest}. */
-    record BroadcastLargeRequest(List<Integer> to, Request request) implements Effect {
-        public BroadcastLargeRequest {
+    /** Sends the first transmission of a request as a {@link io.pbft.protocol.message.client.SpreadRequest}. */
+    record SpreadLargeRequest(List<Integer> to, Request request) implements Effect {
+        public SpreadLargeRequest {
             to = List.copyOf(to);
         }
     }

@@ -17,7 +17,7 @@ import java.util.function.Supplier;
  * <em>sample</em>, which goes to all replicas immediately, and learns to tolerate the latency of slow samples. The backups time a
  * sample from its start, so a primary cannot delay it for free. The latency of other requests must not raise the tolerance.
  *
- * <p>A request of at least {@link ClientCoreConfig#broadcastBytesMin} is spread to all replicas instead of being sent to the
+ * <p>A request of at least {@link ClientCoreConfig#spreadBytesMin} is spread to all replicas instead of being sent to the
  * primary. Spreading does not make the backups monitor the primary, so it does not count as a broadcast.
  */
 final class RequestSender {
@@ -91,7 +91,7 @@ final class RequestSender {
         } else if (replicas.connected[viewEstimator.primary()] && !shouldBroadcastLarge(request)) {
             out.add(
                     config.get().isLargeRequest(request)
-                            ? new Effect.BroadcastLargeRequest(replicas.connectedIds(), request)
+                            ? new Effect.SpreadLargeRequest(replicas.connectedIds(), request)
                             : new Effect.SendRequest(List.of(viewEstimator.primary()), request));
         } else {
             sendToAll(inFlight, out);
@@ -208,7 +208,7 @@ final class RequestSender {
         }
     }
 
-    /** Redirects requests that only the old primary received. The backups forward broadcast requests. */
+    /** Redirects requests that only the old primary received. The backups forward spread requests. */
     void onNewPrimary(Effects out) {
         toleranceTicks = 0;
         isSampleDue = false;

@@ -10,7 +10,7 @@ import io.pbft.protocol.ProtocolParameters;
 import io.pbft.protocol.Quorum;
 import io.pbft.protocol.message.client.Events;
 import io.pbft.protocol.message.client.Events.Availability;
-import io.pbft.protocol.message.client.SubscribeRequest;
+import io.pbft.protocol.message.client.FollowRequest;
 import io.pbft.protocol.proof.EventChain;
 import java.util.ArrayList;
 import java.util.List;
@@ -35,9 +35,9 @@ class FollowersTest {
     private final List<Effect> seen = new ArrayList<>();
 
     /** The latest event query and horizon query that was sent to each replica. */
-    private final SubscribeRequest[] asked = new SubscribeRequest[4];
+    private final FollowRequest[] asked = new FollowRequest[4];
 
-    private final SubscribeRequest[] horizon = new SubscribeRequest[4];
+    private final FollowRequest[] horizon = new FollowRequest[4];
 
     @BeforeEach
     void follow() {
@@ -60,9 +60,8 @@ class FollowersTest {
             seen.add(effect);
             if (effect instanceof Effect.DeliverEvents tell) {
                 told.addAll(tell.events());
-            } else if (effect instanceof Effect.SendUnsigned send
-                    && send.message() instanceof SubscribeRequest follow) {
-                SubscribeRequest[] last = follow.after().equals(Place.NOW) ? horizon : asked;
+            } else if (effect instanceof Effect.SendUnsigned send && send.message() instanceof FollowRequest follow) {
+                FollowRequest[] last = follow.after().equals(Place.NOW) ? horizon : asked;
                 if (last[send.to()] == null || last[send.to()].nonce() <= follow.nonce()) {
                     last[send.to()] = follow;
                 }
@@ -80,7 +79,7 @@ class FollowersTest {
         step(new Input.Received(cluster.verified(replica, answer)));
     }
 
-    private static Events answer(SubscribeRequest question, Place upTo, List<List<Emitted>> links) {
+    private static Events answer(FollowRequest question, Place upTo, List<List<Emitted>> links) {
         EventChain chain = new EventChain(question.fullEvents());
         links.forEach(chain::add);
         return new Events(
@@ -275,7 +274,7 @@ class FollowersTest {
         say(source(), honest(source(), 3));
         say(other(1), honest(other(1), 3));
         step(new Input.SyncSubscription(TICKET, 70));
-        SubscribeRequest first = horizon[3];
+        FollowRequest first = horizon[3];
         for (int question = 0; question < 40; question++) {
             horizonAnswers(3, 1_000_000, 3);
             tick(config.retransmitTicks());
@@ -287,7 +286,7 @@ class FollowersTest {
 
         // From now on, the slow replica answers each query after later ones have started.
         horizonAnswers(3, 1_000_000, 3);
-        SubscribeRequest second = horizon[3];
+        FollowRequest second = horizon[3];
         tick(config.retransmitTicks());
         horizonAnswers(3, 1_000_000, 3);
         tick(config.retransmitTicks());

@@ -36,7 +36,7 @@ class RequestSenderTest extends ClientCoreFixture {
                 ClientCoreConfig.of(0, Members.initial(4), 0, ProtocolParameters.DEFAULT, OP.size()), EPOCH);
         step(new Input.ConnectionChanged(2, false));
         Request request = new Request(0, EPOCH, 1, 1, -1, List.of(OP));
-        assertThat(submit(1, OP)).containsExactly(new Effect.BroadcastLargeRequest(List.of(0, 1, 3), request));
+        assertThat(submit(1, OP)).containsExactly(new Effect.SpreadLargeRequest(List.of(0, 1, 3), request));
         assertThat(ticks(60))
                 .containsExactly(
                         new Effect.SendRequest(List.of(1, 3), request),

@@ -17,7 +17,7 @@ import io.pbft.protocol.message.CheckpointCertificate;
 import io.pbft.protocol.message.Message;
 import io.pbft.protocol.message.OutcomeCertificate;
 import io.pbft.protocol.message.OutcomeRecord;
-import io.pbft.protocol.message.Proposal;
+import io.pbft.protocol.message.ProposedBatch;
 import io.pbft.protocol.message.Signed;
 import io.pbft.protocol.message.client.Request;
 import io.pbft.protocol.repair.KeptState;
@@ -117,8 +117,8 @@ public sealed interface Effect {
         }
     }
 
-    /** Verifies a locally reassembled proposal and delivers it to the core as if {@code from} had sent it in full. */
-    record VerifyProposal(NodeId from, Proposal proposal) implements Effect {}
+    /** Verifies a locally reassembled proposed batch and delivers it to the core as if {@code from} had sent it in full. */
+    record VerifyProposedBatch(NodeId from, ProposedBatch proposedBatch) implements Effect {}
 
     /**
      * Signs a request as this replica and sends it to all replicas. A {@link io.pbft.replica.core.engine.Learner} uses

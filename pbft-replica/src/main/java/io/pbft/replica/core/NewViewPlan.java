@@ -12,7 +12,7 @@ import java.util.List;
 import java.util.TreeMap;
 
 /**
- * The initial proposals of a new view (OSDI'99, section 4.4). The plan depends only on a quorum of verified
+ * The initial PRE-PREPAREs of a new view (OSDI'99, section 4.4). The plan depends only on a quorum of verified
  * VIEW-CHANGEs, so every replica computes the same plan.
  *
  * <p>min-s is the highest stable checkpoint that any of the VIEW-CHANGEs proves, and max-s is the highest sequence

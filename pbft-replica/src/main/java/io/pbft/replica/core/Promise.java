@@ -9,7 +9,7 @@ import io.pbft.protocol.message.OutcomeVote;
 import io.pbft.protocol.message.PrePrepare;
 import io.pbft.protocol.message.Prepare;
 import io.pbft.protocol.message.PreparedCertificate;
-import io.pbft.protocol.message.Proposal;
+import io.pbft.protocol.message.ProposedBatch;
 import io.pbft.protocol.message.Signed;
 import io.pbft.protocol.message.ViewChange;
 import java.util.Collections;
@@ -29,7 +29,7 @@ import java.util.Set;
  */
 public sealed interface Promise {
     /**
-     * The primary's PRE-PREPARE for a new batch. It is sent and delivered back as a {@link Proposal}.
+     * The primary's PRE-PREPARE for a new batch. It is sent and delivered back as a {@link ProposedBatch}.
      *
      * @param heldByBackup for each backup, the digests of the requests that it already has and that can be omitted
      */
@@ -41,18 +41,19 @@ public sealed interface Promise {
     }
 
     /**
-     * A PREPARE. Its evidence is the proposal, including the batch. In a new view the PRE-PREPARE comes from the
+     * A PREPARE. Its evidence is the PRE-PREPARE with its batch. In a new view the PRE-PREPARE comes from the
      * NEW-VIEW, and the batch was either available locally or fetched by its digest.
      */
-    record SendPrepare(Prepare prepare, Proposal proposal) implements Promise {}
+    record SendPrepare(Prepare prepare, ProposedBatch proposedBatch) implements Promise {}
 
     /**
      * A COMMIT. Its evidence is the prepared certificate.
      *
-     * @param proposal the proposal if this replica did not vote for it; otherwise empty, because it is already in the
+     * @param proposedBatch the batch if this replica did not vote for it; otherwise empty, because it is already in the
      *     journal
      */
-    record SendCommit(Commit commit, PreparedCertificate certificate, Optional<Proposal> proposal) implements Promise {}
+    record SendCommit(Commit commit, PreparedCertificate certificate, Optional<ProposedBatch> proposedBatch)
+            implements Promise {}
 
     /** A CHECKPOINT for a state that is already durable. */
     record SendCheckpoint(Checkpoint checkpoint) implements Promise {}
@@ -66,14 +67,15 @@ public sealed interface Promise {
     /**
      * The new primary's NEW-VIEW. The driver signs each PRE-PREPARE and then the whole message.
      *
-     * @param proposals the set O of the paper
+     * @param prePrepares the set O of the paper
      * @param batches the batches of O in the same order, which are journaled with the NEW-VIEW
      */
-    record SendNewView(long view, List<Signed<ViewChange>> viewChanges, List<PrePrepare> proposals, List<Batch> batches)
+    record SendNewView(
+            long view, List<Signed<ViewChange>> viewChanges, List<PrePrepare> prePrepares, List<Batch> batches)
             implements Promise {
         public SendNewView {
             viewChanges = List.copyOf(viewChanges);
-            proposals = List.copyOf(proposals);
+            prePrepares = List.copyOf(prePrepares);
             batches = List.copyOf(batches);
         }
     }

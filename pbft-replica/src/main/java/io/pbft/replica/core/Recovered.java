@@ -9,7 +9,7 @@ import io.pbft.protocol.message.Commit;
 import io.pbft.protocol.message.NewView;
 import io.pbft.protocol.message.Prepare;
 import io.pbft.protocol.message.PreparedCertificate;
-import io.pbft.protocol.message.Proposal;
+import io.pbft.protocol.message.ProposedBatch;
 import io.pbft.protocol.message.Signed;
 import io.pbft.protocol.message.ViewChange;
 import io.pbft.protocol.repair.OutcomeHistory;
@@ -25,7 +25,7 @@ import java.util.Optional;
  * @param newView the NEW-VIEW of the last view that it entered; empty in view 0
  * @param viewChange its last VIEW-CHANGE; if that is for a higher view than {@code newView}, the replica had left its
  *     view
- * @param proposals the PRE-PREPAREs of any primary above the stable checkpoint, with their batches
+ * @param prePrepares the PRE-PREPAREs of any primary above the stable checkpoint, with their batches
  * @param prepared the prepared certificates above the stable checkpoint
  * @param prepares its own PREPAREs
  * @param commits its own COMMITs
@@ -44,7 +44,7 @@ public record Recovered(
         CheckpointCertificate stable,
         Optional<Signed<NewView>> newView,
         Optional<Signed<ViewChange>> viewChange,
-        List<Proposal> proposals,
+        List<ProposedBatch> prePrepares,
         List<PreparedCertificate> prepared,
         List<Signed<Prepare>> prepares,
         List<Signed<Commit>> commits,
@@ -58,7 +58,7 @@ public record Recovered(
         Optional<RepairFile> repair,
         OutcomeHistory outcomes) {
     public Recovered {
-        proposals = List.copyOf(proposals);
+        prePrepares = List.copyOf(prePrepares);
         prepared = List.copyOf(prepared);
         prepares = List.copyOf(prepares);
         commits = List.copyOf(commits);
@@ -83,7 +83,7 @@ public record Recovered(
             CheckpointCertificate stable,
             Optional<Signed<NewView>> newView,
             Optional<Signed<ViewChange>> viewChange,
-            List<Proposal> proposals,
+            List<ProposedBatch> prePrepares,
             List<PreparedCertificate> prepared,
             List<Signed<Prepare>> prepares,
             List<Signed<Commit>> commits,
@@ -97,7 +97,7 @@ public record Recovered(
                 stable,
                 newView,
                 viewChange,
-                proposals,
+                prePrepares,
                 prepared,
                 prepares,
                 commits,
@@ -121,7 +121,7 @@ public record Recovered(
                 stable,
                 newView,
                 viewChange,
-                proposals,
+                prePrepares,
                 prepared,
                 prepares,
                 commits,

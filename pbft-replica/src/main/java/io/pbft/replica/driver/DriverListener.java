@@ -6,7 +6,7 @@ import io.pbft.protocol.Link;
 import io.pbft.protocol.NodeId;
 import io.pbft.protocol.membership.Succession;
 import io.pbft.protocol.message.CheckpointCertificate;
-import io.pbft.protocol.message.Proposal;
+import io.pbft.protocol.message.ProposedBatch;
 import io.pbft.protocol.message.Signed;
 import io.pbft.replica.core.Effect;
 import java.util.List;
@@ -39,10 +39,10 @@ public interface DriverListener {
     default void onRepliesSent(long seq, int operations) {}
 
     /**
-     * Delivers a proposal that was reconstructed from an outline sent by {@code from}. The listener must verify it as
+     * Delivers a proposed batch that was reconstructed from an outline sent by {@code from}. The listener must verify it as
      * if {@code from} had sent it in full, and pass it to the driver if it is valid.
      */
-    default void onProposalReconstructed(NodeId from, Proposal proposal) {
+    default void onPrePrepareReconstructed(NodeId from, ProposedBatch proposed) {
         throw new IllegalStateException("this listener cannot verify reconstructed proposals");
     }
 

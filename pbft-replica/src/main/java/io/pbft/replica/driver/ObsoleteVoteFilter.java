@@ -14,7 +14,7 @@ import io.pbft.protocol.message.Message;
 import io.pbft.protocol.message.OutcomeVote;
 import io.pbft.protocol.message.PrePrepare;
 import io.pbft.protocol.message.Prepare;
-import io.pbft.protocol.message.Proposal;
+import io.pbft.protocol.message.ProposedBatch;
 import io.pbft.protocol.message.Signed;
 import io.pbft.protocol.message.Vote;
 import java.util.HashMap;
@@ -41,7 +41,7 @@ import org.jspecify.annotations.Nullable;
  * <p>Any replica can fill a batch with signatures of its own keys. An expensive batch is therefore discarded if it is proposed
  * for a different view, precedes the window, or is a body that this replica has not requested from its sender.
  *
- * <p>Thread-safe. A stale read costs a verification or, at the start of a view, the retransmission of a proposal.
+ * <p>Thread-safe. A stale read costs a verification or, at the start of a view, the retransmission of a PRE-PREPARE.
  */
 public final class ObsoleteVoteFilter {
     private static final int CHEAP_REQUESTS_MAX = 8;
@@ -125,11 +125,11 @@ public final class ObsoleteVoteFilter {
 
     /** Returns whether {@code message} can be discarded, regardless of whether its signature is valid. */
     public boolean isObsolete(NodeId from, Message message) {
-        if (message instanceof Proposal proposal) {
-            PrePrepare header = proposal.prePrepare().statement();
-            // The verifier rejects the next era's proposals cheaply, and the server retains them for that era.
+        if (message instanceof ProposedBatch proposed) {
+            PrePrepare header = proposed.prePrepare().statement();
+            // The verifier rejects the next era's PRE-PREPAREs cheaply, and the server retains them for that era.
             boolean isOtherView = header.view() != view && Era.of(header.view()) == Era.of(view);
-            return farBehind || ((isOtherView || header.seq() <= stableSeq) && isExpensive(proposal.batch()));
+            return farBehind || ((isOtherView || header.seq() <= stableSeq) && isExpensive(proposed.batch()));
         }
         if (message instanceof Decision decision) {
             return decision.certificate().seq() <= stableSeq && isExpensive(decision.batch());

@@ -5,7 +5,7 @@ import io.pbft.protocol.Verified;
 import io.pbft.protocol.message.Commit;
 import io.pbft.protocol.message.Message;
 import io.pbft.protocol.message.Outline;
-import io.pbft.protocol.message.Proposal;
+import io.pbft.protocol.message.ProposedBatch;
 import io.pbft.protocol.message.Vote;
 import io.pbft.replica.core.Config;
 import io.pbft.replica.core.Input;
@@ -121,10 +121,10 @@ final class PromiseSender {
     private void broadcastPromise(Promise promise, Message retained) {
         if (promise instanceof Promise.SendPrePrepare propose
                 && !propose.heldByBackup().isEmpty()) {
-            Proposal proposal = (Proposal) retained;
+            ProposedBatch proposed = (ProposedBatch) retained;
             Map<Integer, Outline> outlines = new TreeMap<>();
-            propose.heldByBackup().forEach((backup, held) -> outlines.put(backup, Outline.of(proposal, held)));
-            dependencies.outbox().propose(proposal, outlines);
+            propose.heldByBackup().forEach((backup, held) -> outlines.put(backup, Outline.of(proposed, held)));
+            dependencies.outbox().propose(proposed, outlines);
         } else {
             dependencies.outbox().broadcast(retained);
         }

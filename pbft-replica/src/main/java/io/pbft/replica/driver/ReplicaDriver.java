@@ -413,8 +413,8 @@ public final class ReplicaDriver {
             dependencies.outbox().send(e.to(), e.message());
         } else if (effect instanceof Effect.Broadcast e) {
             dependencies.outbox().broadcast(e.message());
-        } else if (effect instanceof Effect.VerifyProposal e) {
-            dependencies.listener().onProposalReconstructed(e.from(), e.proposal());
+        } else if (effect instanceof Effect.VerifyProposedBatch e) {
+            dependencies.listener().onPrePrepareReconstructed(e.from(), e.proposedBatch());
         } else if (effect instanceof Effect.Execute e) {
             executeBatch(e);
         } else if (effect instanceof Effect.AppendLedger e) {

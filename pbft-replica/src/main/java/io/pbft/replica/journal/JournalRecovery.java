@@ -23,7 +23,7 @@ import io.pbft.protocol.message.OutcomeRecord;
 import io.pbft.protocol.message.PrePrepare;
 import io.pbft.protocol.message.Prepare;
 import io.pbft.protocol.message.PreparedCertificate;
-import io.pbft.protocol.message.Proposal;
+import io.pbft.protocol.message.ProposedBatch;
 import io.pbft.protocol.message.Signed;
 import io.pbft.protocol.message.ViewChange;
 import io.pbft.protocol.repair.OutcomeHistory;
@@ -53,7 +53,7 @@ public final class JournalRecovery {
     private CheckpointCertificate stableCheckpoint;
     private @Nullable Signed<NewView> newView;
     private @Nullable Signed<ViewChange> viewChange;
-    private final List<Proposal> proposals = new ArrayList<>();
+    private final List<ProposedBatch> prePrepares = new ArrayList<>();
     private final List<PreparedCertificate> preparedCertificates = new ArrayList<>();
     private final List<Signed<Prepare>> prepares = new ArrayList<>();
     private final List<Signed<Commit>> commits = new ArrayList<>();
@@ -95,7 +95,7 @@ public final class JournalRecovery {
                 recovery.stableCheckpoint,
                 newView,
                 Optional.ofNullable(recovery.viewChange),
-                recovery.proposals,
+                recovery.prePrepares,
                 recovery.preparedCertificates,
                 recovery.prepares,
                 recovery.commits,
@@ -192,7 +192,7 @@ public final class JournalRecovery {
                 }
                 case OUTCOME -> restoreOutcome(entry);
                 case CONFIRMED -> restoreOutcomeCertificate(entry);
-                case PROPOSAL -> restoreProposal(entry);
+                case PROPOSAL -> restorePrePrepare(entry);
                 case PREPARED -> restorePrepared(entry);
                 case PREPARE -> {
                     Signed<Prepare> vote = decodeOwnMessage(entry, Prepare.class);
@@ -225,12 +225,12 @@ public final class JournalRecovery {
         }
     }
 
-    private void restoreProposal(JournalEntry entry) {
-        Proposal proposal = decodeMessage(entry, Proposal.class);
-        PrePrepare header = proposal.prePrepare().statement();
+    private void restorePrePrepare(JournalEntry entry) {
+        ProposedBatch proposed = decodeMessage(entry, ProposedBatch.class);
+        PrePrepare header = proposed.prePrepare().statement();
         requireSeqAndView(entry, header.seq(), header.view());
-        requireVerified(entry, proposal);
-        proposals.add(proposal);
+        requireVerified(entry, proposed);
+        prePrepares.add(proposed);
     }
 
     private void restoreOutcome(JournalEntry entry) {

@@ -12,7 +12,7 @@ import io.pbft.protocol.message.NewView;
 import io.pbft.protocol.message.OutcomeCertificate;
 import io.pbft.protocol.message.OutcomeRecord;
 import io.pbft.protocol.message.PrePrepare;
-import io.pbft.protocol.message.Proposal;
+import io.pbft.protocol.message.ProposedBatch;
 import io.pbft.protocol.message.Signed;
 import io.pbft.replica.core.Promise;
 import java.util.ArrayList;
@@ -48,12 +48,16 @@ public final class PromiseSealer {
     /** Signs {@code promise} and creates the journal entries for it and its evidence. */
     public SealedPromise seal(Promise promise) {
         if (promise instanceof Promise.SendPrePrepare p) {
-            Verified<Proposal> proposal = sealer.propose(p.prePrepare(), p.batch());
-            return new SealedPromise(Optional.of(proposal), List.of(proposalEntry(proposal.message())));
+            Verified<ProposedBatch> proposed = sealer.propose(p.prePrepare(), p.batch());
+            return new SealedPromise(Optional.of(proposed), List.of(prePrepareEntry(proposed.message())));
         }
         if (promise instanceof Promise.SendPrepare p) {
             return sealStatement(
-                    p.prepare(), Kind.PREPARE, p.prepare().seq(), p.prepare().view(), proposalEntry(p.proposal()));
+                    p.prepare(),
+                    Kind.PREPARE,
+                    p.prepare().seq(),
+                    p.prepare().view(),
+                    prePrepareEntry(p.proposedBatch()));
         }
         if (promise instanceof Promise.SendCommit p) {
             JournalEntry evidence = new JournalEntry(
@@ -61,8 +65,8 @@ public final class PromiseSealer {
                     p.certificate().seq(),
                     p.certificate().view(),
                     Bytes.wrap(Codec.encode(p.certificate())));
-            JournalEntry[] all = p.proposal()
-                    .map(proposal -> new JournalEntry[] {proposalEntry(proposal), evidence})
+            JournalEntry[] all = p.proposedBatch()
+                    .map(proposed -> new JournalEntry[] {prePrepareEntry(proposed), evidence})
                     .orElse(new JournalEntry[] {evidence});
             return sealStatement(
                     p.commit(), Kind.COMMIT, p.commit().seq(), p.commit().view(), all);
@@ -107,11 +111,12 @@ public final class PromiseSealer {
     }
 
     private SealedPromise sealNewView(Promise.SendNewView lead) {
-        Verified<Signed<NewView>> newView = sealer.newView(lead.view(), lead.viewChanges(), lead.proposals(), self);
-        List<Signed<PrePrepare>> signed = newView.message().statement().proposals();
+        Verified<Signed<NewView>> newView = sealer.newView(lead.view(), lead.viewChanges(), lead.prePrepares(), self);
+        List<Signed<PrePrepare>> signed = newView.message().statement().prePrepares();
         List<JournalEntry> entries = new ArrayList<>(signed.size() + 1);
         for (int i = 0; i < signed.size(); i++) {
-            entries.add(proposalEntry(new Proposal(signed.get(i), lead.batches().get(i))));
+            entries.add(prePrepareEntry(
+                    new ProposedBatch(signed.get(i), lead.batches().get(i))));
         }
         entries.add(newViewEntry(newView.message()));
         return new SealedPromise(Optional.of(newView), entries);
@@ -121,8 +126,8 @@ public final class PromiseSealer {
         return new JournalEntry(Kind.NEW_VIEW, 0, 0, Codec.encodeShared(newView));
     }
 
-    private static JournalEntry proposalEntry(Proposal proposal) {
-        PrePrepare prePrepare = proposal.prePrepare().statement();
-        return new JournalEntry(Kind.PROPOSAL, prePrepare.seq(), prePrepare.view(), Codec.encodeShared(proposal));
+    private static JournalEntry prePrepareEntry(ProposedBatch proposed) {
+        PrePrepare prePrepare = proposed.prePrepare().statement();
+        return new JournalEntry(Kind.PROPOSAL, prePrepare.seq(), prePrepare.view(), Codec.encodeShared(proposed));
     }
 }

@@ -103,7 +103,7 @@ public final class VoterLedger implements LedgerSink {
                                 environment.nanoClock()));
             }
         }
-        // The first replica is often the primary, whose proposals would share the network with the responses.
+        // The first replica is often the primary, whose PRE-PREPAREs would share the network with the responses.
         List<LedgerSource> sources = new ArrayList<>(peers.values());
         Collections.reverse(sources);
         this.refetcher = new LedgerRefetcher(config, environment, directory, superseded, sources);

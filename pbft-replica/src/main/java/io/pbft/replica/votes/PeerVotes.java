@@ -9,7 +9,7 @@ import io.pbft.protocol.message.Message;
 import io.pbft.protocol.message.OutcomeVote;
 import io.pbft.protocol.message.PrePrepare;
 import io.pbft.protocol.message.Prepare;
-import io.pbft.protocol.message.Proposal;
+import io.pbft.protocol.message.ProposedBatch;
 import io.pbft.protocol.message.Signed;
 import io.pbft.protocol.message.Status;
 import io.pbft.protocol.message.Vote;
@@ -107,8 +107,8 @@ public final class PeerVotes {
                 && !(signed.statement() instanceof PrePrepare)
                 && signed.statement().signer().equals(from)) {
             onVote(from.index(), signed.type(), signed.statement());
-        } else if (message instanceof Proposal proposal && from.index() == self) {
-            onVote(self, MessageType.PREPARE, proposal.prePrepare().statement());
+        } else if (message instanceof ProposedBatch proposed && from.index() == self) {
+            onVote(self, MessageType.PREPARE, proposed.prePrepare().statement());
         }
     }
 

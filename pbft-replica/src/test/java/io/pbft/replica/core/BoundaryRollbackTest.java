@@ -14,8 +14,8 @@ import io.pbft.protocol.message.Signed;
 import io.pbft.protocol.message.StableProof;
 import io.pbft.protocol.message.Status;
 import io.pbft.protocol.message.ViewChange;
+import io.pbft.protocol.message.client.FollowRequest;
 import io.pbft.protocol.message.client.ReadRequest;
-import io.pbft.protocol.message.client.SubscribeRequest;
 import java.util.List;
 import java.util.Random;
 import java.util.stream.IntStream;
@@ -93,7 +93,7 @@ class BoundaryRollbackTest extends ReconfigurableCluster {
 
     private void assertRejectsReads(int id) {
         fromClient(id, new ReadRequest(1, true, true, Bytes.utf8("get")));
-        fromClient(id, new SubscribeRequest(1, 1, Bytes.EMPTY, Bytes.EMPTY, Place.NOW, Long.MAX_VALUE, true, true));
+        fromClient(id, new FollowRequest(1, 1, Bytes.EMPTY, Bytes.EMPTY, Place.NOW, Long.MAX_VALUE, true, true));
         assertThat(world.node(id).report().ignoredMessages())
                 .containsKeys(
                         IgnoreReason.READ_ACROSS_ERA_BOUNDARY.label(), IgnoreReason.FOLLOW_ACROSS_ERA_BOUNDARY.label());

@@ -31,7 +31,7 @@ class BoundedWaitTest {
     @Test
     void laggingReplicasReplacePrimaryThatSendsOnlyStatus() {
         CoreHarness world = world();
-        // Replica 3 misses the proposal for sequence number 4, and only replica 1 receives the primary's COMMIT.
+        // Replica 3 misses the PRE-PREPARE for sequence number 4, and only replica 1 receives the primary's COMMIT.
         world.link = letter -> !letter.from().equals(PRIMARY)
                 || switch (letter.message().type()) {
                     case STATUS -> true;
@@ -86,7 +86,7 @@ class BoundedWaitTest {
     void stalledPrimaryResignsIfOnlyOneBackupHasTheRequest() {
         CoreHarness world = world();
         world.crash(3);
-        // The primary's proposals are lost, and replica 2 never receives the request.
+        // The primary's PRE-PREPAREs are lost, and replica 2 never receives the request.
         world.link = letter -> letter.message().type() != MessageType.PROPOSAL
                 || !letter.from().equals(PRIMARY);
         world.submit(0, 4, "op4", 0, 1);

@@ -96,7 +96,7 @@ class BoundsTest {
     @Test
     void waitingReadsAreBoundedPerClient() {
         alone();
-        world.receive(3, 0, world.proposal(0, 1, batch));
+        world.receive(3, 0, world.proposedBatch(0, 1, batch));
         world.receive(3, 1, world.prepare(1, 0, 1, batch));
         Bytes large = Bytes.wrap(new byte[Limits.OPERATION_BYTES_MAX]);
         for (int nonce = 0; nonce < 100; nonce++) {
@@ -164,7 +164,7 @@ class BoundsTest {
     void batchExecutesOnceHoweverItIsDecided() {
         alone();
         Decision decision = world.decision(0, 1, batch);
-        world.receive(3, 0, world.proposal(0, 1, batch));
+        world.receive(3, 0, world.proposedBatch(0, 1, batch));
         world.receive(3, 0, decision);
         world.receive(3, 0, decision);
         for (int sender = 0; sender < 3; sender++) {

@@ -11,7 +11,7 @@ import io.pbft.protocol.message.Batch;
 import io.pbft.protocol.message.Checkpoint;
 import io.pbft.protocol.message.CheckpointCertificate;
 import io.pbft.protocol.message.Decision;
-import io.pbft.protocol.message.Proposal;
+import io.pbft.protocol.message.ProposedBatch;
 import io.pbft.protocol.message.Signed;
 import io.pbft.protocol.message.StableProof;
 import io.pbft.protocol.message.Status;
@@ -351,14 +351,14 @@ class CheckpointTest {
     @Test
     void messagesAboveWindowAreIgnored() {
         long beyond = world.parameters.window() + 1L;
-        Proposal proposal = world.proposal(0, beyond, world.batch("far"));
-        world.receive(1, 0, proposal);
-        world.receive(1, 2, world.prepare(2, 0, beyond, proposal.batch()));
-        world.receive(1, 3, world.commit(3, 0, beyond, proposal.batch()));
+        ProposedBatch proposed = world.proposedBatch(0, beyond, world.batch("far"));
+        world.receive(1, 0, proposed);
+        world.receive(1, 2, world.prepare(2, 0, beyond, proposed.batch()));
+        world.receive(1, 3, world.commit(3, 0, beyond, proposed.batch()));
         assertThat(world.node(1).promises(Promise.SendPrepare.class)).isEmpty();
         assertThat(world.node(1).report().logSlots()).isZero();
         long near = beyond - 1 - world.parameters.checkpointInterval();
-        world.receive(1, 0, world.proposal(0, near, world.batch("near")));
+        world.receive(1, 0, world.proposedBatch(0, near, world.batch("near")));
         assertThat(world.node(1).promises(Promise.SendPrepare.class)).hasSize(1);
     }
 

@@ -35,12 +35,12 @@ import io.pbft.protocol.message.Outline;
 import io.pbft.protocol.message.PrePrepare;
 import io.pbft.protocol.message.Prepare;
 import io.pbft.protocol.message.PreparedCertificate;
-import io.pbft.protocol.message.Proposal;
+import io.pbft.protocol.message.ProposedBatch;
 import io.pbft.protocol.message.Signed;
 import io.pbft.protocol.message.StableProof;
 import io.pbft.protocol.message.ViewChange;
-import io.pbft.protocol.message.client.BroadcastRequest;
 import io.pbft.protocol.message.client.Request;
+import io.pbft.protocol.message.client.SpreadRequest;
 import io.pbft.protocol.proof.Equivocation;
 import io.pbft.protocol.repair.OutcomeHistory;
 import io.pbft.replica.core.engine.Learner;
@@ -164,7 +164,7 @@ public final class CoreHarness {
         CheckpointCertificate stable = CheckpointCertificate.GENESIS;
         Optional<Signed<NewView>> newView = Optional.empty();
         public Optional<Signed<ViewChange>> viewChange = Optional.empty();
-        final List<Proposal> proposals = new ArrayList<>();
+        final List<ProposedBatch> prePrepares = new ArrayList<>();
         public final List<PreparedCertificate> prepared = new ArrayList<>();
         public final List<Signed<Prepare>> prepares = new ArrayList<>();
         public final List<Signed<Commit>> commits = new ArrayList<>();
@@ -430,7 +430,7 @@ public final class CoreHarness {
                         && !node(letter.to()).era.members().has(letter.from().index());
                 if (genesis.hasAdministrators()
                         && (learns
-                                || letter.message() instanceof BroadcastRequest
+                                || letter.message() instanceof SpreadRequest
                                 || letter.message().type() == MessageType.REQUEST)) {
                     request(letter);
                 } else {
@@ -532,8 +532,8 @@ public final class CoreHarness {
             }
         } else if (effect instanceof Effect.Broadcast broadcast) {
             post(node.id, broadcast.message());
-        } else if (effect instanceof Effect.VerifyProposal verify) {
-            if (verifier.verify(verify.from(), verify.proposal()) instanceof VerifierResult.Accepted accepted) {
+        } else if (effect instanceof Effect.VerifyProposedBatch verify) {
+            if (verifier.verify(verify.from(), verify.proposedBatch()) instanceof VerifierResult.Accepted accepted) {
                 node.inputs.add(new Input.Received(accepted.message()));
             }
         } else if (effect instanceof Effect.SubmitRequest ask) {
@@ -697,9 +697,9 @@ public final class CoreHarness {
     private Verified<?> keep(Node node, Promise promise) {
         Sealer sealer = sealer(node.id).in(node.era);
         if (promise instanceof Promise.SendPrePrepare p) {
-            return with(sealer.propose(p.prePrepare(), p.batch()), v -> node.proposals.add(v.message()));
+            return with(sealer.propose(p.prePrepare(), p.batch()), v -> node.prePrepares.add(v.message()));
         } else if (promise instanceof Promise.SendPrepare p) {
-            node.proposals.add(p.proposal());
+            node.prePrepares.add(p.proposedBatch());
             return with(sealer.seal(p.prepare()), v -> node.prepares.add(v.message()));
         } else if (promise instanceof Promise.SendCommit p) {
             node.prepared.add(p.certificate());
@@ -711,10 +711,11 @@ public final class CoreHarness {
         } else if (promise instanceof Promise.SendViewChange p) {
             return with(sealer.seal(p.viewChange()), v -> node.viewChange = Optional.of(v.message()));
         } else if (promise instanceof Promise.SendNewView p) {
-            Verified<Signed<NewView>> newView = sealer.newView(p.view(), p.viewChanges(), p.proposals(), node.id);
-            List<Signed<PrePrepare>> signed = newView.message().statement().proposals();
+            Verified<Signed<NewView>> newView = sealer.newView(p.view(), p.viewChanges(), p.prePrepares(), node.id);
+            List<Signed<PrePrepare>> signed = newView.message().statement().prePrepares();
             for (int i = 0; i < signed.size(); i++) {
-                node.proposals.add(new Proposal(signed.get(i), p.batches().get(i)));
+                node.prePrepares.add(
+                        new ProposedBatch(signed.get(i), p.batches().get(i)));
             }
             node.newView = Optional.of(newView.message());
             return newView;
@@ -728,11 +729,11 @@ public final class CoreHarness {
     /** Returns the signed statements in a message. */
     private static List<Statement> statements(Message message) {
         List<Statement> statements = new ArrayList<>();
-        if (message instanceof Proposal proposal) {
-            statements.add(proposal.prePrepare().statement());
+        if (message instanceof ProposedBatch proposed) {
+            statements.add(proposed.prePrepare().statement());
         } else if (message instanceof Signed<?> signed) {
             if (signed.statement() instanceof NewView newView) {
-                newView.proposals().forEach(proposal -> statements.add(proposal.statement()));
+                newView.prePrepares().forEach(proposed -> statements.add(proposed.statement()));
             }
             statements.add(signed.statement());
         }
@@ -751,7 +752,7 @@ public final class CoreHarness {
     private void post(int from, Message message, Map<Integer, Set<Digest>> held) {
         for (int to = 0; to < nodes.size(); to++) {
             if (to != from) {
-                post(from, to, held.containsKey(to) ? Outline.of((Proposal) message, held.get(to)) : message);
+                post(from, to, held.containsKey(to) ? Outline.of((ProposedBatch) message, held.get(to)) : message);
             }
         }
     }
@@ -799,7 +800,7 @@ public final class CoreHarness {
     private static void forgetPromises(Node node) {
         node.newView = Optional.empty();
         node.viewChange = Optional.empty();
-        node.proposals.clear();
+        node.prePrepares.clear();
         node.prepared.clear();
         node.prepares.clear();
         node.commits.clear();
@@ -834,7 +835,7 @@ public final class CoreHarness {
                 node.stable,
                 node.newView,
                 node.viewChange,
-                node.proposals,
+                node.prePrepares,
                 node.prepared,
                 node.prepares,
                 node.commits,
@@ -864,7 +865,7 @@ public final class CoreHarness {
 
     // Message factories for tests that play a Byzantine replica or drive a single core.
 
-    public Proposal proposal(long view, long seq, Batch batch) {
+    public ProposedBatch proposedBatch(long view, long seq, Batch batch) {
         int primary = new Quorum(n).primary(view);
         return sealer(primary)
                 .propose(new PrePrepare(view, seq, batch.digest(), primary), batch)
@@ -892,7 +893,7 @@ public final class CoreHarness {
                 prepares.add(prepare(replica, view, seq, batch));
             }
         }
-        return new PreparedCertificate(proposal(view, seq, batch).prePrepare(), prepares);
+        return new PreparedCertificate(proposedBatch(view, seq, batch).prePrepare(), prepares);
     }
 
     /** Returns a batch with a commit certificate signed by the replicas with the highest IDs. */
@@ -921,11 +922,11 @@ public final class CoreHarness {
     /** Returns a NEW-VIEW that proposes these digests starting at {@code first}, even if that makes it invalid. */
     public Signed<NewView> newView(long view, List<Signed<ViewChange>> viewChanges, long first, Digest... digests) {
         int primary = new Quorum(n).primary(view);
-        List<PrePrepare> proposals = new ArrayList<>();
+        List<PrePrepare> prePrepares = new ArrayList<>();
         for (int i = 0; i < digests.length; i++) {
-            proposals.add(new PrePrepare(view, first + i, digests[i], primary));
+            prePrepares.add(new PrePrepare(view, first + i, digests[i], primary));
         }
-        return sealer(primary).newView(view, viewChanges, proposals, primary).message();
+        return sealer(primary).newView(view, viewChanges, prePrepares, primary).message();
     }
 
     /** Signs by hashing a secret, which is sufficient because each signer uses only its own key. */

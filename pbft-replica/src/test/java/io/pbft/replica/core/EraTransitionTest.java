@@ -10,7 +10,7 @@ import io.pbft.protocol.membership.AdminResult.Verdict;
 import io.pbft.protocol.membership.Plan;
 import io.pbft.protocol.message.Checkpoint;
 import io.pbft.protocol.message.Message;
-import io.pbft.protocol.message.Proposal;
+import io.pbft.protocol.message.ProposedBatch;
 import io.pbft.protocol.message.Signed;
 import io.pbft.protocol.message.StableProof;
 import io.pbft.protocol.message.Vote;
@@ -206,8 +206,8 @@ class EraTransitionTest extends ReconfigurableCluster {
     }
 
     private static long votedFor(Message message) {
-        if (message instanceof Proposal proposal) {
-            return proposal.prePrepare().statement().seq();
+        if (message instanceof ProposedBatch proposed) {
+            return proposed.prePrepare().statement().seq();
         }
         return message instanceof Signed<?> signed && signed.statement() instanceof Vote vote ? vote.seq() : 0;
     }
@@ -355,8 +355,8 @@ class EraTransitionTest extends ReconfigurableCluster {
         world.deliver();
         // Drop the primary's null requests, so that the next primary can order an operation in their place.
         world.link = letter -> !(letter.from().equals(NodeId.replica(0))
-                && letter.message() instanceof Proposal proposal
-                && proposal.prePrepare().statement().seq() > 9);
+                && letter.message() instanceof ProposedBatch proposed
+                && proposed.prePrepare().statement().seq() > 9);
         assertThat(adopt(plan(1, world.parameters, 0, 0, 1, 2, 3))).isEqualTo(Verdict.DONE);
         world.tick(3);
         assertThat(world.node(0).report().stableCheckpoint()).isEqualTo(8);

@@ -26,7 +26,7 @@ class FairnessTest {
     private void order(Batch batch) {
         seq++;
         for (int backup = 1; backup < 4; backup++) {
-            world.receive(backup, 0, world.proposal(0, seq, batch));
+            world.receive(backup, 0, world.proposedBatch(0, seq, batch));
         }
         for (int backup = 1; backup < 4; backup++) {
             world.receive(backup, 0, world.commit(0, 0, seq, batch));
@@ -166,7 +166,7 @@ class FairnessTest {
             Batch batch = of(world.request(1, i, "earlier " + i));
             seq++;
             for (int backup = 1; backup < 4; backup++) {
-                world.receive(backup, 0, world.proposal(0, seq, batch));
+                world.receive(backup, 0, world.proposedBatch(0, seq, batch));
             }
             world.tick(46);
             for (int backup = 1; backup < 4; backup++) {

@@ -8,7 +8,7 @@ import io.pbft.protocol.Place;
 import io.pbft.protocol.ProtocolParameters;
 import io.pbft.protocol.Quorum;
 import io.pbft.protocol.message.client.Events;
-import io.pbft.protocol.message.client.SubscribeRequest;
+import io.pbft.protocol.message.client.FollowRequest;
 import io.pbft.replica.core.execution.EventSubscriptions;
 import io.pbft.replica.core.state.ReplicaState;
 import io.pbft.replica.core.state.ResponseQuota;
@@ -46,7 +46,7 @@ class FollowQuotaTest {
     private List<Effect.Send> follow(int client, long id, Place after) {
         followers.onSubscribe(
                 NodeId.client(client),
-                new SubscribeRequest(id, 1, Bytes.utf8("rare"), Bytes.EMPTY, after, Long.MAX_VALUE, false, false));
+                new FollowRequest(id, 1, Bytes.utf8("rare"), Bytes.EMPTY, after, Long.MAX_VALUE, false, false));
         return answers();
     }
 

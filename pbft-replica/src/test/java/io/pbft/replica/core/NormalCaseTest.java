@@ -91,7 +91,7 @@ class NormalCaseTest {
 
     private static List<Integer> proposedOperations(CoreHarness.Node node) {
         return node.promises(Promise.SendPrePrepare.class).stream()
-                .map(proposal -> proposal.batch().operationCount())
+                .map(proposed -> proposed.batch().operationCount())
                 .toList();
     }
 

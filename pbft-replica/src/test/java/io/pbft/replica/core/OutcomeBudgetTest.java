@@ -3,7 +3,7 @@ package io.pbft.replica.core;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.pbft.protocol.message.Batch;
-import io.pbft.protocol.message.Proposal;
+import io.pbft.protocol.message.ProposedBatch;
 import io.pbft.protocol.message.Signed;
 import io.pbft.protocol.message.client.Request;
 import java.util.List;
@@ -23,9 +23,9 @@ class OutcomeBudgetTest {
 
     private void proposeAsFaultyPrimary(Signed<Request> request) {
         world.link = letter -> letter.to() != 0;
-        Proposal proposal = world.proposal(0, ++seq, new Batch(world.wallMillis(), List.of(request)));
+        ProposedBatch proposed = world.proposedBatch(0, ++seq, new Batch(world.wallMillis(), List.of(request)));
         for (int backup = 1; backup < 4; backup++) {
-            world.receive(backup, 0, proposal);
+            world.receive(backup, 0, proposed);
         }
         world.deliver();
     }

@@ -8,7 +8,7 @@ import io.pbft.protocol.NodeId;
 import io.pbft.protocol.message.Batch;
 import io.pbft.protocol.message.CheckpointCertificate;
 import io.pbft.protocol.message.PrePrepare;
-import io.pbft.protocol.message.Proposal;
+import io.pbft.protocol.message.ProposedBatch;
 import io.pbft.protocol.message.Signed;
 import io.pbft.protocol.message.StableProof;
 import io.pbft.protocol.message.ViewChange;
@@ -25,7 +25,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 class PaperNormalCaseTest {
     private final CoreHarness world = new CoreHarness(4);
     private final Batch batch = world.batch("a");
-    private final Proposal proposal = world.proposal(0, 1, batch);
+    private final ProposedBatch proposedBatch = world.proposedBatch(0, 1, batch);
 
     private CoreHarness.Node backup() {
         return world.node(3);
@@ -59,11 +59,11 @@ class PaperNormalCaseTest {
     @Test
     void aBackupPreparesAPrePrepareOfItsView() {
         alone();
-        world.receive(3, 0, proposal);
+        world.receive(3, 0, proposedBatch);
         assertThat(backup().promises(Promise.SendPrepare.class))
                 .extracting(promise -> promise.prepare().digest())
                 .containsExactly(batch.digest());
-        world.receive(3, 1, world.proposal(1, 2, world.batch("of a later view")));
+        world.receive(3, 1, world.proposedBatch(1, 2, world.batch("of a later view")));
         assertThat(backup().promises(Promise.SendPrepare.class)).hasSize(1);
     }
 
@@ -71,8 +71,8 @@ class PaperNormalCaseTest {
     @Test
     void conflictingPrePrepareIsRejectedAndKeptAsEvidence() {
         alone();
-        world.receive(3, 0, proposal);
-        world.receive(3, 0, world.proposal(0, 1, world.batch("b")));
+        world.receive(3, 0, proposedBatch);
+        world.receive(3, 0, world.proposedBatch(0, 1, world.batch("b")));
         assertThat(backup().promises(Promise.SendPrepare.class)).hasSize(1);
         assertThat(backup().effects(Effect.StoreEvidence.class)).hasSize(1);
         Effect.StoreEvidence evidence =
@@ -85,10 +85,11 @@ class PaperNormalCaseTest {
     void sequenceNumberMustLieBetweenWatermarks() {
         alone();
         long high = world.parameters.window();
-        world.receive(3, 0, world.proposal(0, high + 1, world.batch("above")));
+        world.receive(3, 0, world.proposedBatch(0, high + 1, world.batch("above")));
         assertThat(backup().promises(Promise.SendPrepare.class)).isEmpty();
-        world.receive(3, 0, world.proposal(0, high, world.batch("at H")));
-        // A proposal in the last checkpoint interval is deferred until the primary proves that its window has advanced.
+        world.receive(3, 0, world.proposedBatch(0, high, world.batch("at H")));
+        // A PRE-PREPARE in the last checkpoint interval is deferred until the primary proves that its window has
+        // advanced.
         assertThat(backup().promises(Promise.SendPrepare.class)).isEmpty();
         long first = world.parameters.checkpointInterval();
         world.receive(3, 0, new StableProof(world.checkpointCertificate(first, Digest.of(Bytes.utf8("state")))));
@@ -104,7 +105,7 @@ class PaperNormalCaseTest {
         other.link = letter -> letter.from().isClient();
         int needed = new io.pbft.protocol.Quorum(n).prepares();
         Batch wrong = other.batch("wrong");
-        other.receive(n - 1, 0, other.proposal(0, 1, batch));
+        other.receive(n - 1, 0, other.proposedBatch(0, 1, batch));
         other.receive(n - 1, 1, other.prepare(1, 0, 1, batch));
         other.receive(n - 1, 1, other.prepare(1, 0, 1, batch));
         other.receive(n - 1, 2, other.prepare(2, 0, 1, wrong));
@@ -126,7 +127,7 @@ class PaperNormalCaseTest {
         world.receive(3, 1, world.prepare(1, 0, 1, batch));
         world.receive(3, 2, world.prepare(2, 0, 1, batch));
         assertThat(backup().promises(Promise.SendCommit.class)).isEmpty();
-        world.receive(3, 0, proposal);
+        world.receive(3, 0, proposedBatch);
         assertThat(backup().promises(Promise.SendCommit.class)).hasSize(1);
     }
 
@@ -139,7 +140,7 @@ class PaperNormalCaseTest {
         CoreHarness other = new CoreHarness(n);
         other.link = letter -> letter.from().isClient();
         int quorum = new io.pbft.protocol.Quorum(n).quorum();
-        other.receive(n - 1, 0, other.proposal(0, 1, batch));
+        other.receive(n - 1, 0, other.proposedBatch(0, 1, batch));
         other.receive(n - 1, 0, other.commit(0, 0, 1, other.batch("wrong")));
         for (int sender = 1; sender <= quorum; sender++) {
             assertThat(other.node(n - 1).executed).isEmpty();
@@ -152,7 +153,7 @@ class PaperNormalCaseTest {
     @Test
     void commitsOfDifferentViewsDoNotAddUp() {
         alone();
-        world.receive(3, 0, proposal);
+        world.receive(3, 0, proposedBatch);
         world.receive(3, 0, world.commit(0, 0, 1, batch));
         world.receive(3, 1, world.commit(1, 1, 1, batch));
         world.receive(3, 2, world.commit(2, 2, 1, batch));
@@ -228,10 +229,10 @@ class PaperNormalCaseTest {
         alone();
         long skew = world.parameters.clockSkewMillis();
         Signed<Request> one = world.request(0, 1, "a");
-        world.receive(3, 0, world.proposal(0, 1, new Batch(world.wallMillis() + skew + 1, List.of(one))));
-        world.receive(3, 0, world.proposal(0, 1, new Batch(world.wallMillis() - skew - 1, List.of(one))));
+        world.receive(3, 0, world.proposedBatch(0, 1, new Batch(world.wallMillis() + skew + 1, List.of(one))));
+        world.receive(3, 0, world.proposedBatch(0, 1, new Batch(world.wallMillis() - skew - 1, List.of(one))));
         assertThat(backup().promises(Promise.SendPrepare.class)).isEmpty();
-        world.receive(3, 0, world.proposal(0, 1, new Batch(world.wallMillis() + skew, List.of(one))));
+        world.receive(3, 0, world.proposedBatch(0, 1, new Batch(world.wallMillis() + skew, List.of(one))));
         assertThat(backup().promises(Promise.SendPrepare.class)).hasSize(1);
         world.receive(3, 0, world.decision(0, 1, new Batch(world.wallMillis() + skew, List.of(one))));
         world.receive(3, 0, world.decision(0, 2, new Batch(world.wallMillis(), List.of(world.request(0, 2, "b")))));
@@ -245,7 +246,7 @@ class PaperNormalCaseTest {
     @Test
     void upToDateReadWaitsForPromisedCommits() {
         alone();
-        world.receive(3, 0, proposal);
+        world.receive(3, 0, proposedBatch);
         world.receive(3, 1, world.prepare(1, 0, 1, batch));
         assertThat(backup().promises(Promise.SendCommit.class)).hasSize(1);
         world.step(
@@ -267,7 +268,7 @@ class PaperNormalCaseTest {
     @Test
     void upToDateReadWaitsForCommitsPromisedBeforeRestart() {
         alone();
-        world.receive(3, 0, proposal);
+        world.receive(3, 0, proposedBatch);
         world.receive(3, 1, world.prepare(1, 0, 1, batch));
         world.crash(3);
         world.restart(3);
@@ -280,7 +281,11 @@ class PaperNormalCaseTest {
     /** Lost messages are retransmitted, so that loss by itself causes no view change. */
     @ParameterizedTest
     @ValueSource(
-            classes = {Proposal.class, io.pbft.protocol.message.Prepare.class, io.pbft.protocol.message.Commit.class})
+            classes = {
+                ProposedBatch.class,
+                io.pbft.protocol.message.Prepare.class,
+                io.pbft.protocol.message.Commit.class
+            })
     void lostVotesAreResentWithoutViewChange(Class<?> lost) {
         world.link = letter -> !lost.isInstance(letter.message())
                 && !(letter.message() instanceof Signed<?> signed && lost.isInstance(signed.statement()));
@@ -307,7 +312,7 @@ class PaperNormalCaseTest {
         world.receive(3, 0, world.prepare(0, 2, 1, batch));
         world.receive(3, 1, world.prepare(1, 2, 1, batch));
         world.receive(3, 2, world.newView(2, viewChanges(2), 1));
-        world.receive(3, 2, world.proposal(2, 1, batch));
+        world.receive(3, 2, world.proposedBatch(2, 1, batch));
         assertThat(world.node(3).promises(Promise.SendCommit.class)).hasSize(1);
     }
 
@@ -340,7 +345,7 @@ class PaperNormalCaseTest {
         world.receive(
                 0,
                 1,
-                world.decision(0, seq, world.node(0).proposals.get(seq - 1).batch()));
+                world.decision(0, seq, world.node(0).prePrepares.get(seq - 1).batch()));
         assertThat(world.node(0).report().lastExecuted()).isEqualTo(seq);
     }
 
@@ -349,7 +354,7 @@ class PaperNormalCaseTest {
     void aQuorumOfCommitsDecidesWithoutPrepares() {
         alone();
         Batch batch = world.batch("a");
-        world.receive(3, 0, world.proposal(0, 1, batch));
+        world.receive(3, 0, world.proposedBatch(0, 1, batch));
         for (int sender = 0; sender < 3; sender++) {
             world.receive(3, sender, world.commit(sender, 0, 1, batch));
         }

@@ -5,7 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.pbft.protocol.NodeId;
 import io.pbft.protocol.message.Batch;
 import io.pbft.protocol.message.PrePrepare;
-import io.pbft.protocol.message.Proposal;
+import io.pbft.protocol.message.ProposedBatch;
 import io.pbft.protocol.message.Signed;
 import io.pbft.protocol.proof.Equivocation;
 import java.util.List;
@@ -39,7 +39,7 @@ class PrimaryEquivocationTest {
                 .toList();
     }
 
-    private static void proves(CoreHarness in, CoreHarness.Node holder, Proposal first, Proposal second) {
+    private static void proves(CoreHarness in, CoreHarness.Node holder, ProposedBatch first, ProposedBatch second) {
         assertThat(holder.effects(Effect.StoreEvidence.class))
                 .as("of replica %d", holder.id)
                 .hasSize(1);
@@ -53,11 +53,11 @@ class PrimaryEquivocationTest {
 
     @ParameterizedTest
     @ValueSource(ints = {4, 5, 7, 10})
-    void backupsWithDifferentProposalsExchangeEvidence(int n) {
+    void backupsWithDifferentPrePreparesExchangeEvidence(int n) {
         CoreHarness other = new CoreHarness(n);
         other.link = world.link;
-        Proposal first = other.proposal(0, 1, one);
-        Proposal second = other.proposal(0, 1, two);
+        ProposedBatch first = other.proposedBatch(0, 1, one);
+        ProposedBatch second = other.proposedBatch(0, 1, two);
         for (int backup = 1; backup < n; backup++) {
             other.receive(backup, 0, backup == 1 ? first : second);
         }
@@ -77,16 +77,16 @@ class PrimaryEquivocationTest {
         world.receive(3, 1, world.prepare(1, 0, 1, two));
         world.receive(3, 2, world.commit(2, 0, 1, two));
         assertThat(shown(world, 3, 1)).isEmpty();
-        Proposal proposal = world.proposal(0, 1, one);
-        world.receive(3, 0, proposal);
-        assertThat(shown(world, 3, 1)).containsExactly(proposal.prePrepare());
-        assertThat(shown(world, 3, 2)).containsExactly(proposal.prePrepare());
+        ProposedBatch proposed = world.proposedBatch(0, 1, one);
+        world.receive(3, 0, proposed);
+        assertThat(shown(world, 3, 1)).containsExactly(proposed.prePrepare());
+        assertThat(shown(world, 3, 2)).containsExactly(proposed.prePrepare());
     }
 
     @Test
     void prePrepareIsSentOncePerReplicaViewAndSequenceNumber() {
         alone();
-        world.receive(3, 0, world.proposal(0, 1, one));
+        world.receive(3, 0, world.proposedBatch(0, 1, one));
         for (int round = 0; round < 5; round++) {
             world.receive(3, 1, world.prepare(1, 0, 1, two));
             world.receive(3, 1, world.commit(1, 0, 1, two));
@@ -100,7 +100,7 @@ class PrimaryEquivocationTest {
         world.receive(3, 2, world.commit(2, 0, 1, two));
         assertThat(shown(world, 3, 2)).hasSize(1);
         for (int seq = 2; seq <= 100; seq++) {
-            // Votes without a proposal or outside the window get no response.
+            // Votes without a PRE-PREPARE or outside the window get no response.
             world.receive(3, 1, world.prepare(1, 0, seq, two));
         }
         assertThat(shown(world, 3, 1)).hasSize(1);
@@ -109,7 +109,7 @@ class PrimaryEquivocationTest {
     @Test
     void prePrepareIsNotSentToOrByPrimaryOrToSelf() {
         alone();
-        world.receive(3, 0, world.proposal(0, 1, one));
+        world.receive(3, 0, world.proposedBatch(0, 1, one));
         world.receive(3, 0, world.commit(0, 0, 1, two));
         assertThat(shown(world, 3, 0)).isEmpty();
         // Simulates a second process with this replica's key.
@@ -123,18 +123,18 @@ class PrimaryEquivocationTest {
     }
 
     @Test
-    void prePrepareWithoutBatchIsNotAProposal() {
+    void prePrepareWithoutBatchIsNotAccepted() {
         alone();
-        Proposal proposal = world.proposal(0, 1, one);
-        world.receive(3, 2, proposal.prePrepare());
+        ProposedBatch proposed = world.proposedBatch(0, 1, one);
+        world.receive(3, 2, proposed.prePrepare());
         assertThat(world.node(3).report().logSlots()).isZero();
         world.receive(3, 1, world.prepare(1, 0, 1, one));
         world.receive(3, 2, world.prepare(2, 0, 1, one));
-        world.receive(3, 0, proposal.prePrepare());
+        world.receive(3, 0, proposed.prePrepare());
         assertThat(world.node(3).promises(Promise.SendPrepare.class)).isEmpty();
         assertThat(world.node(3).promises(Promise.SendCommit.class)).isEmpty();
         assertThat(world.node(3).report().ignoredMessages()).containsEntry("PRE-PREPARE without its batch", 2L);
-        world.receive(3, 0, proposal);
+        world.receive(3, 0, proposed);
         assertThat(world.node(3).promises(Promise.SendPrepare.class)).hasSize(1);
         assertThat(world.node(3).promises(Promise.SendCommit.class)).hasSize(1);
         assertThat(world.node(3).effects(Effect.StoreEvidence.class)).isEmpty();
@@ -143,22 +143,22 @@ class PrimaryEquivocationTest {
     @Test
     void differentViewOrSequenceNumberIsNotEquivocation() {
         alone();
-        world.receive(3, 0, world.proposal(0, 1, one));
-        world.receive(3, 0, world.proposal(0, 2, two));
-        world.receive(3, 2, world.proposal(0, 1, one).prePrepare());
-        world.receive(3, 2, world.proposal(0, 2, two).prePrepare());
-        world.receive(3, 2, world.proposal(1, 1, two).prePrepare());
-        world.receive(3, 2, world.proposal(4, 1, two).prePrepare());
+        world.receive(3, 0, world.proposedBatch(0, 1, one));
+        world.receive(3, 0, world.proposedBatch(0, 2, two));
+        world.receive(3, 2, world.proposedBatch(0, 1, one).prePrepare());
+        world.receive(3, 2, world.proposedBatch(0, 2, two).prePrepare());
+        world.receive(3, 2, world.proposedBatch(1, 1, two).prePrepare());
+        world.receive(3, 2, world.proposedBatch(4, 1, two).prePrepare());
         assertThat(world.node(3).effects(Effect.StoreEvidence.class)).isEmpty();
-        world.receive(3, 2, world.proposal(0, 2, one).prePrepare());
+        world.receive(3, 2, world.proposedBatch(0, 2, one).prePrepare());
         assertThat(world.node(3).effects(Effect.StoreEvidence.class)).hasSize(1);
     }
 
     @Test
     void equivocationIsDetectedAcrossRestart() {
         alone();
-        Proposal first = world.proposal(0, 1, one);
-        Proposal second = world.proposal(0, 1, two);
+        ProposedBatch first = world.proposedBatch(0, 1, one);
+        ProposedBatch second = world.proposedBatch(0, 1, two);
         world.receive(3, 0, first);
         world.crash(3);
         world.restart(3);

@@ -206,7 +206,7 @@ class RegistryWalkTest {
             proposed = Math.max(proposed, world.node(1).report().lastExecuted()) + 1;
             Batch batch = new Batch(world.wallMillis, List.of(forged), List.of(key(world, signedWith)));
             for (int backup = 1; backup < 4; backup++) {
-                world.receive(backup, LIAR, world.proposal(view, proposed, batch));
+                world.receive(backup, LIAR, world.proposedBatch(view, proposed, batch));
             }
         }
 

@@ -183,7 +183,7 @@ class RejoinTest {
         world.node(3).signedStatements.clear();
         Batch batch = world.batch("voted against in the life that is lost");
         world.receive(3, 1, world.newView(1, viewChangesFor(1), 1));
-        world.receive(3, 1, world.proposal(1, 3, batch));
+        world.receive(3, 1, world.proposedBatch(1, 3, batch));
         assertThat(world.node(3).signedStatements).isEmpty();
     }
 

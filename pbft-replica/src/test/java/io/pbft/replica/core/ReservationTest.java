@@ -7,7 +7,7 @@ import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Digest;
 import io.pbft.protocol.MalformedMessage;
 import io.pbft.protocol.message.Batch;
-import io.pbft.protocol.message.Proposal;
+import io.pbft.protocol.message.ProposedBatch;
 import io.pbft.replica.core.checkpoint.IdleCheckpointTrigger;
 import java.util.List;
 import java.util.TreeMap;
@@ -32,7 +32,7 @@ class ReservationTest {
         restarted(3, 2);
         alone();
         for (long seq = 1; seq <= 3; seq++) {
-            world.receive(3, 0, world.proposal(0, seq, world.batch("at " + seq)));
+            world.receive(3, 0, world.proposedBatch(0, seq, world.batch("at " + seq)));
         }
         assertThat(world.node(3).promises(Promise.SendPrepare.class))
                 .extracting(promise -> promise.prepare().seq())
@@ -45,15 +45,15 @@ class ReservationTest {
         alone();
         for (long seq = 1; seq <= 2; seq++) {
             Batch batch = world.batch("at " + seq);
-            Proposal proposal = world.proposal(0, seq, batch);
-            world.receive(3, 0, proposal);
+            ProposedBatch proposed = world.proposedBatch(0, seq, batch);
+            world.receive(3, 0, proposed);
             world.receive(3, 1, world.prepare(1, 0, seq, batch));
             world.receive(3, 2, world.prepare(2, 0, seq, batch));
             boolean alone = seq == 1;
             assertThat(world.node(3).promises(Promise.SendCommit.class))
                     .last()
-                    .satisfies(promise -> assertThat(promise.proposal().filter(proposal::equals))
-                            .isEqualTo(promise.proposal())
+                    .satisfies(promise -> assertThat(promise.proposedBatch().filter(proposed::equals))
+                            .isEqualTo(promise.proposedBatch())
                             .matches(kept -> kept.isPresent() == alone));
         }
     }
@@ -63,13 +63,13 @@ class ReservationTest {
     void reservedRangeDoesNotHideTheCheckpointThatEndsADivergence() {
         world.node(2).version = "faulty";
         world.node(3).version = "faulty";
-        int proposalLimit = world.parameters.window() - world.parameters.checkpointInterval();
-        for (int number = 1; number <= proposalLimit; number++) {
+        int prePrepareLimit = world.parameters.window() - world.parameters.checkpointInterval();
+        for (int number = 1; number <= prePrepareLimit; number++) {
             world.submit(0, number, "operation " + number, 0);
             world.tick(1);
         }
         world.tick(100);
-        assertThat(world.node(0).report().lastExecuted()).isEqualTo(proposalLimit);
+        assertThat(world.node(0).report().lastExecuted()).isEqualTo(prePrepareLimit);
         assertThat(world.node(0).stable.seq()).isZero();
 
         world.node(3).version = "";
@@ -79,13 +79,13 @@ class ReservationTest {
 
         assertThat(world.node(3).executed).isEqualTo(world.node(0).executed);
         for (CoreHarness.Node node : world.nodes) {
-            assertThat(node.stable.seq()).isGreaterThan(proposalLimit);
+            assertThat(node.stable.seq()).isGreaterThan(prePrepareLimit);
             assertThat(node.report().view()).isZero();
         }
     }
 
     @Test
-    void primaryThatMayHaveLostProposalsResigns() {
+    void primaryThatMayHaveLostPrePreparesResigns() {
         world.submit(0, 1, "a", 0);
         world.deliver();
         restarted(0, 8);
@@ -101,7 +101,7 @@ class ReservationTest {
     }
 
     @Test
-    void primaryWithAllItsProposalsKeepsItsView() {
+    void primaryWithAllItsPrePreparesKeepsItsView() {
         world.submit(0, 1, "a", 0);
         world.deliver();
         restarted(0, 1);

@@ -11,7 +11,7 @@ import io.pbft.protocol.message.Checkpoint;
 import io.pbft.protocol.message.CheckpointCertificate;
 import io.pbft.protocol.message.NewView;
 import io.pbft.protocol.message.PreparedCertificate;
-import io.pbft.protocol.message.Proposal;
+import io.pbft.protocol.message.ProposedBatch;
 import io.pbft.protocol.message.Signed;
 import io.pbft.protocol.message.ViewChange;
 import io.pbft.protocol.message.Vote;
@@ -207,7 +207,7 @@ public class RestartTest {
         assertThat(late.prepared).extracting(PreparedCertificate::seq).containsExactly(13L);
         world.crash(3);
         world.restart(3);
-        world.receive(3, 0, world.proposal(0, 13, world.batch("another")));
+        world.receive(3, 0, world.proposedBatch(0, 13, world.batch("another")));
         neverContradictsItself(late);
         CheckpointCertificate stable = world.node(1).stable;
         world.receive(3, 1, world.viewChange(1, 1, stable));
@@ -223,7 +223,7 @@ public class RestartTest {
      */
     private static CoreHarness enteredAndDied(Batch carried) {
         CoreHarness world = new CoreHarness(4);
-        world.receive(3, 0, world.proposal(0, 1, carried));
+        world.receive(3, 0, world.proposedBatch(0, 1, carried));
         PreparedCertificate prepared = world.preparedCertificate(0, 1, carried);
         List<Signed<ViewChange>> v = List.of(
                 world.viewChange(0, 1, CheckpointCertificate.GENESIS, prepared),
@@ -242,14 +242,14 @@ public class RestartTest {
         CoreHarness world = new CoreHarness(4);
         Batch carried = world.batch("carried");
         world = enteredAndDied(carried);
-        Proposal other = world.proposal(1, 1, world.batch("another"));
+        ProposedBatch other = world.proposedBatch(1, 1, world.batch("another"));
         world.receive(3, 1, other);
         assertThat(world.node(3).prepares)
                 .as("no PREPARE that conflicts with the NEW-VIEW")
                 .noneMatch(vote -> vote.statement()
                         .digest()
                         .equals(other.prePrepare().statement().digest()));
-        world.receive(3, 1, world.proposal(1, 1, carried));
+        world.receive(3, 1, world.proposedBatch(1, 1, carried));
         assertThat(world.node(3).prepares)
                 .anyMatch(vote -> vote.statement().view() == 1
                         && vote.statement().digest().equals(carried.digest()));
@@ -261,7 +261,7 @@ public class RestartTest {
         Batch carried = world.batch("carried");
         world = enteredAndDied(carried);
         world.step(3, new Input.Tick(world.wallMillis() + 10L * world.parameters.clockSkewMillis()));
-        world.receive(3, 1, world.proposal(1, 1, carried));
+        world.receive(3, 1, world.proposedBatch(1, 1, carried));
         assertThat(world.node(3).prepares)
                 .anyMatch(
                         vote -> vote.statement().view() == 1 && vote.statement().seq() == 1);
@@ -279,7 +279,7 @@ public class RestartTest {
         assertThat(world.node(3).report().view()).isEqualTo(1);
         world.crash(3);
         world.restart(3);
-        world.receive(3, 1, world.proposal(1, 3, world.batch("long decided otherwise")));
+        world.receive(3, 1, world.proposedBatch(1, 3, world.batch("long decided otherwise")));
         assertThat(world.node(3).prepares).isEmpty();
         assertThat(world.node(3).report().stableCheckpoint()).isEqualTo(4);
         assertThat(world.node(3).notes(CoreEvent.STATE_TRANSFER_STARTED)).isNotEmpty();
@@ -291,7 +291,7 @@ public class RestartTest {
         world.holdSnapshots = true;
         world.link = letter -> letter.from().isClient();
         Batch batch = world.batch("a write that its client was told of");
-        world.receive(3, 0, world.proposal(0, 1, batch));
+        world.receive(3, 0, world.proposedBatch(0, 1, batch));
         world.receive(3, 1, world.prepare(1, 0, 1, batch));
         assertThat(world.node(3).commits).hasSize(1);
         CheckpointCertificate stable = world.checkpointCertificate(4, Digest.of(Bytes.utf8("state at 4")));
@@ -311,13 +311,13 @@ public class RestartTest {
     }
 
     @Test
-    void proposalThatConflictsWithPreCrashVoteIsEvidence() {
+    void prePrepareThatConflictsWithPreCrashVoteIsEvidence() {
         CoreHarness world = new CoreHarness(4);
         world.link = letter -> letter.from().isClient();
-        world.receive(3, 0, world.proposal(0, 1, world.batch("a")));
+        world.receive(3, 0, world.proposedBatch(0, 1, world.batch("a")));
         world.crash(3);
         world.restart(3);
-        world.receive(3, 0, world.proposal(0, 1, world.batch("b")));
+        world.receive(3, 0, world.proposedBatch(0, 1, world.batch("b")));
         assertThat(world.node(3).prepares).hasSize(1);
         assertThat(world.node(3).effects(Effect.StoreEvidence.class)).hasSize(1);
     }
@@ -327,7 +327,7 @@ public class RestartTest {
         CoreHarness world = new CoreHarness(4);
         world.link = letter -> letter.from().isClient();
         Batch batch = world.batch("a");
-        world.receive(3, 0, world.proposal(0, 1, batch));
+        world.receive(3, 0, world.proposedBatch(0, 1, batch));
         world.receive(3, 1, world.prepare(1, 0, 1, batch));
         world.crash(3);
         world.restart(3);

@@ -7,7 +7,7 @@ import io.pbft.protocol.NodeId;
 import io.pbft.protocol.message.BatchBody;
 import io.pbft.protocol.message.Message;
 import io.pbft.protocol.message.Outline;
-import io.pbft.protocol.message.Proposal;
+import io.pbft.protocol.message.ProposedBatch;
 import io.pbft.protocol.message.RequestNotice;
 import io.pbft.protocol.message.Signed;
 import io.pbft.protocol.message.client.Request;
@@ -30,7 +30,7 @@ class SlowLinksTest {
     }
 
     private static boolean isBulk(Message message) {
-        return message instanceof Proposal || message instanceof Outline;
+        return message instanceof ProposedBatch || message instanceof Outline;
     }
 
     private void allHaveExecuted(int operations) {
@@ -41,7 +41,7 @@ class SlowLinksTest {
     }
 
     @Test
-    void proposalInTransitIsNotResent() {
+    void prePrepareInTransitIsNotResent() {
         world.delay = letter -> isBulk(letter.message()) ? TIMEOUT / 2 : 0;
         world.submit(1, 1, LARGE, 0);
         world.tick(2 * TIMEOUT);
@@ -52,8 +52,8 @@ class SlowLinksTest {
     }
 
     @Test
-    void lostProposalIsFetched() {
-        world.link = letter -> !(letter.message() instanceof Proposal);
+    void lostPrePrepareIsFetched() {
+        world.link = letter -> !(letter.message() instanceof ProposedBatch);
         world.submit(1, 1, LARGE, 0);
         world.tick(TIMEOUT / 2);
         allHaveExecuted(1);
@@ -64,7 +64,7 @@ class SlowLinksTest {
 
     @Test
     void fetchedBatchInTransitIsNotResent() {
-        world.link = letter -> !(letter.message() instanceof Proposal);
+        world.link = letter -> !(letter.message() instanceof ProposedBatch);
         world.delay = letter -> letter.message() instanceof BatchBody ? TIMEOUT / 2 : 0;
         world.submit(1, 1, LARGE, 0);
         world.tick(TIMEOUT);

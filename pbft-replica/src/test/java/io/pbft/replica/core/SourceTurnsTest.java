@@ -3,7 +3,7 @@ package io.pbft.replica.core;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.pbft.protocol.NodeId;
-import io.pbft.protocol.message.Proposal;
+import io.pbft.protocol.message.ProposedBatch;
 import io.pbft.protocol.message.RequestNotice;
 import io.pbft.protocol.message.Signed;
 import io.pbft.protocol.message.Status;
@@ -35,7 +35,7 @@ class SourceTurnsTest {
                         .window(256)
                         .build(),
                 ReconfigurableCluster.founders());
-        cluster.delay = letter -> letter.message() instanceof Proposal ? 1 : 0;
+        cluster.delay = letter -> letter.message() instanceof ProposedBatch ? 1 : 0;
         return cluster;
     }
 
@@ -80,7 +80,7 @@ class SourceTurnsTest {
     /** The four clients' rejected requests take 64 ticks in total. */
     @Test
     void roundOfRejectedRequestsRestartsTheRequestTimer() {
-        world.delay = letter -> letter.message() instanceof Proposal ? 16 : 0;
+        world.delay = letter -> letter.message() instanceof ProposedBatch ? 16 : 0;
         IntStream.range(0, 4).forEach(client -> world.submit(client, BEYOND_WINDOW, LARGE, 0));
         world.submit(4, 1, "waits", 1, 2, 3);
         world.tick(90);
@@ -92,7 +92,7 @@ class SourceTurnsTest {
     @Test
     void turnsOfOtherSourcesAreNotCharged() {
         world = cluster(100);
-        world.delay = letter -> letter.message() instanceof Proposal ? 3 : 0;
+        world.delay = letter -> letter.message() instanceof ProposedBatch ? 3 : 0;
         for (int tick = 0; tick < 240; tick++) {
             world.submit(1, 1 + tick, "other client", 0);
             for (int i = 0; i < 64 && tick % 30 == 0; i++) {

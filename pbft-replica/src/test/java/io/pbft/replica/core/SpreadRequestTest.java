@@ -9,26 +9,26 @@ import io.pbft.protocol.NodeId;
 import io.pbft.protocol.message.Batch;
 import io.pbft.protocol.message.BatchBody;
 import io.pbft.protocol.message.BatchFetch;
-import io.pbft.protocol.message.BroadcastAck;
+import io.pbft.protocol.message.Held;
 import io.pbft.protocol.message.Message;
 import io.pbft.protocol.message.Outline;
-import io.pbft.protocol.message.Proposal;
+import io.pbft.protocol.message.ProposedBatch;
 import io.pbft.protocol.message.Signed;
-import io.pbft.protocol.message.client.BroadcastRequest;
 import io.pbft.protocol.message.client.Request;
+import io.pbft.protocol.message.client.SpreadRequest;
 import io.pbft.replica.core.CoreHarness.Envelope;
-import io.pbft.replica.core.ordering.BroadcastWaiter;
-import io.pbft.replica.core.state.BroadcastAcks;
-import io.pbft.replica.core.state.BroadcastRequests;
+import io.pbft.replica.core.ordering.SpreadWaiter;
+import io.pbft.replica.core.state.HeldReports;
+import io.pbft.replica.core.state.SpreadRequests;
 import java.util.Collections;
 import java.util.List;
 import java.util.Set;
 import org.junit.jupiter.api.Test;
 
-/** Tests requests that clients broadcast to all replicas. */
-class BroadcastRequestTest {
+/** Tests requests that clients spread to all replicas. */
+class SpreadRequestTest {
     private CoreHarness world = new CoreHarness(4, CoreHarness.PARAMETERS, ReconfigurableCluster.founders());
-    private final int patience = world.ticks(world.parameters.requestTimeoutMillis()) / BroadcastWaiter.TIMEOUT_DIVISOR;
+    private final int patience = world.ticks(world.parameters.requestTimeoutMillis()) / SpreadWaiter.TIMEOUT_DIVISOR;
 
     private Signed<Request> spread(int client, long number, int... to) {
         return spread(world.request(client, number, "op " + client + "/" + number), to);
@@ -36,7 +36,7 @@ class BroadcastRequestTest {
 
     private Signed<Request> spread(Signed<Request> request, int... to) {
         for (int replica : to) {
-            world.inFlight.add(new Envelope(request.statement().signer(), replica, new BroadcastRequest(request)));
+            world.inFlight.add(new Envelope(request.statement().signer(), replica, new SpreadRequest(request)));
         }
         world.deliver();
         return request;
@@ -51,8 +51,8 @@ class BroadcastRequestTest {
 
     private long heldBy(int backup) {
         return world.sent.stream()
-                .filter(letter -> letter.message() instanceof BroadcastAck
-                        && letter.from().equals(NodeId.replica(backup)))
+                .filter(letter ->
+                        letter.message() instanceof Held && letter.from().equals(NodeId.replica(backup)))
                 .count();
     }
 
@@ -75,7 +75,7 @@ class BroadcastRequestTest {
 
     private Outline outline(Batch batch) {
         return Outline.of(
-                world.proposal(0, 1, batch),
+                world.proposedBatch(0, 1, batch),
                 Set.of(batch.requests().get(0).statement().digest()));
     }
 
@@ -84,7 +84,7 @@ class BroadcastRequestTest {
         spread(1, 1, 0, 1, 2, 3);
         allHaveExecuted("op 1/1");
         assertThat(got(Outline.class)).containsExactly(1, 2, 3);
-        assertThat(got(Proposal.class)).isEmpty();
+        assertThat(got(ProposedBatch.class)).isEmpty();
         assertThat(world.sent)
                 .noneMatch(letter -> letter.message() instanceof Signed<?> s && s.statement() instanceof Request);
     }
@@ -94,7 +94,7 @@ class BroadcastRequestTest {
         world = new CoreHarness(4);
         spread(1, 1, 0, 1, 2, 3);
         allHaveExecuted("op 1/1");
-        assertThat(got(BroadcastAck.class)).isEmpty();
+        assertThat(got(Held.class)).isEmpty();
         assertThat(got(Outline.class)).isEmpty();
     }
 
@@ -106,13 +106,13 @@ class BroadcastRequestTest {
     }
 
     @Test
-    void silentBackupCostsOneTickAndGetsFullProposal() {
+    void silentBackupCostsOneTickAndGetsFullPrePrepare() {
         spread(1, 1, 0, 1, 2);
         allHaveExecuted();
         world.tick(1);
         allHaveExecuted("op 1/1");
         assertThat(got(Outline.class)).containsExactly(1, 2);
-        assertThat(got(Proposal.class)).containsExactly(3);
+        assertThat(got(ProposedBatch.class)).containsExactly(3);
     }
 
     @Test
@@ -177,7 +177,7 @@ class BroadcastRequestTest {
         Signed<Request> request = spread(1, 1, 1, 2, 3);
         world.step(0, new Input.ConnectionChanged(3, false));
         spread(request, 0);
-        assertThat(got(Proposal.class)).containsExactly(3);
+        assertThat(got(ProposedBatch.class)).containsExactly(3);
     }
 
     @Test
@@ -203,30 +203,30 @@ class BroadcastRequestTest {
         Outline wrong = new Outline(right.prePrepare(), right.partialBatch(), List.of(other.digest()));
         world.receive(1, 0, wrong);
         world.receive(1, 0, wrong);
-        assertThat(world.node(1).effects(Effect.VerifyProposal.class)).hasSize(1);
+        assertThat(world.node(1).effects(Effect.VerifyProposedBatch.class)).hasSize(1);
         assertThat(world.node(1).promises(Promise.SendPrepare.class)).isEmpty();
     }
 
     @Test
     void conflictingOutlineIsEvidence() {
-        world.receive(1, 0, world.proposal(0, 1, batch("a")));
+        world.receive(1, 0, world.proposedBatch(0, 1, batch("a")));
         world.receive(1, 0, outline(batch("b")));
         assertThat(world.node(1).effects(Effect.StoreEvidence.class)).hasSize(1);
     }
 
     @Test
     void requestsBeyondClientLimitAreDroppedAndCounted() {
-        for (int number = 1; number <= BroadcastRequests.CLIENT_REQUESTS_MAX + 5; number++) {
+        for (int number = 1; number <= SpreadRequests.CLIENT_REQUESTS_MAX + 5; number++) {
             spread(1, number, 1);
         }
-        assertThat(heldBy(1)).isEqualTo(BroadcastRequests.CLIENT_REQUESTS_MAX);
+        assertThat(heldBy(1)).isEqualTo(SpreadRequests.CLIENT_REQUESTS_MAX);
         assertThat(world.node(1).core.waitingOf(1)).isEqualTo(5);
     }
 
     @Test
     void proposedAndExecutedRequestsFreeTheirCapacity() {
-        world.link = letter -> !(letter.message() instanceof BroadcastAck);
-        int count = BroadcastRequests.CLIENT_REQUESTS_MAX + 5;
+        world.link = letter -> !(letter.message() instanceof Held);
+        int count = SpreadRequests.CLIENT_REQUESTS_MAX + 5;
         for (int number = 1; number <= count; number++) {
             Signed<Request> request =
                     world.request(new Request(1, CoreHarness.EPOCH, number, number, -1, List.of(Bytes.EMPTY)));
@@ -253,8 +253,8 @@ class BroadcastRequestTest {
 
     @Test
     void reportsPerBackupAreBounded() {
-        BroadcastAcks holders = new BroadcastAcks();
-        for (int i = 0; i <= BroadcastAcks.PER_BACKUP_MAX; i++) {
+        HeldReports holders = new HeldReports();
+        for (int i = 0; i <= HeldReports.PER_BACKUP_MAX; i++) {
             holders.add(1, Digest.of(Bytes.utf8("" + i)));
         }
         assertThat(holders.hasRequest(1, Digest.of(Bytes.utf8("0")))).isFalse();

@@ -14,10 +14,10 @@ class TimerBatchTest {
     @Test
     void backupDoesNotPrepareItBecauseReplicasOfAnEarlierReleaseWouldRejectIt() {
         cluster.tick(1);
-        cluster.receive(1, 0, cluster.proposal(0, 1, batch));
+        cluster.receive(1, 0, cluster.proposedBatch(0, 1, batch));
         assertThat(cluster.node(1).promises(Promise.SendPrepare.class)).isEmpty();
 
-        cluster.receive(1, 0, cluster.proposal(0, 2, cluster.batch("a")));
+        cluster.receive(1, 0, cluster.proposedBatch(0, 2, cluster.batch("a")));
         assertThat(cluster.node(1).promises(Promise.SendPrepare.class)).hasSize(1);
     }
 

@@ -5,7 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.pbft.protocol.ProtocolParameters;
 import io.pbft.protocol.message.Decision;
 import io.pbft.protocol.message.Message;
-import io.pbft.protocol.message.Proposal;
+import io.pbft.protocol.message.ProposedBatch;
 import io.pbft.protocol.message.Status;
 import java.util.ArrayDeque;
 import java.util.Deque;
@@ -57,7 +57,7 @@ class TrailingReplicaTest {
             for (int peer = 0; peer < SLOW; peer++) {
                 Deque<Message> connection = connections.get(peer);
                 while (!connection.isEmpty()
-                        && !(connection.peek() instanceof Proposal || connection.peek() instanceof Decision)) {
+                        && !(connection.peek() instanceof ProposedBatch || connection.peek() instanceof Decision)) {
                     world.receive(SLOW, peer, connection.remove());
                 }
             }
@@ -82,10 +82,10 @@ class TrailingReplicaTest {
         assertThat(world.node(SLOW).effects(Effect.InstallState.class)).isEmpty();
     }
 
-    /** Decisions would duplicate the queued proposals, and halve the useful capacity of a link that is already full. */
+    /** Decisions would duplicate the queued PRE-PREPAREs, and halve the useful capacity of a link that is already full. */
     @ParameterizedTest
     @ValueSource(ints = {2, 5, 15})
-    void replicaWaitsForProposalsThatAreQueuedOnItsLink(int ticksPerBatch) {
+    void replicaWaitsForPrePreparesThatAreQueuedOnItsLink(int ticksPerBatch) {
         queueMessagesToSlowReplica();
         order(20_000);
         runSlowLink(ticksPerBatch);
@@ -94,13 +94,13 @@ class TrailingReplicaTest {
         assertCaughtUpWithoutStateTransfer();
     }
 
-    /** No link is too slow for these proposals, so the primary must be dripping them. */
+    /** No link is too slow for these PRE-PREPAREs, so the primary must be dripping them. */
     @Test
-    void replicaDoesNotWaitForSmallProposals() {
+    void replicaDoesNotWaitForSmallPrePrepares() {
         queueMessagesToSlowReplica();
         order(1);
         Deque<Message> fromPrimary = connections.get(0);
-        fromPrimary.removeIf(message -> !(message instanceof Proposal));
+        fromPrimary.removeIf(message -> !(message instanceof ProposedBatch));
         for (int peer = 1; peer < SLOW; peer++) {
             for (Message vote : connections.get(peer)) {
                 world.receive(SLOW, peer, vote);

@@ -23,7 +23,7 @@ import io.pbft.protocol.message.Message;
 import io.pbft.protocol.message.PrePrepare;
 import io.pbft.protocol.message.Prepare;
 import io.pbft.protocol.message.PreparedCertificate;
-import io.pbft.protocol.message.Proposal;
+import io.pbft.protocol.message.ProposedBatch;
 import io.pbft.protocol.message.Signed;
 import io.pbft.protocol.message.ViewChange;
 import io.pbft.replica.core.Effect;
@@ -69,21 +69,21 @@ class JournalRecoveryTest {
 
     @Test
     void journaledPromisesAreRecovered() {
-        Proposal proposal = new Proposal(signed(new PrePrepare(1, 7, D, 1)), BATCH);
+        ProposedBatch proposed = new ProposedBatch(signed(new PrePrepare(1, 7, D, 1)), BATCH);
         Prepare prepare = new Prepare(1, 7, D, 0);
         PreparedCertificate certificate = new PreparedCertificate(
-                proposal.prePrepare(), List.of(signed(prepare), signed(new Prepare(1, 7, D, 2))));
+                proposed.prePrepare(), List.of(signed(prepare), signed(new Prepare(1, 7, D, 2))));
         ViewChange viewChange = new ViewChange(2, CheckpointCertificate.GENESIS, List.of(certificate), 0);
         DriverFixture bench = DriverFixture.emitting(
                 DriverFixture.IDLE,
-                bind(new Promise.SendPrepare(prepare, proposal)),
+                bind(new Promise.SendPrepare(prepare, proposed)),
                 bind(new Promise.SendCommit(new Commit(1, 7, D, 0), certificate, Optional.empty())),
                 bind(new Promise.SendViewChange(viewChange)));
         bench.driver.handle(TICK);
         bench.journal.sync();
 
         Recovered found = recover(bench);
-        assertThat(found.proposals()).containsExactly(proposal);
+        assertThat(found.prePrepares()).containsExactly(proposed);
         assertThat(found.prepared()).containsExactly(certificate);
         assertThat(found.prepares()).containsExactly(signed(prepare));
         assertThat(found.commits()).containsExactly(signed(new Commit(1, 7, D, 0)));
@@ -111,8 +111,8 @@ class JournalRecoveryTest {
         assertThat(found.stable()).isEqualTo(checkpoint(128, root));
         assertThat(found.stateSeq()).isEqualTo(128);
         assertThat(found.stateRoot()).isEqualTo(root);
-        assertThat(found.proposals())
-                .extracting(proposal -> proposal.prePrepare().statement().seq())
+        assertThat(found.prePrepares())
+                .extracting(proposed -> proposed.prePrepare().statement().seq())
                 .containsExactly(129L);
         assertThat(found.checkpoints())
                 .extracting(signed -> signed.statement().seq())
@@ -134,7 +134,7 @@ class JournalRecoveryTest {
                 new JournalEntry(Kind.PROPOSAL, 7, 1, Bytes.wrap(Codec.encode(good))),
                 "it is not what this kind of entry holds");
         refused(
-                entry(Kind.PROPOSAL, 7, 1, new Proposal(signed(new PrePrepare(1, 7, Digest.ZERO, 1)), BATCH)),
+                entry(Kind.PROPOSAL, 7, 1, new ProposedBatch(signed(new PrePrepare(1, 7, Digest.ZERO, 1)), BATCH)),
                 "DIGEST_MISMATCH");
         refused(
                 PromiseSealer.stableCheckpointEntry(new CheckpointCertificate(

@@ -18,7 +18,7 @@ import io.pbft.protocol.message.Message;
 import io.pbft.protocol.message.PrePrepare;
 import io.pbft.protocol.message.Prepare;
 import io.pbft.protocol.message.PreparedCertificate;
-import io.pbft.protocol.message.Proposal;
+import io.pbft.protocol.message.ProposedBatch;
 import io.pbft.replica.core.CoreEvent;
 import io.pbft.replica.core.Effect;
 import io.pbft.replica.core.Promise;
@@ -124,8 +124,8 @@ class ObsoleteVoteFilterTest {
         bench.driver.handle(DriverFixture.TICK);
     }
 
-    private static Proposal proposal(int view, long seq, Batch batch) {
-        return new Proposal(DriverFixture.signed(new PrePrepare(view, seq, batch.digest(), view)), batch);
+    private static ProposedBatch proposedBatch(int view, long seq, Batch batch) {
+        return new ProposedBatch(DriverFixture.signed(new PrePrepare(view, seq, batch.digest(), view)), batch);
     }
 
     @Test
@@ -133,12 +133,13 @@ class ObsoleteVoteFilterTest {
         emit(new Effect.ReportEvent(CoreEvent.VIEW_ENTERED, 1, 0, ""));
         emit(new Effect.PersistStableProof(new CheckpointCertificate(100, DIGEST, List.of())));
         Batch cheap = DriverFixture.batch(0, 1, "");
-        assertThat(spent(proposal(2, 101, cheap))).isFalse();
+        assertThat(spent(proposedBatch(2, 101, cheap))).isFalse();
         for (Batch batch : List.of(
                 DriverFixture.batch(Administrators.FIRST_ID, 1, ""),
                 new Batch(1, Collections.nCopies(9, cheap.requests().get(0))))) {
-            assertThat(spent(proposal(1, 101, batch))).isFalse();
-            assertThat(List.of(proposal(0, 101, batch), proposal(2, 101, batch), proposal(1, 100, batch)))
+            assertThat(spent(proposedBatch(1, 101, batch))).isFalse();
+            assertThat(List.of(
+                            proposedBatch(0, 101, batch), proposedBatch(2, 101, batch), proposedBatch(1, 100, batch)))
                     .allMatch(this::spent);
             assertThat(spent(new Decision(new CommitCertificate(0, 101, DIGEST, List.of()), batch)))
                     .isFalse();

@@ -27,7 +27,7 @@ import io.pbft.protocol.message.NewView;
 import io.pbft.protocol.message.PrePrepare;
 import io.pbft.protocol.message.Prepare;
 import io.pbft.protocol.message.PreparedCertificate;
-import io.pbft.protocol.message.Proposal;
+import io.pbft.protocol.message.ProposedBatch;
 import io.pbft.protocol.message.Signed;
 import io.pbft.protocol.message.Status;
 import io.pbft.protocol.message.ViewChange;
@@ -164,15 +164,15 @@ class ReplicaDriverTest {
 
     @Test
     void eachPromiseIsWrittenWithItsEvidence() {
-        Proposal proposal = new Proposal(signed(new PrePrepare(1, 7, BATCH.digest(), 1)), BATCH);
+        ProposedBatch proposed = new ProposedBatch(signed(new PrePrepare(1, 7, BATCH.digest(), 1)), BATCH);
         Prepare prepare = new Prepare(1, 7, BATCH.digest(), 0);
         PreparedCertificate certificate = new PreparedCertificate(
-                proposal.prePrepare(), List.of(signed(prepare), signed(new Prepare(1, 7, BATCH.digest(), 2))));
+                proposed.prePrepare(), List.of(signed(prepare), signed(new Prepare(1, 7, BATCH.digest(), 2))));
         ViewChange viewChange = new ViewChange(4, CheckpointCertificate.GENESIS, List.of(certificate), 0);
         List<Signed<ViewChange>> viewChanges = List.of(signed(viewChange));
         DriverFixture bench = DriverFixture.emitting(
                 DriverFixture.IDLE,
-                new Effect.JournalAndSend(new Promise.SendPrepare(prepare, proposal)),
+                new Effect.JournalAndSend(new Promise.SendPrepare(prepare, proposed)),
                 new Effect.JournalAndSend(
                         new Promise.SendCommit(new Commit(1, 7, BATCH.digest(), 0), certificate, Optional.empty())),
                 vouch(128),
@@ -196,7 +196,7 @@ class ReplicaDriverTest {
                         "NEW_VIEW 0 0",
                         "RESERVED 0 0");
         Signed<NewView> newView = ((Signed<?>) bench.sent.get(4).message()).as(NewView.class);
-        assertThat(newView.statement().proposals())
+        assertThat(newView.statement().prePrepares())
                 .singleElement()
                 .satisfies(signed -> assertThat(DriverFixture.SCHEME.verify(
                                 DriverFixture.signer(NodeId.replica(0)).publicKey(),
@@ -224,15 +224,15 @@ class ReplicaDriverTest {
     @Test
     void listenerIsNotifiedOfEachStage() {
         Prepare prepare = new Prepare(0, 7, BATCH.digest(), 0);
-        Proposal proposal = new Proposal(signed(new PrePrepare(0, 7, BATCH.digest(), 1)), BATCH);
-        PreparedCertificate certificate = new PreparedCertificate(proposal.prePrepare(), List.of(signed(prepare)));
+        ProposedBatch proposed = new ProposedBatch(signed(new PrePrepare(0, 7, BATCH.digest(), 1)), BATCH);
+        PreparedCertificate certificate = new PreparedCertificate(proposed.prePrepare(), List.of(signed(prepare)));
         Commit commit = new Commit(0, 7, BATCH.digest(), 0);
         Effect.UnsignedReply answer =
                 new Effect.UnsignedReply(1, 1, 1, 6, 5_000, Digest.ZERO, Outcome.EXECUTED, Bytes.EMPTY, true);
         DriverFixture bench = DriverFixture.emitting(
                 DriverFixture.IDLE,
                 propose(6),
-                new Effect.JournalAndSend(new Promise.SendPrepare(prepare, proposal)),
+                new Effect.JournalAndSend(new Promise.SendPrepare(prepare, proposed)),
                 new Effect.JournalAndSend(new Promise.SendCommit(commit, certificate, Optional.empty())),
                 execute(6, "a", "b"),
                 new Effect.SendReplies(0, List.of(answer, answer)));

@@ -220,7 +220,7 @@ class CorruptionTest {
             assertThat(found.stable()).as(what).isEqualTo(promised.stable());
             assertThat(found.newView()).as(what).isEqualTo(promised.newView());
             assertThat(found.viewChange()).as(what).isEqualTo(promised.viewChange());
-            assertThat(found.proposals()).as(what).isEqualTo(promised.proposals());
+            assertThat(found.prePrepares()).as(what).isEqualTo(promised.prePrepares());
             assertThat(found.prepared()).as(what).isEqualTo(promised.prepared());
             assertThat(found.prepares()).as(what).isEqualTo(promised.prepares());
             assertThat(found.commits()).as(what).isEqualTo(promised.commits());

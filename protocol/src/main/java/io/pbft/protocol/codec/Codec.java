@@ -17,14 +17,14 @@ import io.pbft.protocol.membership.RecoveryAgentIds;
 import io.pbft.protocol.message.Batch;
 import io.pbft.protocol.message.BatchBody;
 import io.pbft.protocol.message.BatchFetch;
-import io.pbft.protocol.message.BroadcastAck;
 import io.pbft.protocol.message.CheckpointCertificate;
 import io.pbft.protocol.message.Decision;
+import io.pbft.protocol.message.Held;
 import io.pbft.protocol.message.Message;
 import io.pbft.protocol.message.OutcomeCertificate;
 import io.pbft.protocol.message.Outline;
 import io.pbft.protocol.message.PreparedCertificate;
-import io.pbft.protocol.message.Proposal;
+import io.pbft.protocol.message.ProposedBatch;
 import io.pbft.protocol.message.RequestNotice;
 import io.pbft.protocol.message.Signed;
 import io.pbft.protocol.message.StableProof;
@@ -32,8 +32,8 @@ import io.pbft.protocol.message.StateFetch;
 import io.pbft.protocol.message.StateNodes;
 import io.pbft.protocol.message.StateNodes.Node;
 import io.pbft.protocol.message.Status;
-import io.pbft.protocol.message.client.BroadcastRequest;
 import io.pbft.protocol.message.client.Events;
+import io.pbft.protocol.message.client.FollowRequest;
 import io.pbft.protocol.message.client.PackedOperations;
 import io.pbft.protocol.message.client.ReadReply;
 import io.pbft.protocol.message.client.ReadRequest;
@@ -42,7 +42,7 @@ import io.pbft.protocol.message.client.Reply;
 import io.pbft.protocol.message.client.Reply.Item;
 import io.pbft.protocol.message.client.ReplyFetch;
 import io.pbft.protocol.message.client.Request;
-import io.pbft.protocol.message.client.SubscribeRequest;
+import io.pbft.protocol.message.client.SpreadRequest;
 import io.pbft.protocol.wire.EncodedSizes;
 import io.pbft.protocol.wire.WireReader;
 import io.pbft.protocol.wire.WireWriter;
@@ -132,23 +132,23 @@ public final class Codec {
     }
 
     /**
-     * Returns the bytes of {@link #encode(Message)} in a shareable form. Proposals carry client data and can be large,
-     * so a received proposal reuses its frame, and a local one is not encoded again while its encoding is still in use.
+     * Returns the bytes of {@link #encode(Message)} in a shareable form. PRE-PREPAREs carry client data and can be large,
+     * so a received PRE-PREPARE reuses its frame, and a local one is not encoded again while its encoding is still in use.
      */
     public static Bytes encodeShared(Message message) {
-        if (!(message instanceof Proposal proposal)) {
+        if (!(message instanceof ProposedBatch proposed)) {
             return Bytes.wrap(encode(message));
         }
         WireWriter head = WireWriter.scratch();
         head.raw(MessageType.PROPOSAL.code());
-        StatementCodec.putSigned(head, proposal.prePrepare());
-        Bytes known = proposal.batch().cachedFrame();
-        // The cached frame may belong to a proposal of the same batch in a different view.
+        StatementCodec.putSigned(head, proposed.prePrepare());
+        Bytes known = proposed.batch().cachedFrame();
+        // The cached frame may belong to a PRE-PREPARE of the same batch in a different view.
         if (known != null && known.startsWith(head.toBytes())) {
             return known;
         }
         Bytes encoded = Bytes.wrap(encode(message));
-        proposal.batch().cacheEncodedFrame(encoded);
+        proposed.batch().cacheEncodedFrame(encoded);
         return encoded;
     }
 
@@ -192,8 +192,8 @@ public final class Codec {
         }
         Message message = readMessage(in, type);
         in.requireEnd();
-        if (message instanceof Proposal proposal) {
-            in.immutableSource().ifPresent(proposal.batch()::retainReceivedFrame);
+        if (message instanceof ProposedBatch proposed) {
+            in.immutableSource().ifPresent(proposed.batch()::retainReceivedFrame);
         }
         return message;
     }
@@ -282,9 +282,9 @@ public final class Codec {
             case REQUEST, PRE_PREPARE, PREPARE, COMMIT, CHECKPOINT, OUTCOME, VIEW_CHANGE, NEW_VIEW, REPLY_ROOT ->
                 StatementCodec.putSigned(out, (Signed<?>) message);
             case PROPOSAL -> {
-                Proposal proposal = (Proposal) message;
-                StatementCodec.putSigned(out, proposal.prePrepare());
-                proposal.batch().put(out);
+                ProposedBatch proposed = (ProposedBatch) message;
+                StatementCodec.putSigned(out, proposed.prePrepare());
+                proposed.batch().put(out);
             }
             case REPLY -> putReply(out, (Reply) message);
             case REPLY_FETCH -> {
@@ -325,11 +325,11 @@ public final class Codec {
                 proof.plan().put(out);
                 StatementCodec.putCheckpointCertificate(out, proof.border());
             }
-            case SPREAD -> StatementCodec.putSigned(out, ((BroadcastRequest) message).request());
-            case HELD -> out.digest(((BroadcastAck) message).request());
+            case SPREAD -> StatementCodec.putSigned(out, ((SpreadRequest) message).request());
+            case HELD -> out.digest(((Held) message).request());
             case OUTLINE -> putOutline(out, (Outline) message);
             case NOTICE -> ((RequestNotice) message).put(out);
-            case FOLLOW -> EventsCodec.put(out, (SubscribeRequest) message);
+            case FOLLOW -> EventsCodec.put(out, (FollowRequest) message);
             case EVENTS -> EventsCodec.put(out, (Events) message);
         }
     }
@@ -345,7 +345,7 @@ public final class Codec {
             case VIEW_CHANGE -> StatementCodec.readSignedViewChange(in);
             case NEW_VIEW -> StatementCodec.readSignedNewView(in);
             case REPLY_ROOT -> StatementCodec.readSignedReplyRoot(in);
-            case PROPOSAL -> new Proposal(StatementCodec.readSignedPrePrepare(in), Batch.read(in));
+            case PROPOSAL -> new ProposedBatch(StatementCodec.readSignedPrePrepare(in), Batch.read(in));
             case REPLY -> readReply(in);
             case REPLY_FETCH -> new ReplyFetch(in.i64("epoch"), in.i64("number"));
             case REFUSAL -> new Refusal(in.i64("epoch"), in.i64("number"), readEnumCode(in, "reason", REFUSAL_BY_CODE));
@@ -373,15 +373,15 @@ public final class Codec {
             case STATE_FETCH -> readStateFetch(in);
             case STATE_NODES -> readStateNodes(in);
             case LINK -> new Link(Plan.Approved.read(in), StatementCodec.readCheckpointCertificate(in));
-            case SPREAD -> new BroadcastRequest(StatementCodec.readSignedRequest(in));
-            case HELD -> new BroadcastAck(in.digest("request"));
+            case SPREAD -> new SpreadRequest(StatementCodec.readSignedRequest(in));
+            case HELD -> new Held(in.digest("request"));
             case OUTLINE ->
                 new Outline(
                         StatementCodec.readSignedPrePrepare(in),
                         Batch.read(in),
                         readDigests(in, Limits.BATCH_REQUESTS_MAX));
             case NOTICE -> RequestNotice.read(in);
-            case FOLLOW -> EventsCodec.readSubscribeRequest(in);
+            case FOLLOW -> EventsCodec.readFollowRequest(in);
             case EVENTS -> EventsCodec.readEvents(in);
         };
     }

@@ -8,7 +8,7 @@ import io.pbft.protocol.Place;
 import io.pbft.protocol.message.client.Events;
 import io.pbft.protocol.message.client.Events.Availability;
 import io.pbft.protocol.message.client.Events.ChainMark;
-import io.pbft.protocol.message.client.SubscribeRequest;
+import io.pbft.protocol.message.client.FollowRequest;
 import io.pbft.protocol.wire.WireReader;
 import io.pbft.protocol.wire.WireWriter;
 import java.util.ArrayList;
@@ -22,7 +22,7 @@ final class EventsCodec {
 
     private EventsCodec() {}
 
-    static void put(WireWriter out, SubscribeRequest follow) {
+    static void put(WireWriter out, FollowRequest follow) {
         out.i64(follow.id());
         out.i64(follow.nonce());
         out.bytes(follow.prefix());
@@ -36,7 +36,7 @@ final class EventsCodec {
         }
     }
 
-    static SubscribeRequest readSubscribeRequest(WireReader in) {
+    static FollowRequest readFollowRequest(WireReader in) {
         long id = in.signedI64("id");
         long nonce = in.signedI64("nonce");
         Bytes prefix = in.bytes("prefix", Limits.KEY_BYTES_MAX);
@@ -45,7 +45,7 @@ final class EventsCodec {
         long until = in.i64("until");
         int flags = in.u8("upToDate", 1 + EraFlag.HAS_ERA);
         boolean full = in.bool("full");
-        return new SubscribeRequest(
+        return new FollowRequest(
                 id, nonce, prefix, below, after, until, flags % EraFlag.HAS_ERA == 1, full, EraFlag.readEra(in, flags));
     }
 

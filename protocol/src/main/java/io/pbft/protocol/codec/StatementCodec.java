@@ -317,7 +317,7 @@ final class StatementCodec {
     private static void putNewView(WireWriter out, NewView newView) {
         out.i64(newView.view());
         putSignedList(out, newView.viewChanges());
-        putSignedList(out, newView.proposals());
+        putSignedList(out, newView.prePrepares());
         out.u8(newView.replica());
     }
 
@@ -330,15 +330,15 @@ final class StatementCodec {
                 StatementCodec::readSignedViewChange,
                 ViewChange::replica);
         int count = in.elementCount("proposals", Limits.WINDOW_MAX, EncodedSizes.SIGNED_VOTE_BYTES);
-        List<Signed<PrePrepare>> proposals = new ArrayList<>(count);
+        List<Signed<PrePrepare>> prePrepares = new ArrayList<>(count);
         for (int i = 0; i < count; i++) {
             Signed<PrePrepare> next = readSignedPrePrepare(in);
             long seq = next.statement().seq();
-            if (i > 0 && seq - 1 != proposals.get(i - 1).statement().seq()) {
+            if (i > 0 && seq - 1 != prePrepares.get(i - 1).statement().seq()) {
                 throw in.malformed(Reason.OUT_OF_ORDER, "proposals", "the seq after the one before", seq);
             }
-            proposals.add(next);
+            prePrepares.add(next);
         }
-        return attachSignature(in, new NewView(view, viewChanges, proposals, readReplica(in)));
+        return attachSignature(in, new NewView(view, viewChanges, prePrepares, readReplica(in)));
     }
 }

@@ -30,8 +30,8 @@ public final class Batch {
     /** The null request, a no-op that fills a sequence number gap in a view change (OSDI'99, section 4.4). */
     public static final Batch NULL = new Batch(0, List.of());
 
-    /** The offset of the batch in a proposal's frame. */
-    private static final int PROPOSAL_HEAD_BYTES = 1 + EncodedSizes.SIGNED_VOTE_BYTES;
+    /** The offset of the batch in a PRE-PREPARE's frame. */
+    private static final int PRE_PREPARE_HEAD_BYTES = 1 + EncodedSizes.SIGNED_VOTE_BYTES;
 
     /** Added to the request count of a batch that lists the requests' keys. */
     private static final int HAS_KEYS_FLAG = 1 << 30;
@@ -43,7 +43,7 @@ public final class Batch {
     /** Computed lazily. The race is benign, because all threads compute the same immutable value. */
     private @Nullable Digest digest;
 
-    /** Supplies the frame of a proposal of this batch while it is in memory, or is null. Races are benign. */
+    /** Supplies the frame of a PRE-PREPARE of this batch while it is in memory, or is null. Races are benign. */
     private @Nullable Supplier<@Nullable Bytes> frameSupplier;
 
     /**
@@ -186,26 +186,26 @@ public final class Batch {
         return new Batch(timeMillis, requests, keys);
     }
 
-    /** Returns the encoding as a view of a proposal's frame, or null if no such frame is in memory. */
+    /** Returns the encoding as a view of a PRE-PREPARE's frame, or null if no such frame is in memory. */
     public @Nullable Bytes cachedEncoding() {
-        Bytes proposal = cachedFrame();
-        return proposal == null ? null : proposal.view(PROPOSAL_HEAD_BYTES, proposal.size());
+        Bytes proposed = cachedFrame();
+        return proposed == null ? null : proposed.view(PRE_PREPARE_HEAD_BYTES, proposed.size());
     }
 
-    /** Returns the frame of a proposal of this batch, or null if none is in memory. */
+    /** Returns the frame of a PRE-PREPARE of this batch, or null if none is in memory. */
     public @Nullable Bytes cachedFrame() {
         Supplier<@Nullable Bytes> known = frameSupplier;
         return known == null ? null : known.get();
     }
 
     /** Retains the frame that this batch was decoded from. This is free, because the requests share its memory. */
-    public void retainReceivedFrame(Bytes proposal) {
-        frameSupplier = () -> proposal;
+    public void retainReceivedFrame(Bytes proposed) {
+        frameSupplier = () -> proposed;
     }
 
     /** Retains a locally encoded frame by weak reference, because the requests do not share its memory. */
-    public void cacheEncodedFrame(Bytes proposal) {
-        frameSupplier = new WeakReference<>(proposal)::get;
+    public void cacheEncodedFrame(Bytes proposed) {
+        frameSupplier = new WeakReference<>(proposed)::get;
     }
 
     @Override

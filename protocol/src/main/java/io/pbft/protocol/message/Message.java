@@ -2,14 +2,14 @@ package io.pbft.protocol.message;
 
 import io.pbft.protocol.Link;
 import io.pbft.protocol.MessageType;
-import io.pbft.protocol.message.client.BroadcastRequest;
 import io.pbft.protocol.message.client.Events;
+import io.pbft.protocol.message.client.FollowRequest;
 import io.pbft.protocol.message.client.ReadReply;
 import io.pbft.protocol.message.client.ReadRequest;
 import io.pbft.protocol.message.client.Refusal;
 import io.pbft.protocol.message.client.Reply;
 import io.pbft.protocol.message.client.ReplyFetch;
-import io.pbft.protocol.message.client.SubscribeRequest;
+import io.pbft.protocol.message.client.SpreadRequest;
 
 /**
  * The content of one frame: a signed statement or an unsigned record. An unsigned record is authenticated only by the
@@ -17,7 +17,7 @@ import io.pbft.protocol.message.client.SubscribeRequest;
  */
 public sealed interface Message
         permits Signed,
-                Proposal,
+                ProposedBatch,
                 Reply,
                 ReplyFetch,
                 Refusal,
@@ -31,11 +31,11 @@ public sealed interface Message
                 StateFetch,
                 StateNodes,
                 Link,
-                BroadcastRequest,
-                BroadcastAck,
+                SpreadRequest,
+                Held,
                 Outline,
                 RequestNotice,
-                SubscribeRequest,
+                FollowRequest,
                 Events {
     MessageType type();
 }

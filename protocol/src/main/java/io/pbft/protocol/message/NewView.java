@@ -10,14 +10,15 @@ import java.util.List;
  * proposed again (OSDI'99, section 4.4, NEW-VIEW).
  *
  * @param viewChanges V, the VIEW-CHANGEs of a quorum for {@code view}, in ascending replica order
- * @param proposals O, a PRE-PREPARE in {@code view} for each sequence number between min-s and max-s, in ascending
+ * @param prePrepares O, a PRE-PREPARE in {@code view} for each sequence number between min-s and max-s, in ascending
  *     order without gaps. Every replica recomputes O from V and compares
  */
-public record NewView(long view, List<Signed<ViewChange>> viewChanges, List<Signed<PrePrepare>> proposals, int replica)
+public record NewView(
+        long view, List<Signed<ViewChange>> viewChanges, List<Signed<PrePrepare>> prePrepares, int replica)
         implements Statement {
     public NewView {
         viewChanges = List.copyOf(viewChanges);
-        proposals = List.copyOf(proposals);
+        prePrepares = List.copyOf(prePrepares);
     }
 
     @Override

@@ -12,8 +12,8 @@ import java.util.Set;
 import java.util.function.Function;
 
 /**
- * A compact form of a {@link Proposal} that omits the operations of requests that the receiver reported as {@link
- * BroadcastAck}. Only the PRE-PREPARE is trusted until the receiver has reassembled and verified the proposal.
+ * A compact form of a {@link ProposedBatch} that omits the operations of requests that the receiver reported as {@link
+ * Held}. Only the PRE-PREPARE is trusted until the receiver has reassembled and verified the batch.
  *
  * @param partialBatch the batch, with no operations in the omitted requests. These retain their signatures, because a client
  *     can create many signatures for one request and the batch digest covers the signature that the primary received
@@ -26,8 +26,8 @@ public record Outline(Signed<PrePrepare> prePrepare, Batch partialBatch, List<Di
     }
 
     /** Creates the outline for a backup that has the requests with these digests. */
-    public static Outline of(Proposal proposal, Set<Digest> held) {
-        Batch batch = proposal.batch();
+    public static Outline of(ProposedBatch proposed, Set<Digest> held) {
+        Batch batch = proposed.batch();
         List<Signed<Request>> remaining = new ArrayList<>();
         List<Digest> leftOut = new ArrayList<>();
         for (Signed<Request> signed : batch.requests()) {
@@ -41,7 +41,7 @@ public record Outline(Signed<PrePrepare> prePrepare, Batch partialBatch, List<Di
                 remaining.add(signed);
             }
         }
-        return new Outline(proposal.prePrepare(), new Batch(batch.timeMillis(), remaining, batch.keys()), leftOut);
+        return new Outline(proposed.prePrepare(), new Batch(batch.timeMillis(), remaining, batch.keys()), leftOut);
     }
 
     /** Returns the number of requests without operations. The verifier requires one digest for each. */
@@ -54,10 +54,10 @@ public record Outline(Signed<PrePrepare> prePrepare, Batch partialBatch, List<Di
     }
 
     /**
-     * Reassembles the proposal, which the caller must still verify. Returns empty if {@code held} lacks a request or
+     * Reassembles the proposed batch, which the caller must still verify. Returns empty if {@code held} lacks a request or
      * the batch would be too large.
      */
-    public Optional<Proposal> reassemble(Function<Digest, Optional<Request>> held) {
+    public Optional<ProposedBatch> reassemble(Function<Digest, Optional<Request>> held) {
         List<Signed<Request>> requests = new ArrayList<>();
         Iterator<Digest> digests = omittedDigests.iterator();
         long bytes = 0;
@@ -70,7 +70,7 @@ public record Outline(Signed<PrePrepare> prePrepare, Batch partialBatch, List<Di
             requests.add(new Signed<>(whole.get(), signed.signature()));
         }
         return Optional.of(
-                new Proposal(prePrepare, new Batch(partialBatch.timeMillis(), requests, partialBatch.keys())));
+                new ProposedBatch(prePrepare, new Batch(partialBatch.timeMillis(), requests, partialBatch.keys())));
     }
 
     @Override

@@ -6,7 +6,7 @@ import io.pbft.protocol.NodeId;
 
 /**
  * The primary's assignment of a sequence number to a batch digest (TOCS'02, section 4.3, PRE-PREPARE). A {@link
- * Proposal} carries it together with the batch.
+ * ProposedBatch} carries it together with the batch.
  */
 public record PrePrepare(long view, long seq, Digest digest, int replica) implements Vote {
     @Override

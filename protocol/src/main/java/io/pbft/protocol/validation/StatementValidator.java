@@ -437,30 +437,30 @@ public final class StatementValidator {
             }
             checkViewChange(change);
         }
-        checkProposals(newView);
+        checkPrePrepares(newView);
     }
 
     // Checks only that O has no gaps and belongs to this view. The core recomputes O from V and compares.
-    private void checkProposals(NewView newView) {
-        List<Signed<PrePrepare>> proposals = newView.proposals();
+    private void checkPrePrepares(NewView newView) {
+        List<Signed<PrePrepare>> prePrepares = newView.prePrepares();
         int window = context.parameters().window();
-        if (proposals.size() > window) {
+        if (prePrepares.size() > window) {
             throw new ValidationFailure(
-                    Rejection.WRONG_COUNT, "O: expected at most " + window + " entries, found " + proposals.size());
+                    Rejection.WRONG_COUNT, "O: expected at most " + window + " entries, found " + prePrepares.size());
         }
-        for (int i = 0; i < proposals.size(); i++) {
-            PrePrepare proposal = proposals.get(i).statement();
-            if (proposal.view() != newView.view()) {
+        for (int i = 0; i < prePrepares.size(); i++) {
+            PrePrepare proposed = prePrepares.get(i).statement();
+            if (proposed.view() != newView.view()) {
                 throw new ValidationFailure(
                         Rejection.BAD_VIEW,
-                        "a PRE-PREPARE of view " + proposal.view() + " in the NEW-VIEW of " + newView.view());
+                        "a PRE-PREPARE of view " + proposed.view() + " in the NEW-VIEW of " + newView.view());
             }
-            checkPrePrepare(proposal);
+            checkPrePrepare(proposed);
             long before = i == 0
-                    ? proposal.seq() - 1
-                    : proposals.get(i - 1).statement().seq();
-            if (proposal.seq() - 1 != before) {
-                throw new ValidationFailure(Rejection.NOT_ASCENDING, "O: seq " + proposal.seq() + " after " + before);
+                    ? proposed.seq() - 1
+                    : prePrepares.get(i - 1).statement().seq();
+            if (proposed.seq() - 1 != before) {
+                throw new ValidationFailure(Rejection.NOT_ASCENDING, "O: seq " + proposed.seq() + " after " + before);
             }
         }
     }

@@ -32,7 +32,7 @@ import io.pbft.protocol.message.NewView;
 import io.pbft.protocol.message.PrePrepare;
 import io.pbft.protocol.message.Prepare;
 import io.pbft.protocol.message.PreparedCertificate;
-import io.pbft.protocol.message.Proposal;
+import io.pbft.protocol.message.ProposedBatch;
 import io.pbft.protocol.message.Signed;
 import io.pbft.protocol.message.StableProof;
 import io.pbft.protocol.message.StateFetch;
@@ -184,8 +184,8 @@ class CodecTest {
     void streamedDecisionEqualsItsEncoding() {
         Messages messages = new Messages(9);
         for (int i = 0; i < 100; i++) {
-            Proposal own = (Proposal) messages.next(MessageType.PROPOSAL);
-            Proposal decoded = (Proposal) Codec.decode(Bytes.wrap(Codec.encode(own)));
+            ProposedBatch own = (ProposedBatch) messages.next(MessageType.PROPOSAL);
+            ProposedBatch decoded = (ProposedBatch) Codec.decode(Bytes.wrap(Codec.encode(own)));
             CommitCertificate certificate = ((Decision) messages.next(MessageType.DECISION)).certificate();
             for (Batch batch : List.of(own.batch(), decoded.batch())) {
                 Decision decision = new Decision(certificate, batch);
@@ -213,7 +213,7 @@ class CodecTest {
     }
 
     @Test
-    void decodedProposalReusesItsFrame() {
+    void decodedPrePrepareReusesItsFrame() {
         Messages messages = new Messages(6);
         Bytes frame = Bytes.wrap(Codec.encode(messages.next(MessageType.PROPOSAL)));
         assertThat(Codec.encodeShared(Codec.decode(frame))).isSameAs(frame);
@@ -223,14 +223,14 @@ class CodecTest {
     void reproposedBatchHasNewFrameAndSameDigest() {
         Messages messages = new Messages(8);
         for (int i = 0; i < 100; i++) {
-            Proposal first = (Proposal) messages.next(MessageType.PROPOSAL);
-            Proposal decoded = (Proposal) Codec.decode(Bytes.wrap(Codec.encode(first)));
+            ProposedBatch first = (ProposedBatch) messages.next(MessageType.PROPOSAL);
+            ProposedBatch decoded = (ProposedBatch) Codec.decode(Bytes.wrap(Codec.encode(first)));
             assertThat(decoded.batch().digest())
                     .isEqualTo(first.batch().digest())
                     .isEqualTo(Digest.of(Codec.encode(first.batch())));
-            Signed<PrePrepare> later = ((Proposal) messages.next(MessageType.PROPOSAL)).prePrepare();
+            Signed<PrePrepare> later = ((ProposedBatch) messages.next(MessageType.PROPOSAL)).prePrepare();
             for (Batch batch : List.of(first.batch(), decoded.batch())) {
-                Proposal again = new Proposal(later, batch);
+                ProposedBatch again = new ProposedBatch(later, batch);
                 assertThat(Codec.encodeShared(again)).isEqualTo(Bytes.wrap(Codec.encode(again)));
             }
             assertThat(Codec.encodeShared(decoded)).isEqualTo(Bytes.wrap(Codec.encode(first)));
@@ -243,7 +243,7 @@ class CodecTest {
         for (int i = 0; i < 100; i++) {
             Bytes frame = Bytes.wrap(Codec.encode(messages.next(MessageType.PROPOSAL)));
             for (Signed<Request> request :
-                    ((Proposal) Codec.decode(frame)).batch().requests()) {
+                    ((ProposedBatch) Codec.decode(frame)).batch().requests()) {
                 Request alone = request.statement().compact();
                 assertThat(alone).isEqualTo(request.statement()).hasSameHashCodeAs(request.statement());
                 assertThat(alone.digest()).isEqualTo(request.statement().digest());

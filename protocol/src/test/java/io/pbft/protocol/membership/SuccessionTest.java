@@ -69,7 +69,7 @@ class SuccessionTest {
         }
 
         /** Starts the next era with the same replicas. */
-        void border(List<Signer> by) {
+        void boundary(List<Signer> by) {
             Era era = now.era();
             Plan plan = new Plan(era.number() + 1, now.replicas(), now.parameters(), 0, Long.MAX_VALUE);
             long seq = era.base().seq() + 320;
@@ -130,7 +130,7 @@ class SuccessionTest {
         history.change(0, 1, List.of(key(0, 0)));
         history.change(1, 1, List.of(key(0, 1)));
         history.change(0, 0, List.of(key(0, 1)));
-        history.border(List.of(key(1, 1)));
+        history.boundary(List.of(key(1, 1)));
         assertThat(history.follow(first, Integer.MAX_VALUE).era()).isEqualTo(history.now.era());
     }
 
@@ -145,13 +145,13 @@ class SuccessionTest {
             int needed = history.now.administrators().needed();
             by = by.subList(0, needed + random.nextInt(count - needed + 1));
             if (random.nextInt(8) == 0) {
-                history.border(by);
+                history.boundary(by);
             } else {
                 history.change(random.nextInt(count), random.nextInt(3), by);
             }
             moments.add(history.now);
         }
-        history.border(history.administrators);
+        history.boundary(history.administrators);
         return history;
     }
 
@@ -185,7 +185,7 @@ class SuccessionTest {
             int place = change % 2;
             history.change(place, change / 2 % 3, List.of(history.administrators.get(place)));
         }
-        history.border(List.of(history.administrators.get(0)));
+        history.boundary(List.of(history.administrators.get(0)));
         assertThat(verifications(first, new EraProofChain.ProofResponse(history.links, history.successions), 1))
                 .isLessThan(3_010);
     }
@@ -207,7 +207,7 @@ class SuccessionTest {
         History history = new History(1, 2);
         ClusterConfig first = history.now;
         history.change(0, 1, List.of(key(1, 0)));
-        history.border(List.of(key(1, 0)));
+        history.boundary(List.of(key(1, 0)));
         Plan unsigned = new Plan(1, first.replicas(), first.parameters(), 0, Long.MAX_VALUE);
         Link lie = new Link(
                 unsigned.approve(first.clusterId(), List.of(key(1, 7))),
@@ -229,7 +229,7 @@ class SuccessionTest {
                 new Registration(Administrators.FIRST_ID + 1, key(0, 0).publicKey(), "", Rights.ALL, true, 1);
         Succession second =
                 new Succession(3, new Change(returned, Long.MAX_VALUE).approve(first.clusterId(), List.of(key(1, 0))));
-        history.border(List.of(key(0, 1)));
+        history.boundary(List.of(key(0, 1)));
         EraProofChain.ProofResponse shown = new EraProofChain.ProofResponse(history.links, List.of(second));
         assertThat(EraProofChain.verifyChain(first, shown, scheme))
                 .isEqualTo(new EraProofChain.ChainProgress(first, first));

@@ -7,7 +7,7 @@ import io.pbft.protocol.ProtocolParameters;
 import io.pbft.protocol.message.CheckpointCertificate;
 import io.pbft.protocol.message.Commit;
 import io.pbft.protocol.message.Message;
-import io.pbft.protocol.message.Proposal;
+import io.pbft.protocol.message.ProposedBatch;
 import io.pbft.protocol.message.Signed;
 import io.pbft.protocol.message.Status;
 import io.pbft.protocol.message.ViewChange;
@@ -151,12 +151,12 @@ final class Adversary implements Outbox {
             return 1_000L * plan.get(Parameter.NEW_VIEW);
         }
         int delayed = plan.get(Parameter.DELAYED);
-        if (delayed > 0 && message instanceof Proposal proposal && containsAttackedRequest(proposal)) {
-            attackedBatches.add(proposal.prePrepare().statement().digest());
-            long seq = proposal.prePrepare().statement().seq();
+        if (delayed > 0 && message instanceof ProposedBatch proposed && containsAttackedRequest(proposed)) {
+            attackedBatches.add(proposed.prePrepare().statement().digest());
+            long seq = proposed.prePrepare().statement().seq();
             return delayed == 1 || backupPosition(to, seq) == 0 ? holdMicros() : 0;
         }
-        // One backup lacks the proposal and a second one this COMMIT, so only the third can execute and reply.
+        // One backup lacks the PRE-PREPARE and a second one this COMMIT, so only the third can execute and reply.
         boolean isNeededCommit = message instanceof Signed<?> signed
                 && signed.statement() instanceof Commit commit
                 && attackedBatches.contains(commit.digest())
@@ -164,8 +164,8 @@ final class Adversary implements Outbox {
         return isNeededCommit ? holdMicros() : 0;
     }
 
-    private boolean containsAttackedRequest(Proposal proposal) {
-        return proposal.batch().requests().stream()
+    private boolean containsAttackedRequest(ProposedBatch proposed) {
+        return proposed.batch().requests().stream()
                 .anyMatch(request ->
                         forwardedRequests.contains(request.statement().digest()));
     }

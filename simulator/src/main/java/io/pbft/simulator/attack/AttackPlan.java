@@ -25,7 +25,7 @@ public final class AttackPlan {
         HOLD(60_000, 0, 30, 40, 50, 60, 70, 90, 120, 160, 240, 320, 400, 480, 560, 950, 1_900, 3_800),
         /** The primary triples the hold for this many milliseconds at first, in order to raise the client's tolerance. */
         OPENING(600_000, 0, 0, 0, 1_800, 2_600),
-        /** The primary delays the request (0), its proposal (1), or the votes that two backups need (2). */
+        /** The primary delays the request (0), its PRE-PREPARE (1), or the votes that two backups need (2). */
         DELAYED(2, 0, 1, 2),
         /** The primary delays only one in this many requests. */
         EVERY(1_000, 1, 1, 2, 5, 16),

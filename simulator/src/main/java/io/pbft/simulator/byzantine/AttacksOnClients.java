@@ -11,7 +11,7 @@ import io.pbft.protocol.ReplyRoot;
 import io.pbft.protocol.Statement;
 import io.pbft.protocol.message.Commit;
 import io.pbft.protocol.message.Message;
-import io.pbft.protocol.message.Proposal;
+import io.pbft.protocol.message.ProposedBatch;
 import io.pbft.protocol.message.Signed;
 import io.pbft.protocol.message.Status;
 import io.pbft.protocol.message.client.ReadReply;
@@ -46,9 +46,9 @@ final class AttacksOnClients {
             if (message instanceof Reply reply) {
                 return Optional.of(
                         new Reply(context.signForOtherCluster(reply.root().statement()), reply.items()));
-            } else if (message instanceof Proposal proposal && isSignedBySelf(proposal.prePrepare(), context)) {
-                return Optional.of(new Proposal(
-                        context.signForOtherCluster(proposal.prePrepare().statement()), proposal.batch()));
+            } else if (message instanceof ProposedBatch proposed && isSignedBySelf(proposed.prePrepare(), context)) {
+                return Optional.of(new ProposedBatch(
+                        context.signForOtherCluster(proposed.prePrepare().statement()), proposed.batch()));
             } else if (message instanceof Signed<?> signed && isSignedBySelf(signed, context)) {
                 return Optional.of(context.signForOtherCluster(signed.statement()));
             }

@@ -15,7 +15,7 @@ final class Behaviours {
         }
         return switch (spec.name()) {
             case "twin" -> Optional.empty();
-            case "silent" -> Optional.of(new PrimaryBehaviours.WithholdProposals());
+            case "silent" -> Optional.of(new PrimaryBehaviours.WithholdPrePrepares());
             case "equivocate" ->
                 Optional.of(
                         spec.recipients().isEmpty()

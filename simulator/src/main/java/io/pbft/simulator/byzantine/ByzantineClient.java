@@ -4,8 +4,8 @@ import io.pbft.crypto.Bytes;
 import io.pbft.protocol.NodeId;
 import io.pbft.protocol.message.Message;
 import io.pbft.protocol.message.Signed;
-import io.pbft.protocol.message.client.BroadcastRequest;
 import io.pbft.protocol.message.client.Request;
+import io.pbft.protocol.message.client.SpreadRequest;
 import io.pbft.simulator.BehaviourSpec;
 import io.pbft.simulator.node.ClientNode;
 import io.pbft.simulator.node.RunObserver;
@@ -123,8 +123,8 @@ public final class ByzantineClient {
     }
 
     private void send(int to, Message message) {
-        if (message instanceof BroadcastRequest broadcast) {
-            sendBroadcastRequest(to, broadcast);
+        if (message instanceof SpreadRequest spread) {
+            sendSpreadRequest(to, spread);
             return;
         }
         if (!(message instanceof Signed<?> signed && signed.statement() instanceof Request request)) {
@@ -175,21 +175,21 @@ public final class ByzantineClient {
         }
     }
 
-    /** Withholds a broadcast request from some replicas, or sends a different request to each. */
-    private void sendBroadcastRequest(int to, BroadcastRequest broadcast) {
-        Request request = broadcast.request().statement();
-        saveForReplay(broadcast.request());
+    /** Withholds a spread request from some replicas, or sends a different request to each. */
+    private void sendSpreadRequest(int to, SpreadRequest spread) {
+        Request request = spread.request().statement();
+        saveForReplay(spread.request());
         long about = SplitMix64.mix(request.firstNumber(), to);
         if (isBehaviourActive("partial-spread") && shouldMisbehave(0.5, about)) {
-            withhold("partial-spread", to, broadcast);
+            withhold("partial-spread", to, spread);
         } else if (isBehaviourActive("conflicting-requests") && canInvent(request) && shouldMisbehave(0.5, about)) {
             sendForged(
                     "conflicting-requests",
                     to,
-                    new BroadcastRequest(conflictingRequest(request, request.firstNumber())),
-                    Optional.of(broadcast));
+                    new SpreadRequest(conflictingRequest(request, request.firstNumber())),
+                    Optional.of(spread));
         } else {
-            forward(to, broadcast);
+            forward(to, spread);
         }
     }
 

@@ -8,7 +8,7 @@ import io.pbft.protocol.message.Message;
 import io.pbft.protocol.message.PrePrepare;
 import io.pbft.protocol.message.Prepare;
 import io.pbft.protocol.message.PreparedCertificate;
-import io.pbft.protocol.message.Proposal;
+import io.pbft.protocol.message.ProposedBatch;
 import io.pbft.protocol.message.Signed;
 import io.pbft.protocol.message.ViewChange;
 import io.pbft.protocol.message.Vote;
@@ -46,9 +46,9 @@ final class Collusion extends Behaviour {
             context.forward(to, message);
             return;
         }
-        if (message instanceof Proposal proposal
-                && proposal.prePrepare().statement().replica() == context.self()) {
-            propose(to, proposal, context);
+        if (message instanceof ProposedBatch proposed
+                && proposed.prePrepare().statement().replica() == context.self()) {
+            propose(to, proposed, context);
         } else if (message instanceof Signed<?> signed
                 && signed.statement().signer().equals(NodeId.replica(context.self()))) {
             if (signed.statement() instanceof Prepare s) {
@@ -65,7 +65,7 @@ final class Collusion extends Behaviour {
         }
     }
 
-    private void propose(NodeId to, Proposal honest, BehaviourContext context) {
+    private void propose(NodeId to, ProposedBatch honest, BehaviourContext context) {
         PrePrepare header = honest.prePrepare().statement();
         long about = SplitMix64.mix(header.view(), header.seq());
         Batch other = PrimaryBehaviours.alterBatch(honest.batch(), collusionState.randomBits(about));
@@ -76,7 +76,7 @@ final class Collusion extends Behaviour {
         if (collusionState.equivocationPlan(header.view(), header.seq()).isPresent()
                 && collusionState.getsSecondBatch(header.view(), header.seq(), to)
                 && context.shouldMisbehave(1, to, about)) {
-            Proposal forged = PrimaryBehaviours.signedProposal(header.view(), header.seq(), other, context);
+            ProposedBatch forged = PrimaryBehaviours.signedPrePrepare(header.view(), header.seq(), other, context);
             collusionState.observe(NodeId.replica(context.self()), forged);
             context.sendForged(to, forged);
         } else {

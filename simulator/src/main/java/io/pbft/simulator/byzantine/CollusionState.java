@@ -7,7 +7,7 @@ import io.pbft.protocol.message.Message;
 import io.pbft.protocol.message.PrePrepare;
 import io.pbft.protocol.message.Prepare;
 import io.pbft.protocol.message.PreparedCertificate;
-import io.pbft.protocol.message.Proposal;
+import io.pbft.protocol.message.ProposedBatch;
 import io.pbft.protocol.message.Signed;
 import io.pbft.protocol.message.ViewChange;
 import io.pbft.simulator.world.SplitMix64;
@@ -21,7 +21,7 @@ import java.util.TreeSet;
 import java.util.function.LongUnaryOperator;
 
 /**
- * The shared state of colluding replicas: the members, every vote and proposal that they sent or received, and their
+ * The shared state of colluding replicas: the members, every vote and PRE-PREPARE that they sent or received, and their
  * equivocation plans. Only users' attacks share their keys. The state is bounded, and the lowest
  * sequence numbers are evicted first. Not thread-safe.
  */
@@ -115,8 +115,8 @@ public final class CollusionState {
 
     /** Records a message that a colluder sent or received. A statement counts only if {@code from} is its signer. */
     void observe(NodeId from, Message message) {
-        if (message instanceof Proposal proposal) {
-            observe(from, proposal.prePrepare());
+        if (message instanceof ProposedBatch proposed) {
+            observe(from, proposed.prePrepare());
         } else if (message instanceof Signed<?> signed
                 && signed.statement().signer().equals(from)) {
             if (signed.statement() instanceof PrePrepare s) {

@@ -6,7 +6,7 @@ import io.pbft.protocol.NodeId;
 import io.pbft.protocol.message.Batch;
 import io.pbft.protocol.message.Message;
 import io.pbft.protocol.message.PrePrepare;
-import io.pbft.protocol.message.Proposal;
+import io.pbft.protocol.message.ProposedBatch;
 import io.pbft.protocol.message.Signed;
 import io.pbft.protocol.message.client.Request;
 import io.pbft.simulator.workload.Call;
@@ -29,7 +29,7 @@ final class ForgeClientRequests extends Behaviour {
         USE_UP_NUMBERS,
         /** Proposes an earlier forgery again, this time labelled with the client's real key. */
         BORROW_SIGNATURES,
-        /** Picks one of the other strategies for each proposal. */
+        /** Picks one of the other strategies for each PRE-PREPARE. */
         ANY
     }
 
@@ -43,23 +43,23 @@ final class ForgeClientRequests extends Behaviour {
 
     @Override
     void onSend(NodeId to, Message message, BehaviourContext context) {
-        Optional<Proposal> ownProposal = PrimaryBehaviours.ownProposal(message, context);
-        if (ownProposal.isEmpty() || ownProposal.get().batch().keys().isEmpty()) {
+        Optional<ProposedBatch> ownPrePrepare = PrimaryBehaviours.ownPrePrepare(message, context);
+        if (ownPrePrepare.isEmpty() || ownPrePrepare.get().batch().keys().isEmpty()) {
             context.forward(to, message);
             return;
         }
-        PrePrepare header = ownProposal.get().prePrepare().statement();
+        PrePrepare header = ownPrePrepare.get().prePrepare().statement();
         long about = SplitMix64.mix(header.view(), header.seq());
         if (!context.shouldMisbehave(1, NodeId.replica(0), about)) {
             context.forward(to, message);
             return;
         }
         Batch forgedBatch = alteredBatches.computeIfAbsent(
-                about, first -> alterBatch(ownProposal.get().batch(), about, context));
+                about, first -> alterBatch(ownPrePrepare.get().batch(), about, context));
         if (alteredBatches.size() > ALTERED_BATCHES_MAX) {
             alteredBatches.keySet().removeIf(other -> other != about);
         }
-        context.sendForged(to, PrimaryBehaviours.signedProposal(header.view(), header.seq(), forgedBatch, context));
+        context.sendForged(to, PrimaryBehaviours.signedPrePrepare(header.view(), header.seq(), forgedBatch, context));
     }
 
     private Batch alterBatch(Batch batch, long about, BehaviourContext context) {

@@ -17,15 +17,15 @@ import io.pbft.protocol.message.Outline;
 import io.pbft.protocol.message.PrePrepare;
 import io.pbft.protocol.message.Prepare;
 import io.pbft.protocol.message.PreparedCertificate;
-import io.pbft.protocol.message.Proposal;
+import io.pbft.protocol.message.ProposedBatch;
 import io.pbft.protocol.message.Signed;
 import io.pbft.protocol.message.ViewChange;
 import io.pbft.protocol.message.Vote;
-import io.pbft.protocol.message.client.BroadcastRequest;
 import io.pbft.protocol.message.client.ReadReply;
 import io.pbft.protocol.message.client.ReadRequest;
 import io.pbft.protocol.message.client.Reply;
 import io.pbft.protocol.message.client.Request;
+import io.pbft.protocol.message.client.SpreadRequest;
 import io.pbft.simulator.adversary.Message;
 import io.pbft.simulator.world.MessageHash;
 import io.pbft.simulator.world.MessageNames;
@@ -59,12 +59,12 @@ record PaperMessage(io.pbft.protocol.message.Message wire, NodeId origin, Byzant
     }
 
     private @Nullable Signed<?> signed() {
-        if (wire instanceof Proposal proposal) {
-            return proposal.prePrepare();
+        if (wire instanceof ProposedBatch proposed) {
+            return proposed.prePrepare();
         } else if (wire instanceof Outline outline) {
             return outline.prePrepare();
-        } else if (wire instanceof BroadcastRequest broadcast) {
-            return broadcast.request();
+        } else if (wire instanceof SpreadRequest spread) {
+            return spread.request();
         } else if (wire instanceof Reply reply) {
             return reply.root();
         }
@@ -140,8 +140,8 @@ record PaperMessage(io.pbft.protocol.message.Message wire, NodeId origin, Byzant
 
     /** A PRE-PREPARE that is forwarded, outlined or part of a certificate has no whole batch attached. */
     private Optional<Batch> batch() {
-        if (wire instanceof Proposal proposal) {
-            return Optional.of(proposal.batch());
+        if (wire instanceof ProposedBatch proposed) {
+            return Optional.of(proposed.batch());
         }
         return type() == Type.PRE_PREPARE ? host.collusionState().attacks.knownBatch(digest()) : Optional.empty();
     }
@@ -177,7 +177,7 @@ record PaperMessage(io.pbft.protocol.message.Message wire, NodeId origin, Byzant
             }
         } else if (statement() instanceof NewView newView) {
             inner.addAll(newView.viewChanges());
-            inner.addAll(newView.proposals());
+            inner.addAll(newView.prePrepares());
         }
         return inner.stream()
                 .<Message>map(signed -> new PaperMessage(signed, origin, host))
@@ -215,7 +215,8 @@ record PaperMessage(io.pbft.protocol.message.Message wire, NodeId origin, Byzant
             if (wire instanceof Outline outline) {
                 return altered(new Outline(header, outline.partialBatch(), outline.omittedDigests()));
             }
-            return altered(wire instanceof Proposal proposal ? new Proposal(header, proposal.batch()) : header);
+            return altered(
+                    wire instanceof ProposedBatch proposed ? new ProposedBatch(header, proposed.batch()) : header);
         } else if (old instanceof Prepare) {
             return altered(sign(new Prepare(view, seq, digest, replica)));
         } else if (old instanceof Commit) {
@@ -227,7 +228,7 @@ record PaperMessage(io.pbft.protocol.message.Message wire, NodeId origin, Byzant
                     new CheckpointCertificate(seq, digest, c.stable().proof());
             return altered(sign(new ViewChange(view, stable, c.prepared(), replica)));
         } else if (old instanceof NewView n) {
-            return altered(sign(new NewView(view, n.viewChanges(), n.proposals(), replica)));
+            return altered(sign(new NewView(view, n.viewChanges(), n.prePrepares(), replica)));
         } else if (old instanceof ReplyRoot root && wire instanceof Reply reply) {
             return altered(new Reply(sign(new ReplyRoot(view, root.root(), root.leaves(), replica)), reply.items()));
         }
@@ -242,7 +243,7 @@ record PaperMessage(io.pbft.protocol.message.Message wire, NodeId origin, Byzant
 
     private Message withBatch(long timeMillis, List<Message> requests) {
         Batch batch = host.collusionState().attacks.batch(timeMillis, select(requests, Request.class));
-        return altered(new Proposal(sign(new PrePrepare(view(), seq(), batch.digest(), sender().index())), batch));
+        return altered(new ProposedBatch(sign(new PrePrepare(view(), seq(), batch.digest(), sender().index())), batch));
     }
 
     @Override

@@ -9,10 +9,10 @@ import io.pbft.protocol.message.Checkpoint;
 import io.pbft.protocol.message.Commit;
 import io.pbft.protocol.message.Message;
 import io.pbft.protocol.message.PrePrepare;
-import io.pbft.protocol.message.Proposal;
+import io.pbft.protocol.message.ProposedBatch;
 import io.pbft.protocol.message.Signed;
-import io.pbft.protocol.message.client.BroadcastRequest;
 import io.pbft.protocol.message.client.Request;
+import io.pbft.protocol.message.client.SpreadRequest;
 import io.pbft.simulator.world.SplitMix64;
 import java.util.ArrayList;
 import java.util.Collections;
@@ -21,14 +21,14 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.TreeMap;
 
-/** Byzantine behaviours that affect a primary's proposals. */
+/** Byzantine behaviours that affect a primary's PRE-PREPAREs. */
 final class PrimaryBehaviours {
     private PrimaryBehaviours() {}
 
-    static Optional<Proposal> ownProposal(Message message, BehaviourContext context) {
-        return message instanceof Proposal proposal
-                        && proposal.prePrepare().statement().replica() == context.self()
-                ? Optional.of(proposal)
+    static Optional<ProposedBatch> ownPrePrepare(Message message, BehaviourContext context) {
+        return message instanceof ProposedBatch proposed
+                        && proposed.prePrepare().statement().replica() == context.self()
+                ? Optional.of(proposed)
                 : Optional.empty();
     }
 
@@ -45,15 +45,15 @@ final class PrimaryBehaviours {
         return batch.withTimeAndRequests(batch.timeMillis() + 1, requests);
     }
 
-    static Proposal signedProposal(long view, long seq, Batch batch, BehaviourContext context) {
-        return new Proposal(context.sign(new PrePrepare(view, seq, batch.digest(), context.self())), batch);
+    static ProposedBatch signedPrePrepare(long view, long seq, Batch batch, BehaviourContext context) {
+        return new ProposedBatch(context.sign(new PrePrepare(view, seq, batch.digest(), context.self())), batch);
     }
 
     /** Proposes nothing. */
-    static final class WithholdProposals extends Behaviour {
+    static final class WithholdPrePrepares extends Behaviour {
         @Override
         void onSend(NodeId to, Message message, BehaviourContext context) {
-            if (ownProposal(message, context).isPresent() && context.shouldMisbehave(1, to, messageHash(message))) {
+            if (ownPrePrepare(message, context).isPresent() && context.shouldMisbehave(1, to, messageHash(message))) {
                 context.withhold(to, message);
             } else {
                 context.forward(to, message);
@@ -74,14 +74,14 @@ final class PrimaryBehaviours {
 
         @Override
         void onSend(NodeId to, Message message, BehaviourContext context) {
-            Optional<Proposal> ownProposal = ownProposal(message, context);
-            if (ownProposal.isPresent()) {
-                PrePrepare header = ownProposal.get().prePrepare().statement();
+            Optional<ProposedBatch> ownPrePrepare = ownPrePrepare(message, context);
+            if (ownPrePrepare.isPresent()) {
+                PrePrepare header = ownPrePrepare.get().prePrepare().statement();
                 long about = SplitMix64.mix(header.view(), header.seq());
                 if (context.shouldMisbehave(0.5, to, about)) {
-                    Batch other = alterBatch(ownProposal.get().batch(), context.randomBits(about, 0));
+                    Batch other = alterBatch(ownPrePrepare.get().batch(), context.randomBits(about, 0));
                     alternateDigests.put(List.of(header.view(), header.seq()), other.digest());
-                    context.sendForged(to, signedProposal(header.view(), header.seq(), other, context));
+                    context.sendForged(to, signedPrePrepare(header.view(), header.seq(), other, context));
                     return;
                 }
             } else if (message instanceof Signed<?> signed
@@ -102,22 +102,22 @@ final class PrimaryBehaviours {
     static final class WrongDigest extends Behaviour {
         @Override
         void onSend(NodeId to, Message message, BehaviourContext context) {
-            Optional<Proposal> ownProposal = ownProposal(message, context);
-            if (ownProposal.isPresent() && context.shouldMisbehave(0.7, to, messageHash(message))) {
-                PrePrepare header = ownProposal.get().prePrepare().statement();
+            Optional<ProposedBatch> ownPrePrepare = ownPrePrepare(message, context);
+            if (ownPrePrepare.isPresent() && context.shouldMisbehave(0.7, to, messageHash(message))) {
+                PrePrepare header = ownPrePrepare.get().prePrepare().statement();
                 Digest wrongDigest = Digest.of(header.digest().toBytes());
                 context.sendForged(
                         to,
-                        new Proposal(
+                        new ProposedBatch(
                                 context.sign(new PrePrepare(header.view(), header.seq(), wrongDigest, context.self())),
-                                ownProposal.get().batch()));
+                                ownPrePrepare.get().batch()));
             } else {
                 context.forward(to, message);
             }
         }
     }
 
-    /** Delays proposals, possibly by just too little to be suspected. */
+    /** Delays PRE-PREPAREs, possibly by just too little to be suspected. */
     static final class Delay extends Behaviour {
         private final long delayMicros;
 
@@ -127,7 +127,7 @@ final class PrimaryBehaviours {
 
         @Override
         void onSend(NodeId to, Message message, BehaviourContext context) {
-            boolean leads = message instanceof Proposal || message.type() == MessageType.NEW_VIEW;
+            boolean leads = message instanceof ProposedBatch || message.type() == MessageType.NEW_VIEW;
             if (leads && context.shouldMisbehave(1, to, messageHash(message))) {
                 context.delay(to, message, delayMicros);
             } else {
@@ -146,8 +146,7 @@ final class PrimaryBehaviours {
 
         @Override
         boolean shouldDeliver(NodeId from, Message message, BehaviourContext context) {
-            if ((message instanceof BroadcastRequest broadcast ? broadcast.request() : message)
-                            instanceof Signed<?> signed
+            if ((message instanceof SpreadRequest spread ? spread.request() : message) instanceof Signed<?> signed
                     && signed.statement() instanceof Request request
                     && request.client() == client
                     && context.shouldMisbehave(
@@ -159,35 +158,35 @@ final class PrimaryBehaviours {
         }
     }
 
-    /** Reverses the requests in a batch, and lets later proposals overtake earlier ones. */
+    /** Reverses the requests in a batch, and lets later PRE-PREPAREs overtake earlier ones. */
     static final class Reorder extends Behaviour {
         private static final long DELAY_MICROS = 40_000;
 
         @Override
         void onSend(NodeId to, Message message, BehaviourContext context) {
-            Optional<Proposal> ownProposal = ownProposal(message, context);
-            if (ownProposal.isEmpty()) {
+            Optional<ProposedBatch> ownPrePrepare = ownPrePrepare(message, context);
+            if (ownPrePrepare.isEmpty()) {
                 context.forward(to, message);
                 return;
             }
-            PrePrepare header = ownProposal.get().prePrepare().statement();
+            PrePrepare header = ownPrePrepare.get().prePrepare().statement();
             if (header.seq() % 2 == 1 && context.shouldMisbehave(1, to, messageHash(message))) {
                 context.delay(to, message, DELAY_MICROS);
-            } else if (ownProposal.get().batch().requests().size() > 1
+            } else if (ownPrePrepare.get().batch().requests().size() > 1
                     && context.shouldMisbehave(1, to, messageHash(message))) {
                 List<Signed<Request>> requests =
-                        new ArrayList<>(ownProposal.get().batch().requests());
+                        new ArrayList<>(ownPrePrepare.get().batch().requests());
                 Collections.reverse(requests);
                 context.sendForged(
                         to,
-                        signedProposal(
+                        signedPrePrepare(
                                 header.view(),
                                 header.seq(),
-                                ownProposal
+                                ownPrePrepare
                                         .get()
                                         .batch()
                                         .withTimeAndRequests(
-                                                ownProposal.get().batch().timeMillis(), requests),
+                                                ownPrePrepare.get().batch().timeMillis(), requests),
                                 context));
             } else {
                 context.forward(to, message);
@@ -199,9 +198,9 @@ final class PrimaryBehaviours {
     static final class WithholdBodies extends Behaviour {
         @Override
         void onSend(NodeId to, Message message, BehaviourContext context) {
-            Optional<Proposal> ownProposal = ownProposal(message, context);
-            if (ownProposal.isPresent() && context.shouldMisbehave(0.6, to, messageHash(message))) {
-                context.sendForged(to, ownProposal.get().prePrepare());
+            Optional<ProposedBatch> ownPrePrepare = ownPrePrepare(message, context);
+            if (ownPrePrepare.isPresent() && context.shouldMisbehave(0.6, to, messageHash(message))) {
+                context.sendForged(to, ownPrePrepare.get().prePrepare());
             } else if (message instanceof BatchBody && context.shouldMisbehave(1, to, messageHash(message))) {
                 context.withhold(to, message);
             } else {
@@ -214,9 +213,9 @@ final class PrimaryBehaviours {
     static final class SequenceJump extends Behaviour {
         @Override
         void onSend(NodeId to, Message message, BehaviourContext context) {
-            Optional<Proposal> ownProposal = ownProposal(message, context);
-            if (ownProposal.isPresent()) {
-                PrePrepare header = ownProposal.get().prePrepare().statement();
+            Optional<ProposedBatch> ownPrePrepare = ownPrePrepare(message, context);
+            if (ownPrePrepare.isPresent()) {
+                PrePrepare header = ownPrePrepare.get().prePrepare().statement();
                 long about = SplitMix64.mix(header.view(), header.seq());
                 if (context.shouldMisbehave(0.5, NodeId.replica(0), about)) {
                     long chance = context.randomBits(about, 1);
@@ -228,10 +227,10 @@ final class PrimaryBehaviours {
                     };
                     context.sendForged(
                             to,
-                            signedProposal(
+                            signedPrePrepare(
                                     header.view(),
                                     header.seq() + jump,
-                                    ownProposal.get().batch(),
+                                    ownPrePrepare.get().batch(),
                                     context));
                     return;
                 }
@@ -254,14 +253,15 @@ final class PrimaryBehaviours {
             if (message instanceof Signed<?> signed && signed.statement() instanceof Checkpoint checkpoint) {
                 boundary = checkpoint.boundary();
             }
-            Optional<Proposal> ownProposal = ownProposal(message, context);
-            if (ownProposal.isPresent()
+            Optional<ProposedBatch> ownPrePrepare = ownPrePrepare(message, context);
+            if (ownPrePrepare.isPresent()
                     && boundary.isPresent()
                     && context.shouldMisbehave(0.8, to, messageHash(message))) {
-                PrePrepare header = ownProposal.get().prePrepare().statement();
+                PrePrepare header = ownPrePrepare.get().prePrepare().statement();
                 long seq = boundary.get().seq() + 1 + header.seq() % SEQ_OFFSET;
                 context.sendForged(
-                        to, signedProposal(header.view(), seq, ownProposal.get().batch(), context));
+                        to,
+                        signedPrePrepare(header.view(), seq, ownPrePrepare.get().batch(), context));
             }
         }
     }
@@ -272,19 +272,19 @@ final class PrimaryBehaviours {
 
         @Override
         void onSend(NodeId to, Message message, BehaviourContext context) {
-            Optional<Proposal> ownProposal = ownProposal(message, context);
-            if (ownProposal.isPresent()) {
-                PrePrepare header = ownProposal.get().prePrepare().statement();
+            Optional<ProposedBatch> ownPrePrepare = ownPrePrepare(message, context);
+            if (ownPrePrepare.isPresent()) {
+                PrePrepare header = ownPrePrepare.get().prePrepare().statement();
                 long about = SplitMix64.mix(header.view(), header.seq());
                 if (context.shouldMisbehave(0.7, NodeId.replica(0), about)) {
-                    Batch batch = ownProposal.get().batch();
+                    Batch batch = ownPrePrepare.get().batch();
                     long chance = context.randomBits(about, 1);
                     long step = (chance & 2) == 0 ? LARGE_SKEW_MILLIS : chance >>> 8 & 127;
                     boolean back = (chance & 1) == 0 || step < LARGE_SKEW_MILLIS;
                     long time = Math.max(1, batch.timeMillis() + (back ? -step : step));
                     context.sendForged(
                             to,
-                            signedProposal(
+                            signedPrePrepare(
                                     header.view(),
                                     header.seq(),
                                     batch.withTimeAndRequests(time, batch.requests()),
@@ -300,15 +300,16 @@ final class PrimaryBehaviours {
     static final class ProposeInWrongView extends Behaviour {
         @Override
         void onSend(NodeId to, Message message, BehaviourContext context) {
-            Optional<Proposal> ownProposal = ownProposal(message, context);
-            if (ownProposal.isPresent() && context.shouldMisbehave(0.6, to, messageHash(message))) {
-                PrePrepare header = ownProposal.get().prePrepare().statement();
+            Optional<ProposedBatch> ownPrePrepare = ownPrePrepare(message, context);
+            if (ownPrePrepare.isPresent() && context.shouldMisbehave(0.6, to, messageHash(message))) {
+                PrePrepare header = ownPrePrepare.get().prePrepare().statement();
                 long back = header.view() - context.replicaCount();
                 long view = back >= 0 && (context.randomBits(header.seq(), 1) & 1) == 0
                         ? back
                         : header.view() + context.replicaCount();
                 context.sendForged(
-                        to, signedProposal(view, header.seq(), ownProposal.get().batch(), context));
+                        to,
+                        signedPrePrepare(view, header.seq(), ownPrePrepare.get().batch(), context));
             } else {
                 context.forward(to, message);
             }
@@ -326,22 +327,22 @@ final class PrimaryBehaviours {
         private long nextSeq;
         private boolean previousSeqCommitted;
 
-        /** The latest proposal timestamp, and the local time at which it was seen. */
-        private long latestProposalMillis;
+        /** The latest PRE-PREPARE timestamp, and the local time at which it was seen. */
+        private long latestPrePrepareMillis;
 
         private long seenAtMicros;
 
         @Override
         void onSend(NodeId to, Message message, BehaviourContext context) {
-            Optional<Proposal> ownProposal = ownProposal(message, context);
-            if (ownProposal.isEmpty()) {
+            Optional<ProposedBatch> ownPrePrepare = ownPrePrepare(message, context);
+            if (ownPrePrepare.isEmpty()) {
                 context.forward(to, message);
                 return;
             }
-            PrePrepare header = ownProposal.get().prePrepare().statement();
+            PrePrepare header = ownPrePrepare.get().prePrepare().statement();
             boolean first = oldBatch.isEmpty()
-                    || oldBatch.get().equals(ownProposal.get().batch());
-            trackTimestamp(ownProposal.get().batch(), context);
+                    || oldBatch.get().equals(ownPrePrepare.get().batch());
+            trackTimestamp(ownPrePrepare.get().batch(), context);
             if (header.view() > view) {
                 view = header.view();
                 nextSeq = header.seq();
@@ -360,8 +361,8 @@ final class PrimaryBehaviours {
 
         @Override
         boolean shouldDeliver(NodeId from, Message message, BehaviourContext context) {
-            if (message instanceof Proposal proposal) {
-                trackTimestamp(proposal.batch(), context);
+            if (message instanceof ProposedBatch proposed) {
+                trackTimestamp(proposed.batch(), context);
             } else if (message instanceof Signed<?> signed
                     && signed.statement() instanceof Commit commit
                     && commit.view() == view
@@ -373,8 +374,8 @@ final class PrimaryBehaviours {
         }
 
         private void trackTimestamp(Batch batch, BehaviourContext context) {
-            if (batch.timeMillis() > latestProposalMillis) {
-                latestProposalMillis = batch.timeMillis();
+            if (batch.timeMillis() > latestPrePrepareMillis) {
+                latestPrePrepareMillis = batch.timeMillis();
                 seenAtMicros = context.nowMicros();
             }
             if (oldBatch.isEmpty() && !batch.requests().isEmpty()) {
@@ -389,8 +390,8 @@ final class PrimaryBehaviours {
                 return;
             }
             previousSeqCommitted = false;
-            long now = latestProposalMillis + (context.nowMicros() - seenAtMicros) / 1_000;
-            Proposal forged = signedProposal(
+            long now = latestPrePrepareMillis + (context.nowMicros() - seenAtMicros) / 1_000;
+            ProposedBatch forged = signedPrePrepare(
                     view,
                     nextSeq,
                     oldBatch.get().withTimeAndRequests(now, oldBatch.get().requests()),

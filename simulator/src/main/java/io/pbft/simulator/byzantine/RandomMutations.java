@@ -14,7 +14,7 @@ import io.pbft.protocol.message.NewView;
 import io.pbft.protocol.message.PrePrepare;
 import io.pbft.protocol.message.Prepare;
 import io.pbft.protocol.message.PreparedCertificate;
-import io.pbft.protocol.message.Proposal;
+import io.pbft.protocol.message.ProposedBatch;
 import io.pbft.protocol.message.Signed;
 import io.pbft.protocol.message.StableProof;
 import io.pbft.protocol.message.Status;
@@ -60,18 +60,20 @@ final class RandomMutations extends Behaviour {
     private static Message mutate(Message message, BehaviourContext context, long chance) {
         if (message instanceof Signed<?> signed) {
             return mutate(signed, context, chance);
-        } else if (message instanceof Proposal m) {
+        } else if (message instanceof ProposedBatch m) {
             PrePrepare header = m.prePrepare().statement();
             if (header.replica() != context.self()) {
                 return m;
             }
             return switch ((int) (chance & 3)) {
                 case 0 ->
-                    PrimaryBehaviours.signedProposal(perturb(header.view(), chance), header.seq(), m.batch(), context);
+                    PrimaryBehaviours.signedPrePrepare(
+                            perturb(header.view(), chance), header.seq(), m.batch(), context);
                 case 1 ->
-                    PrimaryBehaviours.signedProposal(header.view(), perturb(header.seq(), chance), m.batch(), context);
+                    PrimaryBehaviours.signedPrePrepare(
+                            header.view(), perturb(header.seq(), chance), m.batch(), context);
                 case 2 ->
-                    PrimaryBehaviours.signedProposal(
+                    PrimaryBehaviours.signedPrePrepare(
                             header.view(),
                             header.seq(),
                             PrimaryBehaviours.alterBatch(m.batch(), chance >>> 2),
@@ -137,7 +139,7 @@ final class RandomMutations extends Behaviour {
                 changes.remove((int) Long.remainderUnsigned(chance >>> 1, changes.size()));
             }
             return context.sign(new NewView(
-                    (chance & 1) == 0 ? s.view() : perturb(s.view(), chance), changes, s.proposals(), self));
+                    (chance & 1) == 0 ? s.view() : perturb(s.view(), chance), changes, s.prePrepares(), self));
         }
         return signed;
     }

@@ -20,7 +20,7 @@ import io.pbft.protocol.message.Decision;
 import io.pbft.protocol.message.Message;
 import io.pbft.protocol.message.PrePrepare;
 import io.pbft.protocol.message.Prepare;
-import io.pbft.protocol.message.Proposal;
+import io.pbft.protocol.message.ProposedBatch;
 import io.pbft.protocol.message.Signed;
 import io.pbft.protocol.message.StateFetch;
 import io.pbft.protocol.message.StateNodes;
@@ -217,15 +217,15 @@ final class ReplicaBehaviours {
      * victim made for a different statement.
      */
     static final class ForgeSignature extends Behaviour {
-        private Optional<Proposal> lastProposal = Optional.empty();
+        private Optional<ProposedBatch> lastPrePrepare = Optional.empty();
 
         @Override
         void onSend(NodeId to, Message message, BehaviourContext context) {
-            if (message instanceof Proposal proposal
-                    && proposal.prePrepare().statement().replica() == context.self()
-                    && !proposal.batch().requests().isEmpty()
+            if (message instanceof ProposedBatch proposed
+                    && proposed.prePrepare().statement().replica() == context.self()
+                    && !proposed.batch().requests().isEmpty()
                     && context.shouldMisbehave(0.2, NodeId.replica(0), messageHash(message))) {
-                context.sendForged(to, forgeProposal(proposal, context));
+                context.sendForged(to, forgePrePrepare(proposed, context));
                 return;
             }
             if (message instanceof Reply reply
@@ -251,7 +251,7 @@ final class ReplicaBehaviours {
                 return;
             }
             context.forward(to, message);
-            Optional<Proposal> about = lastProposalFor(message);
+            Optional<ProposedBatch> about = lastPrePrepareFor(message);
             if (about.isPresent() && to.isReplica() && context.shouldMisbehave(0.2, to, ~messageHash(message))) {
                 PrePrepare header = about.get().prePrepare().statement();
                 context.sendForged(
@@ -272,17 +272,17 @@ final class ReplicaBehaviours {
 
         @Override
         boolean shouldDeliver(NodeId from, Message message, BehaviourContext context) {
-            if (message instanceof Proposal proposal) {
-                lastProposal = Optional.of(proposal);
+            if (message instanceof ProposedBatch proposed) {
+                lastPrePrepare = Optional.of(proposed);
             }
             return true;
         }
 
-        /** Returns the last proposal received if {@code message} is a COMMIT for it. */
-        private Optional<Proposal> lastProposalFor(Message message) {
-            return lastProposal.filter(proposal -> message instanceof Signed<?> signed
+        /** Returns the last PRE-PREPARE received if {@code message} is a COMMIT for it. */
+        private Optional<ProposedBatch> lastPrePrepareFor(Message message) {
+            return lastPrePrepare.filter(proposed -> message instanceof Signed<?> signed
                     && signed.statement() instanceof Commit commit
-                    && commit.seq() == proposal.prePrepare().statement().seq());
+                    && commit.seq() == proposed.prePrepare().statement().seq());
         }
 
         /** Forges a decision for an altered batch. Every COMMIT in the quorum carries this replica's signature. */
@@ -298,8 +298,8 @@ final class ReplicaBehaviours {
         }
 
         /** Replaces the operations of the first request but keeps the client's original signature. */
-        private static Proposal forgeProposal(Proposal proposal, BehaviourContext context) {
-            Batch batch = proposal.batch();
+        private static ProposedBatch forgePrePrepare(ProposedBatch proposed, BehaviourContext context) {
+            Batch batch = proposed.batch();
             List<Signed<Request>> requests = new ArrayList<>(batch.requests());
             Signed<Request> honest = requests.get(0);
             Request request = honest.statement();
@@ -316,8 +316,8 @@ final class ReplicaBehaviours {
                                     request.replier(),
                                     operations),
                             honest.signature()));
-            PrePrepare header = proposal.prePrepare().statement();
-            return PrimaryBehaviours.signedProposal(
+            PrePrepare header = proposed.prePrepare().statement();
+            return PrimaryBehaviours.signedPrePrepare(
                     header.view(), header.seq(), batch.withTimeAndRequests(batch.timeMillis(), requests), context);
         }
     }
@@ -439,15 +439,15 @@ final class ReplicaBehaviours {
             } else {
                 oldReplies.set((int) (replyCount++ % REPLAY_BUFFER_MAX), new SentReply(to, message));
             }
-            if (message instanceof Proposal proposal
-                    && proposal.prePrepare().statement().replica() == context.self()) {
-                propose(to, proposal, context);
+            if (message instanceof ProposedBatch proposed
+                    && proposed.prePrepare().statement().replica() == context.self()) {
+                propose(to, proposed, context);
             } else {
                 context.forward(to, message);
             }
         }
 
-        private void propose(NodeId to, Proposal honest, BehaviourContext context) {
+        private void propose(NodeId to, ProposedBatch honest, BehaviourContext context) {
             PrePrepare header = honest.prePrepare().statement();
             long about = SplitMix64.mix(header.view(), header.seq());
             Optional<Batch> again = substitutedBatches.computeIfAbsent(
@@ -457,7 +457,7 @@ final class ReplicaBehaviours {
             }
             if (again.isPresent() && context.shouldMisbehave(0.4, NodeId.replica(0), about)) {
                 context.sendForged(
-                        to, PrimaryBehaviours.signedProposal(header.view(), header.seq(), again.get(), context));
+                        to, PrimaryBehaviours.signedPrePrepare(header.view(), header.seq(), again.get(), context));
             } else {
                 context.forward(to, honest);
             }

@@ -7,7 +7,7 @@ import io.pbft.protocol.message.Commit;
 import io.pbft.protocol.message.Message;
 import io.pbft.protocol.message.PrePrepare;
 import io.pbft.protocol.message.Prepare;
-import io.pbft.protocol.message.Proposal;
+import io.pbft.protocol.message.ProposedBatch;
 import io.pbft.protocol.message.Signed;
 import io.pbft.protocol.message.Vote;
 import io.pbft.simulator.world.MessageHash;
@@ -17,7 +17,7 @@ import java.util.Map;
 import java.util.Optional;
 
 /**
- * Equivocates towards chosen replicas, in every role. They receive a different batch instead of each proposal, and a
+ * Equivocates towards chosen replicas, in every role. They receive a different batch instead of each PRE-PREPARE, and a
  * conflicting vote before each PREPARE and COMMIT. All other replicas receive the correct messages.
  */
 final class TargetedEquivocation extends Behaviour {
@@ -36,7 +36,7 @@ final class TargetedEquivocation extends Behaviour {
                 to.isReplica() && targets.contains(to.index()) ? conflictingWith(message, context) : Optional.empty();
         if (conflicting.isPresent() && context.shouldMisbehave(1, to, MessageHash.of(message))) {
             context.sendForged(to, conflicting.get());
-            if (message instanceof Proposal) {
+            if (message instanceof ProposedBatch) {
                 return;
             }
         }
@@ -44,12 +44,12 @@ final class TargetedEquivocation extends Behaviour {
     }
 
     private Optional<Message> conflictingWith(Message message, BehaviourContext context) {
-        Optional<Proposal> proposal = PrimaryBehaviours.ownProposal(message, context);
-        if (proposal.isPresent()) {
-            PrePrepare header = proposal.get().prePrepare().statement();
-            Batch other = PrimaryBehaviours.alterBatch(proposal.get().batch(), 0);
+        Optional<ProposedBatch> proposed = PrimaryBehaviours.ownPrePrepare(message, context);
+        if (proposed.isPresent()) {
+            PrePrepare header = proposed.get().prePrepare().statement();
+            Batch other = PrimaryBehaviours.alterBatch(proposed.get().batch(), 0);
             alternateDigests.put(header.digest(), other.digest());
-            return Optional.of(PrimaryBehaviours.signedProposal(header.view(), header.seq(), other, context));
+            return Optional.of(PrimaryBehaviours.signedPrePrepare(header.view(), header.seq(), other, context));
         }
         if (message instanceof Signed<?> signed
                 && signed.statement() instanceof Vote vote

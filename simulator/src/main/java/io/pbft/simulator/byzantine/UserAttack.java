@@ -4,7 +4,7 @@ import io.pbft.protocol.NodeId;
 import io.pbft.protocol.ProtocolParameters;
 import io.pbft.protocol.Quorum;
 import io.pbft.protocol.message.Message;
-import io.pbft.protocol.message.Proposal;
+import io.pbft.protocol.message.ProposedBatch;
 import io.pbft.simulator.BehaviourSpec;
 import io.pbft.simulator.adversary.Attack;
 import io.pbft.simulator.adversary.FaultyReplica;
@@ -113,8 +113,8 @@ final class UserAttack extends Behaviour {
     }
 
     private PaperMessage show(Message message, NodeId origin) {
-        if (message instanceof Proposal proposal) {
-            host.collusionState().attacks.observe(proposal.batch());
+        if (message instanceof ProposedBatch proposed) {
+            host.collusionState().attacks.observe(proposed.batch());
         }
         return new PaperMessage(message, origin, host);
     }

@@ -120,7 +120,7 @@ final class ViewChangeBehaviours {
         }
     }
 
-    /** Sends a NEW-VIEW that has too few VIEW-CHANGEs, or proposals that do not follow from them. */
+    /** Sends a NEW-VIEW that has too few VIEW-CHANGEs, or PRE-PREPAREs that do not follow from them. */
     static final class BadNewView extends Behaviour {
         @Override
         void onSend(NodeId to, Message message, BehaviourContext context) {
@@ -128,40 +128,40 @@ final class ViewChangeBehaviours {
                     && signed.statement() instanceof NewView newView
                     && newView.replica() == context.self()
                     && context.shouldMisbehave(0.8, to, messageHash(message))) {
-                context.sendForged(to, context.sign(withBadProposals(newView, context, to)));
+                context.sendForged(to, context.sign(withBadPrePrepares(newView, context, to)));
             } else {
                 context.forward(to, message);
             }
         }
 
-        private static NewView withBadProposals(NewView honest, BehaviourContext context, NodeId to) {
-            List<Signed<PrePrepare>> proposals = new ArrayList<>(honest.proposals());
+        private static NewView withBadPrePrepares(NewView honest, BehaviourContext context, NodeId to) {
+            List<Signed<PrePrepare>> prePrepares = new ArrayList<>(honest.prePrepares());
             long chance = context.randomBits(honest.view(), to.index());
             if ((chance & 0x70) == 0) {
                 return withoutQuorum(honest, (chance & 0x80) == 0, context);
-            } else if ((chance & 0x70) == 0x10 && !proposals.isEmpty()) {
-                // Use a proposal from a later view in which this replica is also primary.
-                PrePrepare first = proposals.get(0).statement();
-                proposals.set(
+            } else if ((chance & 0x70) == 0x10 && !prePrepares.isEmpty()) {
+                // Use a PRE-PREPARE from a later view in which this replica is also primary.
+                PrePrepare first = prePrepares.get(0).statement();
+                prePrepares.set(
                         0,
                         context.sign(new PrePrepare(
                                 honest.view() + context.replicaCount(), first.seq(), first.digest(), context.self())));
-                return new NewView(honest.view(), honest.viewChanges(), proposals, context.self());
+                return new NewView(honest.view(), honest.viewChanges(), prePrepares, context.self());
             }
-            if (proposals.isEmpty()) {
+            if (prePrepares.isEmpty()) {
                 long seq = 1 + (chance >>> 8 & 31);
-                proposals.add(context.sign(new PrePrepare(honest.view(), seq, Batch.NULL.digest(), context.self())));
+                prePrepares.add(context.sign(new PrePrepare(honest.view(), seq, Batch.NULL.digest(), context.self())));
             } else if ((chance & 3) == 0) {
-                proposals.remove(proposals.size() - 1);
+                prePrepares.remove(prePrepares.size() - 1);
             } else {
-                int victim = (int) Long.remainderUnsigned(chance >>> 8, proposals.size());
-                PrePrepare old = proposals.get(victim).statement();
+                int victim = (int) Long.remainderUnsigned(chance >>> 8, prePrepares.size());
+                PrePrepare old = prePrepares.get(victim).statement();
                 Digest digest = old.digest().equals(Batch.NULL.digest()) || (chance & 3) == 1
                         ? Digest.of(Bytes.utf8("no such batch"))
                         : Batch.NULL.digest();
-                proposals.set(victim, context.sign(new PrePrepare(old.view(), old.seq(), digest, context.self())));
+                prePrepares.set(victim, context.sign(new PrePrepare(old.view(), old.seq(), digest, context.self())));
             }
-            return new NewView(honest.view(), honest.viewChanges(), proposals, context.self());
+            return new NewView(honest.view(), honest.viewChanges(), prePrepares, context.self());
         }
 
         /**

@@ -121,7 +121,7 @@ final class AccessCheck {
             if (journalAndSend.promise() instanceof Promise.SendPrePrepare propose) {
                 onProposed(propose.prePrepare().digest(), propose.batch());
             } else if (journalAndSend.promise() instanceof Promise.SendPrepare agree) {
-                onProposed(agree.prepare().digest(), agree.proposal().batch());
+                onProposed(agree.prepare().digest(), agree.proposedBatch().batch());
             }
         } else if (effect instanceof Effect.Execute execute) {
             onExecuted(replica, execute);

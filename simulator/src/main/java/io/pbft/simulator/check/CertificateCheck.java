@@ -12,7 +12,7 @@ import io.pbft.protocol.message.Message;
 import io.pbft.protocol.message.NewView;
 import io.pbft.protocol.message.PrePrepare;
 import io.pbft.protocol.message.PreparedCertificate;
-import io.pbft.protocol.message.Proposal;
+import io.pbft.protocol.message.ProposedBatch;
 import io.pbft.protocol.message.Signed;
 import io.pbft.protocol.message.StableProof;
 import io.pbft.protocol.message.ViewChange;
@@ -135,11 +135,12 @@ final class CertificateCheck {
 
     private void checkPromise(Promise promise) {
         if (promise instanceof Promise.SendPrepare p) {
-            checkProposal(p.proposal());
+            checkProposedBatch(p.proposedBatch());
             require(
-                    p.prepare().view() == p.proposal().prePrepare().statement().view(),
+                    p.prepare().view()
+                            == p.proposedBatch().prePrepare().statement().view(),
                     () -> "its PREPARE in view " + Era.text(p.prepare().view()) + " is for "
-                            + ViolationText.of(p.proposal().prePrepare().statement()));
+                            + ViolationText.of(p.proposedBatch().prePrepare().statement()));
         } else if (promise instanceof Promise.SendPrePrepare p) {
             int checks = p.batch().requests().stream()
                     .mapToInt(request -> ApprovalVerifier.countChecks(request.statement()))
@@ -155,17 +156,17 @@ final class CertificateCheck {
             checkNewView(p.newView().statement());
         } else if (promise instanceof Promise.SendNewView p) {
             checkViewChanges(p.view(), p.viewChanges());
-            checkNewViewProposals(p.view(), p.viewChanges(), p.proposals());
+            checkNewViewPrePrepares(p.view(), p.viewChanges(), p.prePrepares());
         }
     }
 
-    private void checkProposal(Proposal proposal) {
-        PrePrepare header = proposal.prePrepare().statement();
+    private void checkProposedBatch(ProposedBatch proposed) {
+        PrePrepare header = proposed.prePrepare().statement();
         require(
                 header.replica() == primary(header.view()),
                 () -> ViolationText.of(header) + " is not from the primary");
-        checkSignature(proposal.prePrepare());
-        checkBatch(header.digest(), proposal.batch());
+        checkSignature(proposed.prePrepare());
+        checkBatch(header.digest(), proposed.batch());
     }
 
     private void checkBatch(Digest digest, Batch batch) {
@@ -294,12 +295,12 @@ final class CertificateCheck {
                 newView.replica() == primary(newView.view()),
                 () -> "the NEW-VIEW for view " + Era.text(newView.view()) + " is from backup " + newView.replica());
         checkViewChanges(newView.view(), newView.viewChanges());
-        List<PrePrepare> proposals = new ArrayList<>();
-        for (Signed<PrePrepare> proposal : newView.proposals()) {
-            checkSignature(proposal);
-            proposals.add(proposal.statement());
+        List<PrePrepare> prePrepares = new ArrayList<>();
+        for (Signed<PrePrepare> proposed : newView.prePrepares()) {
+            checkSignature(proposed);
+            prePrepares.add(proposed.statement());
         }
-        checkNewViewProposals(newView.view(), newView.viewChanges(), proposals);
+        checkNewViewPrePrepares(newView.view(), newView.viewChanges(), prePrepares);
     }
 
     private void checkViewChanges(long view, List<Signed<ViewChange>> changes) {
@@ -322,7 +323,7 @@ final class CertificateCheck {
      * Checks O, which spans from the highest stable checkpoint in V to the highest prepared sequence number (OSDI'99,
      * section 4.4).
      */
-    private void checkNewViewProposals(long view, List<Signed<ViewChange>> changes, List<PrePrepare> proposals) {
+    private void checkNewViewPrePrepares(long view, List<Signed<ViewChange>> changes, List<PrePrepare> prePrepares) {
         long low = changes.stream()
                 .mapToLong(c -> c.statement().stable().seq())
                 .max()
@@ -343,9 +344,9 @@ final class CertificateCheck {
             expected.add(new PrePrepare(view, seq, digest, primary(view)));
         }
         require(
-                expected.equals(proposals),
+                expected.equals(prePrepares),
                 () -> "the NEW-VIEW for view " + Era.text(view) + " contains "
-                        + proposals.stream().map(ViolationText::of).toList() + " instead of "
+                        + prePrepares.stream().map(ViolationText::of).toList() + " instead of "
                         + expected.stream().map(ViolationText::of).toList());
     }
 

@@ -176,8 +176,8 @@ public final class CoverageProbes {
 
     private void onNewView(NewView newView) {
         hitIf(
-                newView.proposals().stream()
-                        .anyMatch(proposal -> proposal.statement().digest().equals(Batch.NULL.digest())),
+                newView.prePrepares().stream()
+                        .anyMatch(prePrepare -> prePrepare.statement().digest().equals(Batch.NULL.digest())),
                 NEW_VIEW_WITH_NULL_REQUEST);
         Map<Long, Digest> prepared = new TreeMap<>();
         boolean choice = false;

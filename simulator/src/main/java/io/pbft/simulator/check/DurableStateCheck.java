@@ -159,9 +159,9 @@ final class DurableStateCheck {
                 .max()
                 .orElse(0);
         bound.reproposedDigests.clear();
-        for (Signed<PrePrepare> proposal : newView.proposals()) {
+        for (Signed<PrePrepare> prePrepare : newView.prePrepares()) {
             bound.reproposedDigests.put(
-                    proposal.statement().seq(), proposal.statement().digest());
+                    prePrepare.statement().seq(), prePrepare.statement().digest());
         }
     }
 

@@ -11,7 +11,7 @@ import io.pbft.protocol.membership.Plan;
 import io.pbft.protocol.message.Checkpoint;
 import io.pbft.protocol.message.CheckpointCertificate;
 import io.pbft.protocol.message.Message;
-import io.pbft.protocol.message.Proposal;
+import io.pbft.protocol.message.ProposedBatch;
 import io.pbft.protocol.message.Signed;
 import io.pbft.protocol.message.Vote;
 import io.pbft.protocol.message.client.ReadRequest;
@@ -37,7 +37,7 @@ import java.util.function.Supplier;
  * The proofs that they store must end up with the approvals in the log. Not thread-safe.
  */
 final class EraBoundaryCheck {
-    /** The model of one era. {@code nextPlan} and {@code border} are set when a plan is adopted. */
+    /** The model of one era. {@code nextPlan} and {@code boundary} are set when a plan is adopted. */
     private static final class EraModel {
         final long baseSeq;
         final ProtocolParameters parameters;
@@ -290,8 +290,8 @@ final class EraBoundaryCheck {
      * Checks a message from a correct replica in the era of {@code config} that has executed up to {@code executed}.
      */
     void onSent(int replica, Config config, long executed, Message message) {
-        if (message instanceof Proposal proposal) {
-            checkStatement(replica, config, executed, proposal.prePrepare().statement());
+        if (message instanceof ProposedBatch proposed) {
+            checkStatement(replica, config, executed, proposed.prePrepare().statement());
         } else if (message instanceof Signed<?> signed) {
             checkStatement(replica, config, executed, signed.statement());
         }

@@ -7,7 +7,7 @@ import io.pbft.replica.core.state.RequestQueue;
 import java.util.Map;
 import java.util.TreeMap;
 
-/** Checks that no client crowds other clients out of a correct primary's proposals. Stateless. */
+/** Checks that no client crowds other clients out of a correct primary's PRE-PREPAREs. Stateless. */
 final class FairnessCheck {
 
     private final ViolationCollector findings;

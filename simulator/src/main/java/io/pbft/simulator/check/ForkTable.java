@@ -24,7 +24,7 @@ final class ForkTable {
             if (send.promise() instanceof Promise.SendPrePrepare vote) {
                 batches.put(vote.prePrepare().digest(), vote.batch());
             } else if (send.promise() instanceof Promise.SendPrepare vote) {
-                batches.put(vote.prepare().digest(), vote.proposal().batch());
+                batches.put(vote.prepare().digest(), vote.proposedBatch().batch());
             }
         }
     }

@@ -3,7 +3,7 @@ package io.pbft.simulator.check;
 import io.pbft.protocol.NodeId;
 import io.pbft.protocol.Statement;
 import io.pbft.protocol.message.Message;
-import io.pbft.protocol.message.Proposal;
+import io.pbft.protocol.message.ProposedBatch;
 import io.pbft.protocol.message.Signed;
 import io.pbft.protocol.message.Vote;
 import java.util.HashMap;
@@ -33,8 +33,8 @@ final class LostDiskCheck {
 
     /** Checks a message from a replica whose only fault is disk loss. {@code stable} is its stable checkpoint. */
     void onSent(int replica, long stable, Message message) {
-        if (message instanceof Proposal proposal) {
-            checkStatement(replica, stable, proposal.prePrepare().statement());
+        if (message instanceof ProposedBatch proposed) {
+            checkStatement(replica, stable, proposed.prePrepare().statement());
         } else if (message instanceof Signed<?> signed) {
             checkStatement(replica, stable, signed.statement());
         }

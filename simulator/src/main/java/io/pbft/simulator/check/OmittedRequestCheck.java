@@ -1,14 +1,14 @@
 package io.pbft.simulator.check;
 
 import io.pbft.crypto.Digest;
-import io.pbft.protocol.message.BroadcastAck;
+import io.pbft.protocol.message.Held;
 import io.pbft.replica.core.Effect;
 import io.pbft.replica.core.Promise;
 import java.util.HashSet;
 import java.util.Set;
 
 /**
- * Checks that a correct primary omits a broadcast request from a proposal to a correct backup only if the backup has
+ * Checks that a correct primary omits a spread request from a PRE-PREPARE to a correct backup only if the backup has
  * acknowledged the request. Not thread-safe.
  */
 final class OmittedRequestCheck {
@@ -26,7 +26,7 @@ final class OmittedRequestCheck {
     }
 
     void onEffect(int replica, Effect effect) {
-        if (effect instanceof Effect.Send send && send.message() instanceof BroadcastAck held) {
+        if (effect instanceof Effect.Send send && send.message() instanceof Held held) {
             acknowledgements.add(new Acknowledgement(replica, held.request()));
         } else if (effect instanceof Effect.JournalAndSend journalAndSend
                 && journalAndSend.promise() instanceof Promise.SendPrePrepare propose) {

@@ -9,7 +9,7 @@ import io.pbft.protocol.message.Checkpoint;
 import io.pbft.protocol.message.Message;
 import io.pbft.protocol.message.NewView;
 import io.pbft.protocol.message.Outline;
-import io.pbft.protocol.message.Proposal;
+import io.pbft.protocol.message.ProposedBatch;
 import io.pbft.protocol.message.Signed;
 import io.pbft.protocol.message.ViewChange;
 import io.pbft.protocol.message.Vote;
@@ -57,8 +57,8 @@ final class PromiseCheck {
 
     /** Checks a message that a correct replica sends. Forwarded statements of other signers are ignored. */
     void onSent(int replica, Message message) {
-        if (message instanceof Proposal proposal) {
-            onSent(replica, proposal.prePrepare());
+        if (message instanceof ProposedBatch proposed) {
+            onSent(replica, proposed.prePrepare());
         } else if (message instanceof Outline outline) {
             onSent(replica, outline.prePrepare());
         } else if (message instanceof Signed<?> signed) {
@@ -80,7 +80,7 @@ final class PromiseCheck {
                         new VoteKey(replica, s.type(), s.view(), 0),
                         MessageHash.of(signed),
                         JournalEntry.Kind.NEW_VIEW);
-                s.proposals().forEach(proposal -> checkVote(replica, proposal.statement(), MessageHash.of(proposal)));
+                s.prePrepares().forEach(proposed -> checkVote(replica, proposed.statement(), MessageHash.of(proposed)));
             }
         }
     }

@@ -23,11 +23,11 @@ final class TimerCheck {
         if (effect instanceof Effect.JournalAndSend send
                 && send.promise() instanceof Promise.SendPrePrepare propose
                 && propose.batch().isTimerBatch()) {
-            checkProposal(replica, propose.prePrepare().seq(), propose.batch());
+            checkProposedBatch(replica, propose.prePrepare().seq(), propose.batch());
         }
     }
 
-    private void checkProposal(int primary, long seq, Batch batch) {
+    private void checkProposedBatch(int primary, long seq, Batch batch) {
         if (seq <= timesBySeq.size()) {
             Times before = timesBySeq.get((int) seq - 1);
             if (before.nextTimerMillis() > Math.max(before.agreedMillis(), batch.timeMillis())) {

@@ -69,11 +69,12 @@ final class ViewChangeCheck {
     /** Returns whether no fault up to this time justifies the replacement of {@code primary}. */
     boolean protects(long view, int primary, ProtocolParameters parameters, long micros) {
         Set<Integer> impaired = impairedReplicas(primary, parameters, micros);
-        // A backup drops the proposals that precede its first tick or its entry into the view, until a STATUS reports
+        // A backup drops the PRE-PREPAREs that precede its first tick or its entry into the view, until a STATUS
+        // reports
         // the gap.
-        boolean mayMissProposals = view > 0 || micros < 2_000L * parameters.requestTimeoutMillis();
+        boolean mayMissPrePrepares = view > 0 || micros < 2_000L * parameters.requestTimeoutMillis();
         return isTimely(parameters, micros)
-                && !(mayMissProposals && 2 * parameters.statusIntervalMillis() > parameters.requestTimeoutMillis())
+                && !(mayMissPrePrepares && 2 * parameters.statusIntervalMillis() > parameters.requestTimeoutMillis())
                 && !impaired.contains(primary)
                 && impaired.size() <= options.quorum().faulty();
     }

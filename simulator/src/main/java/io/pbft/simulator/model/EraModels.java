@@ -8,7 +8,7 @@ import java.util.TreeMap;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Maintains one {@link ProtocolModel} per era and checks the transitions against {@code spec/Border.tla}. An era starts
+ * Maintains one {@link ProtocolModel} per era and checks the transitions against {@code spec/Boundary.tla}. An era starts
  * at a checkpoint that a quorum of the previous era has reached and beyond which no replica has voted. All replicas
  * start it with the same members at the same sequence number, and never vote in an earlier era afterwards. Not
  * thread-safe.

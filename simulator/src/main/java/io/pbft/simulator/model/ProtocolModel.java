@@ -203,7 +203,7 @@ final class ProtocolModel {
 
     private @Nullable String propose(ModelStep.Propose s, SlotId place) {
         ReplicaState r = replicaStates[s.by()];
-        if (s.batch().equals(sentMessages.proposals.get(place))) {
+        if (s.batch().equals(sentMessages.prePrepares.get(place))) {
             return null;
         } else if (r.status != Status.NORMAL || r.view != s.view()) {
             return "it is not in that view";
@@ -213,14 +213,14 @@ final class ProtocolModel {
             return "it may have proposed a different batch before it crashed";
         } else if (checkInEra(r, s.seq()) != null) {
             return checkInEra(r, s.seq());
-        } else if (sentMessages.proposals.containsKey(place)) {
-            return "it has already proposed batch " + sentMessages.proposals.get(place);
+        } else if (sentMessages.prePrepares.containsKey(place)) {
+            return "it has already proposed batch " + sentMessages.prePrepares.get(place);
         } else if (s.seq() <= r.viewPlan.lastSeq()) {
             return "its NEW-VIEW already covers that sequence number";
         } else if (s.seq() > r.stableSeq + r.window - (s.batch().equals(nullBatchId) ? 0 : r.checkpointInterval)) {
             return "that sequence number is beyond the part of the log window that a primary may use";
         }
-        sentMessages.proposals.put(place, s.batch());
+        sentMessages.prePrepares.put(place, s.batch());
         return null;
     }
 
@@ -553,7 +553,7 @@ final class ProtocolModel {
         sentMessages.newViews.put(s.view(), s.begins());
         for (int i = 0; i < s.begins().batches().size(); i++) {
             SlotId place = new SlotId(s.view(), s.begins().stable() + 1 + i);
-            sentMessages.proposals.put(place, s.begins().batches().get(i));
+            sentMessages.prePrepares.put(place, s.begins().batches().get(i));
         }
         setEnteredView(s.by(), s.view(), s.begins());
         return null;
@@ -603,7 +603,7 @@ final class ProtocolModel {
         for (long seq = s.stable() + 1; seq <= r.stableSeq + r.window; seq++) {
             SlotId place = new SlotId(r.view, seq);
             boolean voted = sentMessages.prepares.votedBatch(s.by(), place) != null
-                    || (members.primary(r.view) == s.by() && sentMessages.proposals.containsKey(place));
+                    || (members.primary(r.view) == s.by() && sentMessages.prePrepares.containsKey(place));
             boolean covered = s.reservedView() == r.view && seq <= s.reservedUpTo();
             if (voted && !covered && !s.kept().contains(seq)) {
                 return "it has lost its vote for sequence number " + seq + " in view " + r.view

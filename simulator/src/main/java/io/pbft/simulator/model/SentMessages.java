@@ -54,7 +54,7 @@ final class SentMessages {
     private final long baseSeq;
 
     final Set<Integer> byzantineReplicas;
-    final Map<SlotId, String> proposals = new HashMap<>();
+    final Map<SlotId, String> prePrepares = new HashMap<>();
     Votes prepares = new Votes();
     Votes commits = new Votes();
 
@@ -75,7 +75,7 @@ final class SentMessages {
 
     SentMessages copy() {
         SentMessages copy = new SentMessages(members, baseSeq, byzantineReplicas);
-        copy.proposals.putAll(proposals);
+        copy.prePrepares.putAll(prePrepares);
         copy.prepares = prepares.copy();
         copy.commits = commits.copy();
         preparedByReplica.forEach((by, certificates) -> copy.preparedByReplica.put(by, new TreeMap<>(certificates)));
@@ -88,7 +88,7 @@ final class SentMessages {
     /** Returns a value that is equal for equal states. */
     List<Object> stateKey() {
         return List.of(
-                proposals,
+                prePrepares,
                 prepares.bySlot,
                 commits.bySlot,
                 checkpointSenders,
@@ -109,7 +109,7 @@ final class SentMessages {
     }
 
     boolean isProposed(SlotId place, String batch) {
-        return byzantineReplicas.contains(members.primary(place.view())) || batch.equals(proposals.get(place));
+        return byzantineReplicas.contains(members.primary(place.view())) || batch.equals(prePrepares.get(place));
     }
 
     boolean prepared(SlotId place, String batch) {
@@ -143,7 +143,7 @@ final class SentMessages {
     /** Returns the position of any correct replica's vote above {@code seq}, or null. */
     @Nullable
     SlotId anyVotedSlotAbove(long seq) {
-        return Stream.of(proposals.keySet(), prepares.bySlot.keySet(), commits.bySlot.keySet())
+        return Stream.of(prePrepares.keySet(), prepares.bySlot.keySet(), commits.bySlot.keySet())
                 .flatMap(Set::stream)
                 .filter(place -> place.seq() > seq)
                 .findAny()

@@ -14,7 +14,7 @@ import io.pbft.protocol.message.Outline;
 import io.pbft.protocol.message.PrePrepare;
 import io.pbft.protocol.message.Prepare;
 import io.pbft.protocol.message.PreparedCertificate;
-import io.pbft.protocol.message.Proposal;
+import io.pbft.protocol.message.ProposedBatch;
 import io.pbft.protocol.message.Signed;
 import io.pbft.protocol.message.ViewChange;
 import io.pbft.replica.Outbox;
@@ -142,9 +142,9 @@ public final class StepRecorder {
             }
 
             @Override
-            public void propose(Proposal proposal, Map<Integer, Outline> outlines) {
-                recordSent(proposal);
-                outbox.propose(proposal, outlines);
+            public void propose(ProposedBatch proposed, Map<Integer, Outline> outlines) {
+                recordSent(proposed);
+                outbox.propose(proposed, outlines);
             }
         };
     }
@@ -171,8 +171,8 @@ public final class StepRecorder {
     }
 
     private void recordSent(Message message) {
-        if (message instanceof Proposal proposal) {
-            recordSent(proposal.prePrepare().statement());
+        if (message instanceof ProposedBatch proposed) {
+            recordSent(proposed.prePrepare().statement());
         } else if (message instanceof Signed<?> signed) {
             recordSent(signed.statement());
         }
@@ -267,8 +267,8 @@ public final class StepRecorder {
     /** Returns the journaled votes by view. PRE-PREPAREs and PREPAREs come first because COMMITs depend on them. */
     private List<ModelStep> journaledVotes(Recovered recovered) {
         List<ModelStep> votes = new ArrayList<>();
-        for (Proposal proposal : recovered.proposals()) {
-            PrePrepare s = proposal.prePrepare().statement();
+        for (ProposedBatch proposed : recovered.prePrepares()) {
+            PrePrepare s = proposed.prePrepare().statement();
             if (s.replica() == self) {
                 votes.add(new ModelStep.Propose(self, s.view(), s.seq(), batchId(s.digest())));
             }
@@ -314,8 +314,8 @@ public final class StepRecorder {
                 .orElse(0);
         return new ModelStep.ViewPlan(
                 low,
-                newView.proposals().stream()
-                        .map(proposal -> batchId(proposal.statement().digest()))
+                newView.prePrepares().stream()
+                        .map(proposed -> batchId(proposed.statement().digest()))
                         .toList());
     }
 

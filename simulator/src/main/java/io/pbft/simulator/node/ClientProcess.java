@@ -13,9 +13,9 @@ import io.pbft.protocol.VerifierContext;
 import io.pbft.protocol.VerifierResult;
 import io.pbft.protocol.message.Message;
 import io.pbft.protocol.message.Signed;
-import io.pbft.protocol.message.client.BroadcastRequest;
 import io.pbft.protocol.message.client.ReadReply;
 import io.pbft.protocol.message.client.Request;
+import io.pbft.protocol.message.client.SpreadRequest;
 import io.pbft.simulator.check.CoverageProbes;
 import io.pbft.simulator.world.InFlightMessage;
 import io.pbft.simulator.world.RandomDecisionKind;
@@ -91,7 +91,7 @@ final class ClientProcess {
                 file.era().members(),
                 file.era().number(),
                 file.parameters(),
-                world.options().broadcastThresholdBytes());
+                world.options().spreadThresholdBytes());
         return new ClientCore(config, newSessionEpoch());
     }
 
@@ -200,9 +200,9 @@ final class ClientProcess {
         if (effect instanceof Effect.SendRequest e) {
             Signed<Request> request = sign(e.request());
             e.to().forEach(replica -> callbacks.send(replica, request));
-        } else if (effect instanceof Effect.BroadcastLargeRequest e) {
-            BroadcastRequest broadcast = new BroadcastRequest(sign(e.request()));
-            e.to().forEach(replica -> callbacks.send(replica, broadcast));
+        } else if (effect instanceof Effect.SpreadLargeRequest e) {
+            SpreadRequest spread = new SpreadRequest(sign(e.request()));
+            e.to().forEach(replica -> callbacks.send(replica, spread));
         } else if (effect instanceof Effect.DiscardSignedRequest e) {
             signedRequests.remove(e.firstNumber());
         } else if (effect instanceof Effect.SendUnsigned e) {

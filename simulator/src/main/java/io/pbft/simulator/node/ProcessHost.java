@@ -6,7 +6,7 @@ import io.pbft.protocol.NodeId;
 import io.pbft.protocol.Sealer;
 import io.pbft.protocol.Verifier;
 import io.pbft.protocol.message.NewView;
-import io.pbft.protocol.message.Proposal;
+import io.pbft.protocol.message.ProposedBatch;
 import io.pbft.replica.core.Recovered;
 import java.util.List;
 import java.util.SortedMap;
@@ -31,8 +31,8 @@ interface ProcessHost {
     /** Returns the views that its processes entered without sending a vote. See {@link io.pbft.simulator.model.StepRecorder}. */
     SortedMap<Long, NewView> unrecordedNewViews();
 
-    /** Verifies a reassembled proposal after a delay, so that other messages can overtake it as in a real server. */
-    void onProposalAssembled(NodeId from, Proposal proposal);
+    /** Verifies a reassembled proposed batch after a delay, so that other messages can overtake it as in a real server. */
+    void onPrePrepareAssembled(NodeId from, ProposedBatch proposed);
 
     /** Persists the era transition proof. The next process belongs to the next era however this process ends. */
     void onEraTransition(Link proof);

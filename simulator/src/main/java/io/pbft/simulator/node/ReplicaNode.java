@@ -15,7 +15,7 @@ import io.pbft.protocol.membership.AdminResult;
 import io.pbft.protocol.message.Message;
 import io.pbft.protocol.message.NewView;
 import io.pbft.protocol.message.Outline;
-import io.pbft.protocol.message.Proposal;
+import io.pbft.protocol.message.ProposedBatch;
 import io.pbft.protocol.repair.RepairFile;
 import io.pbft.replica.Outbox;
 import io.pbft.replica.core.Config;
@@ -598,17 +598,17 @@ public final class ReplicaNode implements SimNetwork.Endpoint, ProcessHost {
     }
 
     @Override
-    public void onProposalAssembled(NodeId from, Proposal proposal) {
+    public void onPrePrepareAssembled(NodeId from, ProposedBatch proposed) {
         long start = startCount;
         world.eventQueue()
                 .scheduleAfter(
                         world.keyedRandom()
                                 .randomBetween(
-                                        RandomDecisionKind.LATENCY, endpoint, MessageHash.of(proposal), 0, 2_000),
+                                        RandomDecisionKind.LATENCY, endpoint, MessageHash.of(proposed), 0, 2_000),
                         () -> {
                             SimProcess p = process;
                             if (p != null && start == startCount && !paused) {
-                                onVerdict(from, proposal, p.verifier().verify(from, proposal));
+                                onVerdict(from, proposed, p.verifier().verify(from, proposed));
                             }
                         });
     }
@@ -733,11 +733,11 @@ public final class ReplicaNode implements SimNetwork.Endpoint, ProcessHost {
         }
 
         @Override
-        public void propose(Proposal proposal, Map<Integer, Outline> outlines) {
+        public void propose(ProposedBatch proposed, Map<Integer, Outline> outlines) {
             for (int i : startupFiles.config().era().members().ids()) {
                 if (i != index) {
                     Outline outline = outlines.get(i);
-                    send(NodeId.replica(i), outline == null ? proposal : outline);
+                    send(NodeId.replica(i), outline == null ? proposed : outline);
                 }
             }
         }

@@ -13,7 +13,7 @@ import io.pbft.protocol.Verifier;
 import io.pbft.protocol.membership.Succession;
 import io.pbft.protocol.message.Message;
 import io.pbft.protocol.message.Outline;
-import io.pbft.protocol.message.Proposal;
+import io.pbft.protocol.message.ProposedBatch;
 import io.pbft.protocol.message.Signed;
 import io.pbft.protocol.proof.Equivocation;
 import io.pbft.replica.Outbox;
@@ -232,10 +232,10 @@ final class SimProcess {
         }
 
         @Override
-        public void propose(Proposal proposal, Map<Integer, Outline> outlines) {
-            if (reportIfRunning(proposal)) {
-                lostVoteDetector.recordSent(proposal);
-                resources.outbox().propose(proposal, outlines);
+        public void propose(ProposedBatch proposed, Map<Integer, Outline> outlines) {
+            if (reportIfRunning(proposed)) {
+                lostVoteDetector.recordSent(proposed);
+                resources.outbox().propose(proposed, outlines);
             }
         }
 
@@ -287,8 +287,8 @@ final class SimProcess {
         }
 
         @Override
-        public void onProposalReconstructed(NodeId from, Proposal proposal) {
-            host.onProposalAssembled(from, proposal);
+        public void onPrePrepareReconstructed(NodeId from, ProposedBatch proposed) {
+            host.onPrePrepareAssembled(from, proposed);
         }
 
         @Override

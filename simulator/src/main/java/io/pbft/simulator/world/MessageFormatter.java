@@ -5,15 +5,15 @@ import io.pbft.protocol.Link;
 import io.pbft.protocol.message.Batch;
 import io.pbft.protocol.message.BatchBody;
 import io.pbft.protocol.message.BatchFetch;
-import io.pbft.protocol.message.BroadcastAck;
 import io.pbft.protocol.message.Checkpoint;
 import io.pbft.protocol.message.Decision;
+import io.pbft.protocol.message.Held;
 import io.pbft.protocol.message.Message;
 import io.pbft.protocol.message.NewView;
 import io.pbft.protocol.message.OutcomeVote;
 import io.pbft.protocol.message.Outline;
 import io.pbft.protocol.message.PreparedCertificate;
-import io.pbft.protocol.message.Proposal;
+import io.pbft.protocol.message.ProposedBatch;
 import io.pbft.protocol.message.RequestNotice;
 import io.pbft.protocol.message.Signed;
 import io.pbft.protocol.message.StableProof;
@@ -22,14 +22,14 @@ import io.pbft.protocol.message.StateNodes;
 import io.pbft.protocol.message.Status;
 import io.pbft.protocol.message.ViewChange;
 import io.pbft.protocol.message.Vote;
-import io.pbft.protocol.message.client.BroadcastRequest;
 import io.pbft.protocol.message.client.Events;
+import io.pbft.protocol.message.client.FollowRequest;
 import io.pbft.protocol.message.client.ReadReply;
 import io.pbft.protocol.message.client.ReadRequest;
 import io.pbft.protocol.message.client.Refusal;
 import io.pbft.protocol.message.client.Reply;
 import io.pbft.protocol.message.client.Request;
-import io.pbft.protocol.message.client.SubscribeRequest;
+import io.pbft.protocol.message.client.SpreadRequest;
 
 /** Formats messages as the fields of a trace line, with consistent field names across message types. */
 final class MessageFormatter {
@@ -39,12 +39,12 @@ final class MessageFormatter {
         out.append("\"m\":\"").append(message.type()).append('"');
         if (message instanceof Signed<?> signed) {
             appendStatement(signed, out);
-        } else if (message instanceof Proposal m) {
+        } else if (message instanceof ProposedBatch m) {
             appendStatement(m.prePrepare(), out);
             appendBatch(m.batch(), out);
-        } else if (message instanceof BroadcastRequest m) {
+        } else if (message instanceof SpreadRequest m) {
             appendStatement(m.request(), out);
-        } else if (message instanceof BroadcastAck m) {
+        } else if (message instanceof Held m) {
             appendDigest(out, m.request());
         } else if (message instanceof RequestNotice m) {
             appendNumber(out, "client", m.client());
@@ -92,7 +92,7 @@ final class MessageFormatter {
         } else if (message instanceof Link m) {
             appendNumber(out, "era", m.plan().plan().era());
             appendNumber(out, "seq", m.border().seq());
-        } else if (message instanceof SubscribeRequest m) {
+        } else if (message instanceof FollowRequest m) {
             appendNumber(out, "nonce", m.nonce());
             out.append(",\"after\":\"").append(m.after()).append('"');
         } else if (message instanceof Events m) {
@@ -149,7 +149,7 @@ final class MessageFormatter {
                 separator = " ";
             }
             out.append('"');
-            appendNumber(out, "count", s.proposals().size());
+            appendNumber(out, "count", s.prePrepares().size());
             appendNumber(out, "by", s.replica());
         }
     }

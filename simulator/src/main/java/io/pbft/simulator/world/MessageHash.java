@@ -7,10 +7,10 @@ import io.pbft.protocol.Statement;
 import io.pbft.protocol.message.Batch;
 import io.pbft.protocol.message.BatchBody;
 import io.pbft.protocol.message.BatchFetch;
-import io.pbft.protocol.message.BroadcastAck;
 import io.pbft.protocol.message.Checkpoint;
 import io.pbft.protocol.message.Commit;
 import io.pbft.protocol.message.Decision;
+import io.pbft.protocol.message.Held;
 import io.pbft.protocol.message.Message;
 import io.pbft.protocol.message.NewView;
 import io.pbft.protocol.message.OutcomeVote;
@@ -18,7 +18,7 @@ import io.pbft.protocol.message.Outline;
 import io.pbft.protocol.message.PrePrepare;
 import io.pbft.protocol.message.Prepare;
 import io.pbft.protocol.message.PreparedCertificate;
-import io.pbft.protocol.message.Proposal;
+import io.pbft.protocol.message.ProposedBatch;
 import io.pbft.protocol.message.RequestNotice;
 import io.pbft.protocol.message.Signed;
 import io.pbft.protocol.message.StableProof;
@@ -26,15 +26,15 @@ import io.pbft.protocol.message.StateFetch;
 import io.pbft.protocol.message.StateNodes;
 import io.pbft.protocol.message.Status;
 import io.pbft.protocol.message.ViewChange;
-import io.pbft.protocol.message.client.BroadcastRequest;
 import io.pbft.protocol.message.client.Events;
+import io.pbft.protocol.message.client.FollowRequest;
 import io.pbft.protocol.message.client.ReadReply;
 import io.pbft.protocol.message.client.ReadRequest;
 import io.pbft.protocol.message.client.Refusal;
 import io.pbft.protocol.message.client.Reply;
 import io.pbft.protocol.message.client.ReplyFetch;
 import io.pbft.protocol.message.client.Request;
-import io.pbft.protocol.message.client.SubscribeRequest;
+import io.pbft.protocol.message.client.SpreadRequest;
 
 /**
  * Computes a 64-bit hash of a message's content that is the same on every machine. Record hash codes are unsuitable,
@@ -47,7 +47,7 @@ public final class MessageHash {
         long type = message.type().code();
         if (message instanceof Signed<?> signed) {
             return SplitMix64.mix(type, of(signed.statement()));
-        } else if (message instanceof Proposal m) {
+        } else if (message instanceof ProposedBatch m) {
             return SplitMix64.mix(type, of(m.prePrepare().statement()), of(m.batch()));
         } else if (message instanceof Reply m) {
             return SplitMix64.mix(type, ofReply(m));
@@ -105,9 +105,9 @@ public final class MessageHash {
     }
 
     private static long ofVersion2Message(long type, Message message) {
-        if (message instanceof BroadcastRequest m) {
+        if (message instanceof SpreadRequest m) {
             return SplitMix64.mix(type, of(m.request().statement()));
-        } else if (message instanceof BroadcastAck m) {
+        } else if (message instanceof Held m) {
             return SplitMix64.mix(type, m.request().prefix());
         } else if (message instanceof RequestNotice m) {
             return SplitMix64.mix(SplitMix64.mix(type, m.isFetch() ? 1 : 0), m.client(), m.epoch(), m.firstNumber());
@@ -117,7 +117,7 @@ public final class MessageHash {
                 key = SplitMix64.mix(key, digest.prefix());
             }
             return key;
-        } else if (message instanceof SubscribeRequest m) {
+        } else if (message instanceof FollowRequest m) {
             long head = SplitMix64.mix(
                     m.id(), m.nonce(), m.untilSeq(), (m.upToDate() ? 1L : 0L) + (m.fullEvents() ? 2L : 0L));
             return SplitMix64.mix(
@@ -189,8 +189,8 @@ public final class MessageHash {
             for (Signed<ViewChange> viewChange : s.viewChanges()) {
                 key = SplitMix64.mix(key, of(viewChange.statement()));
             }
-            for (Signed<PrePrepare> proposal : s.proposals()) {
-                key = SplitMix64.mix(key, of(proposal.statement()));
+            for (Signed<PrePrepare> prePrepare : s.prePrepares()) {
+                key = SplitMix64.mix(key, of(prePrepare.statement()));
             }
             return key;
         } else if (statement instanceof ReplyRoot s) {

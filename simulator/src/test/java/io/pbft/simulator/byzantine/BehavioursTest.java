@@ -86,7 +86,7 @@ class BehavioursTest {
     }
 
     @Test
-    void proposalsBeyondTheEraBoundaryGetNoVotes() {
+    void prePreparesBeyondTheEraBoundaryGetNoVotes() {
         SimResult result = run("--seed 3 --administrators 2 --byzantine 0=beyond-border"
                 + " --change-parameters 150=window=16 --parameters checkpointInterval=4,window=12,pipelineDepth=2");
         assertThat(count(result, "\"e\":\"lie\"", "beyond-border")).isPositive();
@@ -148,7 +148,7 @@ class BehavioursTest {
     }
 
     @Test
-    void equivocationIsTwoProposalsForOneSequenceNumber() {
+    void equivocationIsTwoPrePreparesForOneSequenceNumber() {
         SimResult result = run("--seed 3 --ops 24 --byzantine 0=equivocate");
         List<String> digests = result.trace()
                 .lines()
@@ -253,15 +253,15 @@ class BehavioursTest {
     void colludersVoteForTheBatchThatEachReceiverGot() {
         SimResult result = run("--seed 32 --replicas 7 --ops 60 --byzantine 0=collude --byzantine 1=collude");
         safe(result);
-        Map<String, String> proposals = told(result, "r0", "PROPOSAL");
+        Map<String, String> prePrepares = told(result, "r0", "PROPOSAL");
         Map<String, String> prepares = told(result, "r1", "PREPARE");
         long lies = count(result, "\"e\":\"lie\"", "\"at\":\"r1\"", "\"detail\":\"collude\"", "\"m\":\"PREPARE\"");
         assertThat(lies).isPositive();
         int compared = 0;
         for (Map.Entry<String, String> prepare : prepares.entrySet()) {
-            String proposal = proposals.get(prepare.getKey());
-            if (proposal != null) {
-                assertThat(prepare.getValue()).as(prepare.getKey()).isEqualTo(proposal);
+            String proposed = prePrepares.get(prepare.getKey());
+            if (proposed != null) {
+                assertThat(prepare.getValue()).as(prepare.getKey()).isEqualTo(proposed);
                 compared++;
             }
         }

@@ -264,7 +264,7 @@ class ByzantineMessagesTest {
     }
 
     @Test
-    void silentWithholdsOnlyProposals() {
+    void silentWithholdsOnlyPrePrepares() {
         TracedRun traced = run("silent");
         assertThat(traced.sent("r0", "PROPOSAL")).isEmpty();
         assertThat(traced.sent("r0", "STATUS")).isNotEmpty();
@@ -281,14 +281,14 @@ class ByzantineMessagesTest {
     }
 
     @Test
-    void theCensoredClientIsInNoProposal() {
+    void theCensoredClientIsInNoPrePrepare() {
         assertThat(run("censor=0").sent("r0", "PROPOSAL"))
                 .isNotEmpty()
                 .noneMatch(line -> text(line, "requests").matches("(.* )?0#.*"));
     }
 
     @Test
-    void proposalsComeLate() {
+    void prePreparesComeLate() {
         TracedRun traced = run("delay=50");
         Map<Long, Long> sentAt = new HashMap<>();
         traced.sent("r0", "PROPOSAL").forEach(line -> sentAt.put(number(line, "id"), number(line, "t")));
@@ -299,7 +299,7 @@ class ByzantineMessagesTest {
     }
 
     @Test
-    void reorderSwapsProposalsAndReversesRequests() {
+    void reorderSwapsPrePreparesAndReversesRequests() {
         TracedRun traced = TracedRun.run("--seed 3 --ops 48 --clients 8 --think 2ms --byzantine 0=reorder");
         List<JsonNode> heard = traced.events(
                 "deliver",

@@ -16,7 +16,7 @@ import io.pbft.protocol.message.NewView;
 import io.pbft.protocol.message.PrePrepare;
 import io.pbft.protocol.message.Prepare;
 import io.pbft.protocol.message.PreparedCertificate;
-import io.pbft.protocol.message.Proposal;
+import io.pbft.protocol.message.ProposedBatch;
 import io.pbft.protocol.message.Signed;
 import io.pbft.protocol.message.StableProof;
 import io.pbft.protocol.message.ViewChange;
@@ -81,12 +81,12 @@ class CertificateCheckTest {
         return signed(new ViewChange(view, stable, List.of(prepared), replica));
     }
 
-    private static Signed<PrePrepare> proposal(long view, long seq, Digest digest) {
+    private static Signed<PrePrepare> proposedBatch(long view, long seq, Digest digest) {
         return signed(new PrePrepare(view, seq, digest, (int) (view % 4)));
     }
 
-    private void enter(List<Signed<ViewChange>> changes, List<Signed<PrePrepare>> proposals) {
-        NewView newView = new NewView(6, changes, proposals, 2);
+    private void enter(List<Signed<ViewChange>> changes, List<Signed<PrePrepare>> prePrepares) {
+        NewView newView = new NewView(6, changes, prePrepares, 2);
         certificates.onEffect(1, new Effect.JournalAndSend(new Promise.EnterView(signed(newView))));
     }
 
@@ -165,7 +165,7 @@ class CertificateCheckTest {
                 1,
                 new Effect.JournalAndSend(new Promise.SendCommit(commit, prepared(0, 3, A, 1, 2), Optional.empty())));
         fine();
-        // A PREPARE from the primary does not count in addition to its proposal.
+        // A PREPARE from the primary does not count in addition to its PRE-PREPARE.
         certificates.onEffect(
                 1,
                 new Effect.JournalAndSend(new Promise.SendCommit(commit, prepared(0, 3, A, 0, 2), Optional.empty())));
@@ -173,10 +173,10 @@ class CertificateCheckTest {
     }
 
     @Test
-    void detectsProposalFromBackup() {
-        Proposal proposal = new Proposal(signed(new PrePrepare(0, 3, NULL, 2)), Batch.NULL);
+    void detectsPrePrepareFromBackup() {
+        ProposedBatch proposed = new ProposedBatch(signed(new PrePrepare(0, 3, NULL, 2)), Batch.NULL);
         certificates.onEffect(
-                1, new Effect.JournalAndSend(new Promise.SendPrepare(new Prepare(0, 3, NULL, 1), proposal)));
+                1, new Effect.JournalAndSend(new Promise.SendPrepare(new Prepare(0, 3, NULL, 1), proposed)));
         found("is not from the primary");
     }
 
@@ -196,21 +196,21 @@ class CertificateCheckTest {
                 viewChange(6, CheckpointCertificate.GENESIS, 0, prepared(4, 7, A, 1, 2)),
                 viewChange(6, low, 1, prepared(4, 10, A, 1, 2)),
                 viewChange(6, low, 3, prepared(5, 10, b, 0, 2)));
-        enter(changes, List.of(proposal(6, 9, NULL), proposal(6, 10, b)));
+        enter(changes, List.of(proposedBatch(6, 9, NULL), proposedBatch(6, 10, b)));
         fine();
-        enter(changes, List.of(proposal(6, 9, NULL), proposal(6, 10, A)));
+        enter(changes, List.of(proposedBatch(6, 9, NULL), proposedBatch(6, 10, A)));
         found("instead of");
     }
 
     @Test
-    void detectsNewViewWithProposalsOfADifferentView() {
+    void detectsNewViewWithPrePreparesOfADifferentView() {
         List<Signed<ViewChange>> changes = List.of(
                 viewChange(6, CheckpointCertificate.GENESIS, 0, prepared(4, 1, A, 1, 2)),
                 viewChange(6, CheckpointCertificate.GENESIS, 1),
                 viewChange(6, CheckpointCertificate.GENESIS, 3));
-        enter(changes, List.of(proposal(6, 1, A)));
+        enter(changes, List.of(proposedBatch(6, 1, A)));
         fine();
-        enter(changes, List.of(proposal(10, 1, A)));
+        enter(changes, List.of(proposedBatch(10, 1, A)));
         found("instead of");
     }
 

@@ -13,7 +13,7 @@ import io.pbft.protocol.message.NewView;
 import io.pbft.protocol.message.PrePrepare;
 import io.pbft.protocol.message.Prepare;
 import io.pbft.protocol.message.PreparedCertificate;
-import io.pbft.protocol.message.Proposal;
+import io.pbft.protocol.message.ProposedBatch;
 import io.pbft.protocol.message.Signed;
 import io.pbft.protocol.message.ViewChange;
 import io.pbft.replica.core.Effect;
@@ -50,9 +50,9 @@ class CoverageProbesTest {
         probes.onEffect(1, new Effect.JournalAndSend(new Promise.SendViewChange(viewChange(view, 1, 0))));
     }
 
-    private void enter(long view, List<ViewChange> changes, Digest... proposals) {
+    private void enter(long view, List<ViewChange> changes, Digest... prePrepares) {
         List<Signed<PrePrepare>> o = new ArrayList<>();
-        for (Digest digest : proposals) {
+        for (Digest digest : prePrepares) {
             o.add(signed(new PrePrepare(view, 9, digest, (int) (view % 4))));
         }
         NewView newView = new NewView(
@@ -61,9 +61,10 @@ class CoverageProbesTest {
     }
 
     private void agree(long view, Digest digest) {
-        Proposal proposal = new Proposal(signed(new PrePrepare(view, 9, digest, (int) (view % 4))), Batch.NULL);
+        ProposedBatch proposed =
+                new ProposedBatch(signed(new PrePrepare(view, 9, digest, (int) (view % 4))), Batch.NULL);
         probes.onEffect(
-                1, new Effect.JournalAndSend(new Promise.SendPrepare(new Prepare(view, 9, digest, 1), proposal)));
+                1, new Effect.JournalAndSend(new Promise.SendPrepare(new Prepare(view, 9, digest, 1), proposed)));
     }
 
     private void install() {

@@ -118,8 +118,8 @@ class DurableStateCheckTest {
     /** Starts view 2 at checkpoint 8, carrying over A at sequence number 9. */
     private void viewTwoBegins() {
         Signed<ViewChange> change = signed(new ViewChange(2, EIGHT, List.of(), 0));
-        Signed<PrePrepare> proposal = signed(new PrePrepare(2, 9, A, 2));
-        durable(Kind.NEW_VIEW, 0, 0, signed(new NewView(2, List.of(change), List.of(proposal), 2)));
+        Signed<PrePrepare> prePrepare = signed(new PrePrepare(2, 9, A, 2));
+        durable(Kind.NEW_VIEW, 0, 0, signed(new NewView(2, List.of(change), List.of(prePrepare), 2)));
     }
 
     @Test

@@ -6,7 +6,7 @@ import java.util.List;
 import java.util.Set;
 import org.junit.jupiter.api.Test;
 
-/** Tests the rules of {@code spec/Border.tla}. Replica 4 replaces replica 3 at sequence number 4. */
+/** Tests the rules of {@code spec/Boundary.tla}. Replica 4 replaces replica 3 at sequence number 4. */
 class EraModelsTest {
     private static final long VIEW = 1L << 40;
 
@@ -22,7 +22,7 @@ class EraModelsTest {
     }
 
     /** Commits four batches, which the replicas in {@code vouching} execute and checkpoint. */
-    private void comeToTheBorder(int... vouching) {
+    private void reachBoundary(int... vouching) {
         for (long seq = 1; seq <= 4; seq++) {
             allowed(new ModelStep.Propose(0, 0, seq, "a"));
             for (int backup : new int[] {1, 2}) {
@@ -42,14 +42,14 @@ class EraModelsTest {
 
     @Test
     void newEraRequiresCheckpointQuorum() {
-        comeToTheBorder(0, 1);
+        reachBoundary(0, 1);
         assertThat(eras.apply(cross(0, 4)))
                 .contains("no quorum has sent CHECKPOINTs for the era boundary at sequence number 4");
     }
 
     @Test
     void replicaInNewEraCannotVoteInOldEra() {
-        comeToTheBorder(0, 1, 2);
+        reachBoundary(0, 1, 2);
         allowed(cross(0, 4));
         allowed(cross(1, 4));
         allowed(new ModelStep.Propose(0, VIEW, 5, "b"));
@@ -61,7 +61,7 @@ class EraModelsTest {
 
     @Test
     void rejectsVotesBeyondTheBoundary() {
-        comeToTheBorder(0, 1, 2);
+        reachBoundary(0, 1, 2);
         allowed(new ModelStep.Stabilize(0, 4));
         allowed(new ModelStep.Propose(0, 0, 5, "b"));
         assertThat(eras.apply(cross(1, 4))).contains("has voted for sequence number 5");
@@ -69,7 +69,7 @@ class EraModelsTest {
 
     @Test
     void replicasMustAgreeOnMembersAndBoundary() {
-        comeToTheBorder(0, 1, 2);
+        reachBoundary(0, 1, 2);
         allowed(cross(0, 4));
         allowed(cross(0, 4));
         assertThat(eras.apply(cross(1, 8))).contains("its peers started that era with a different");
@@ -94,7 +94,7 @@ class EraModelsTest {
 
     @Test
     void aNewMemberVotesOnceItHasTheState() {
-        comeToTheBorder(0, 1, 2);
+        reachBoundary(0, 1, 2);
         allowed(cross(0, 4));
         allowed(cross(4, 4));
         allowed(new ModelStep.Restart(4, 0, 4, 0, 0, 4, 8, List.of()));

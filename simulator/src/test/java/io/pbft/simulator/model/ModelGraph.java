@@ -156,7 +156,8 @@ final class ModelGraph {
         List<Long> own = new ArrayList<>();
         for (long seq = 1; seq <= scope.lastSeq; seq++) {
             SentMessages.SlotId place = new SentMessages.SlotId(standing.view(), seq);
-            boolean proposed = quorum.primary(standing.view()) == r && model.sentMessages.proposals.containsKey(place);
+            boolean proposed =
+                    quorum.primary(standing.view()) == r && model.sentMessages.prePrepares.containsKey(place);
             if (proposed || model.sentMessages.prepares.votedBatch(r, place) != null) {
                 own.add(seq);
             }

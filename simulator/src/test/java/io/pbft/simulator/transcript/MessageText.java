@@ -9,7 +9,7 @@ import io.pbft.protocol.message.Checkpoint;
 import io.pbft.protocol.message.Decision;
 import io.pbft.protocol.message.Message;
 import io.pbft.protocol.message.NewView;
-import io.pbft.protocol.message.Proposal;
+import io.pbft.protocol.message.ProposedBatch;
 import io.pbft.protocol.message.Signed;
 import io.pbft.protocol.message.StableProof;
 import io.pbft.protocol.message.StateFetch;
@@ -42,7 +42,7 @@ final class MessageText {
     private String fields(Message message) {
         if (message instanceof Signed<?> signed) {
             return statement(signed);
-        } else if (message instanceof Proposal m) {
+        } else if (message instanceof ProposedBatch m) {
             return statement(m.prePrepare()) + " " + batch(m.batch());
         } else if (message instanceof Reply m) {
             StringBuilder text = new StringBuilder();
@@ -93,7 +93,7 @@ final class MessageText {
                             .map(change -> change.statement().replica())
                             .toList()
                     + ", proposes "
-                    + s.proposals().stream()
+                    + s.prePrepares().stream()
                             .map(p -> "seq " + p.statement().seq() + " "
                                     + name(p.statement().digest()))
                             .toList();

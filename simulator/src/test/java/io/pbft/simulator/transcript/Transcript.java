@@ -17,7 +17,7 @@ import java.util.function.Predicate;
  * <pre>
  * cluster n=4 [clients=2] [byzantine=0] [PARAMETER=NUMBER ...]
  * request c=0 op=a [to=0,1]        send the client's next request, by default to all replicas
- * propose by=0 seq=1 requests=c0#1,c1#1 to=1,2 [view=0]   send a proposal from the Byzantine replica
+ * propose by=0 seq=1 requests=c0#1,c1#1 to=1,2 [view=0]   send a PRE-PREPARE from the Byzantine replica
  * deliver 0->2 [TYPE]   deliver TYPE   deliver c0->1      deliver matching in-flight messages; * matches any node
  * drop                             like deliver, but drop the messages
  * stabilize                        deliver messages until none is left

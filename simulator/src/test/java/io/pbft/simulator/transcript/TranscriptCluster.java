@@ -10,7 +10,7 @@ import io.pbft.protocol.VerifierResult;
 import io.pbft.protocol.message.Batch;
 import io.pbft.protocol.message.Message;
 import io.pbft.protocol.message.PrePrepare;
-import io.pbft.protocol.message.Proposal;
+import io.pbft.protocol.message.ProposedBatch;
 import io.pbft.protocol.message.Signed;
 import io.pbft.protocol.message.client.Request;
 import io.pbft.replica.Operation;
@@ -105,7 +105,7 @@ final class TranscriptCluster {
         }
     }
 
-    /** Sends a Byzantine primary's proposal to selected replicas. */
+    /** Sends a Byzantine primary's PRE-PREPARE to selected replicas. */
     void propose(int by, long view, long seq, List<String> names, List<Integer> to) {
         List<Signed<Request>> chosen = names.stream().map(requests::get).toList();
         Batch batch = new Batch(World.START_WALL_MILLIS + nowMillis, chosen);
@@ -113,10 +113,10 @@ final class TranscriptCluster {
                 .sealer
                 .seal(new PrePrepare(view, seq, batch.digest(), by))
                 .message();
-        Proposal proposal = new Proposal(prePrepare, batch);
-        appendLine("r" + by + " -> " + to + " " + text.of(proposal));
+        ProposedBatch proposed = new ProposedBatch(prePrepare, batch);
+        appendLine("r" + by + " -> " + to + " " + text.of(proposed));
         for (int replica : to) {
-            inFlight.add(new QueuedMessage(NodeId.replica(by), replica, proposal));
+            inFlight.add(new QueuedMessage(NodeId.replica(by), replica, proposed));
         }
     }
 

@@ -8,7 +8,7 @@ import io.pbft.crypto.Bytes;
 import io.pbft.protocol.Place;
 import io.pbft.protocol.Quorum;
 import io.pbft.protocol.message.client.Events;
-import io.pbft.protocol.message.client.SubscribeRequest;
+import io.pbft.protocol.message.client.FollowRequest;
 import java.util.Arrays;
 import java.util.Optional;
 import java.util.function.Supplier;
@@ -187,7 +187,7 @@ final class CommitHorizon {
         if (query.executedSeqByReplica[replica] == NO_REPLY) {
             out.add(new Effect.SendUnsigned(
                     replica,
-                    new SubscribeRequest(
+                    new FollowRequest(
                             query.id,
                             query.number,
                             Bytes.EMPTY,

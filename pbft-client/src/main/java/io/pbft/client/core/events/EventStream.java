@@ -13,7 +13,7 @@ import io.pbft.protocol.Place;
 import io.pbft.protocol.message.client.Events;
 import io.pbft.protocol.message.client.Events.Availability;
 import io.pbft.protocol.message.client.Events.ChainMark;
-import io.pbft.protocol.message.client.SubscribeRequest;
+import io.pbft.protocol.message.client.FollowRequest;
 import io.pbft.protocol.proof.EventChain;
 import io.pbft.protocol.proof.EventChain.BatchEvents;
 import java.util.Arrays;
@@ -152,7 +152,7 @@ final class EventStream {
     private void send(int replica, Effects out) {
         out.add(new Effect.SendUnsigned(
                 replica,
-                new SubscribeRequest(
+                new FollowRequest(
                         id, nonce, prefix, upperBound, deliveredUpTo, replyAtSeq, false, replica == sourceReplica)));
     }
 

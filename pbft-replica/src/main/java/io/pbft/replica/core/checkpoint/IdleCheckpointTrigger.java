@@ -102,7 +102,7 @@ public final class IdleCheckpointTrigger {
      * needs an extra checkpoint to test whether the states agree again ({@link DivergenceRecovery}).
      */
     public boolean tryGrantExtraCheckpoint(long seq) {
-        return seq > DivergenceRecovery.proposalLimitSeq(state) && isAwaited(seq) && tryGrantReservedSeq(seq);
+        return seq > DivergenceRecovery.orderingLimitSeq(state) && isAwaited(seq) && tryGrantReservedSeq(seq);
     }
 
     private boolean isAwaited(long seq) {
@@ -123,7 +123,7 @@ public final class IdleCheckpointTrigger {
             return true;
         }
         int interval = state.parameters.checkpointInterval();
-        long end = DivergenceRecovery.proposalLimitSeq(state, state.highestKnownStableSeq()) + interval;
+        long end = DivergenceRecovery.orderingLimitSeq(state, state.highestKnownStableSeq()) + interval;
         if (seq >= state.eraBoundary() || seq > end - interval / REPAIR_RESERVE_DIVISOR) {
             return false;
         }

@@ -13,7 +13,7 @@ import io.pbft.protocol.message.CommitCertificate;
 import io.pbft.protocol.message.Decision;
 import io.pbft.protocol.message.NewView;
 import io.pbft.protocol.message.Prepare;
-import io.pbft.protocol.message.Proposal;
+import io.pbft.protocol.message.ProposedBatch;
 import io.pbft.protocol.message.Signed;
 import io.pbft.protocol.message.StableProof;
 import io.pbft.protocol.message.Status;
@@ -206,7 +206,7 @@ final class CatchUp {
             }
             out.add(new Effect.Send(ReplicaState.replicaNode(replica), localStatus(true)));
         } else if (state.connections.markClosed(replica)) {
-            state.broadcastAcks.removeBackup(replica);
+            state.heldReports.removeBackup(replica);
         }
     }
 
@@ -345,8 +345,8 @@ final class CatchUp {
         slot.offerBatch(certificate.digest(), decision.batch());
     }
 
-    void onProposal(int from, Proposal proposal) {
-        decisionRequester.onProposal(from, proposal.prePrepare().statement().seq());
+    void onPrePrepare(int from, ProposedBatch proposed) {
+        decisionRequester.onPrePrepare(from, proposed.prePrepare().statement().seq());
     }
 
     void requestMoreDecisionsIfDue(Effects out) {
@@ -443,7 +443,7 @@ final class CatchUp {
 
     /** Estimates the encoded size of a NEW-VIEW. */
     private long estimateNewViewBytes(NewView newView) {
-        long votes = newView.proposals().size();
+        long votes = newView.prePrepares().size();
         for (Signed<ViewChange> viewChange : newView.viewChanges()) {
             votes += 2L * state.quorum.quorum();
             votes += (long) viewChange.statement().prepared().size() * state.quorum.quorum();

@@ -19,13 +19,13 @@ import java.util.function.Supplier;
  * is executed, so a faulty peer can waste only its own turn.
  *
  * <p>A slow link resembles a dripping peer, but duplicates would make it slower still. The replica therefore uses at most
- * f + 1 peers at a time while it makes progress, and none while it works through the primary's queued proposals.
+ * f + 1 peers at a time while it makes progress, and none while it works through the primary's queued PRE-PREPAREs.
  */
 final class DecisionRequester {
     /** The round trips by which a replica may trail a distant peer, in addition to one status interval. */
     private static final int LAG_ROUND_TRIPS = 2;
 
-    /** A link is assumed to carry at least this much (80 KB/s), so it cannot explain slower proposals. */
+    /** A link is assumed to carry at least this much (80 KB/s), so it cannot explain slower PRE-PREPAREs. */
     private static final int LINK_BYTES_PER_MILLI_MIN = 80;
 
     private static final long NEVER = Long.MIN_VALUE / 2;
@@ -59,8 +59,8 @@ final class DecisionRequester {
     private int nextPeerToQuery;
     private long lastRequestTick = NEVER;
 
-    /** When the primary last sent a proposal that execution was waiting for. */
-    private long proposalTick = NEVER;
+    /** When the primary last sent a PRE-PREPARE that execution was waiting for. */
+    private long prePrepareTick = NEVER;
 
     /** The last executed sequence number at the end of the previous status interval, and when it last changed. */
     private long executedSeq;
@@ -83,11 +83,11 @@ final class DecisionRequester {
         }
     }
 
-    void onProposal(int from, long seq) {
+    void onPrePrepare(int from, long seq) {
         if (from == state.primary()
                 && from != state.self
                 && seq <= state.lastExecuted() + state.parameters.pipelineDepth()) {
-            proposalTick = state.currentTick();
+            prePrepareTick = state.currentTick();
         }
     }
 
@@ -158,9 +158,9 @@ final class DecisionRequester {
                 || (!state.isTransferringState() && state.currentTick() - lastRequestTick >= transitTicks);
     }
 
-    /** Returns whether the primary's proposals drove execution in the last interval, at a pace that a link can explain. */
+    /** Returns whether the primary's PRE-PREPAREs drove execution in the last interval, at a pace that a link can explain. */
     private boolean isFollowingPrimary() {
-        return isRecent(proposalTick)
+        return isRecent(prePrepareTick)
                 && state.log.archive().bytesBetween(executedSeq, state.lastExecuted())
                         >= (long) LINK_BYTES_PER_MILLI_MIN * state.parameters.statusIntervalMillis();
     }

@@ -5,7 +5,7 @@ import io.pbft.protocol.message.Batch;
 import io.pbft.protocol.message.BatchFetch;
 import io.pbft.protocol.message.Outline;
 import io.pbft.protocol.message.PrePrepare;
-import io.pbft.protocol.message.Proposal;
+import io.pbft.protocol.message.ProposedBatch;
 import io.pbft.protocol.message.Signed;
 import io.pbft.replica.core.CoreEvent;
 import io.pbft.replica.core.Effect;
@@ -20,9 +20,9 @@ import java.util.Optional;
 import java.util.TreeMap;
 
 /**
- * Reconstructs a proposal from an {@link Outline} on a backup. The backup uses the requests that clients sent to it
+ * Reconstructs a proposed batch from an {@link Outline} on a backup. The backup uses the requests that clients sent to it
  * directly, and fetches the batch from the primary if any are missing. {@link Agreement} accepts only complete,
- * verified proposals, so a replica never votes without the batch (rule: spread requests). Not thread-safe.
+ * verified PRE-PREPAREs, so a replica never votes without the batch (rule: spread requests). Not thread-safe.
  */
 final class OutlineAssembler {
     private final ReplicaState state;
@@ -52,9 +52,9 @@ final class OutlineAssembler {
         }
         Long before = lastOutlineViewBySeq.put(prePrepare.seq(), prePrepare.view());
         boolean isFirst = before == null || before != prePrepare.view();
-        Optional<Proposal> whole = isFirst ? outline.reassemble(state.broadcastRequests::find) : Optional.empty();
+        Optional<ProposedBatch> whole = isFirst ? outline.reassemble(state.spreadRequests::find) : Optional.empty();
         if (whole.isPresent()) {
-            out.add(new Effect.VerifyProposal(prePrepare.signer(), whole.get()));
+            out.add(new Effect.VerifyProposedBatch(prePrepare.signer(), whole.get()));
         } else {
             prePreparesAwaitingBatch.put(prePrepare.seq(), outline.prePrepare());
             fetchBatches(List.of(outline.prePrepare()), out);
@@ -112,7 +112,7 @@ final class OutlineAssembler {
                         CoreEvent.BATCH_FETCHED,
                         prePrepare.statement().seq(),
                         batch.digest().toString());
-                agreement.onPrePrepare(new Proposal(prePrepare, batch), out);
+                agreement.onPrePrepare(new ProposedBatch(prePrepare, batch), out);
             }
         }
         return wanted;

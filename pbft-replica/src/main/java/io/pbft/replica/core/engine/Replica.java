@@ -10,28 +10,28 @@ import io.pbft.protocol.governance.Ownership;
 import io.pbft.protocol.message.Batch;
 import io.pbft.protocol.message.BatchBody;
 import io.pbft.protocol.message.BatchFetch;
-import io.pbft.protocol.message.BroadcastAck;
 import io.pbft.protocol.message.Checkpoint;
 import io.pbft.protocol.message.Commit;
 import io.pbft.protocol.message.Decision;
+import io.pbft.protocol.message.Held;
 import io.pbft.protocol.message.NewView;
 import io.pbft.protocol.message.OutcomeRecord;
 import io.pbft.protocol.message.OutcomeVote;
 import io.pbft.protocol.message.Outline;
 import io.pbft.protocol.message.PrePrepare;
 import io.pbft.protocol.message.Prepare;
-import io.pbft.protocol.message.Proposal;
+import io.pbft.protocol.message.ProposedBatch;
 import io.pbft.protocol.message.RequestNotice;
 import io.pbft.protocol.message.Signed;
 import io.pbft.protocol.message.StableProof;
 import io.pbft.protocol.message.Status;
 import io.pbft.protocol.message.ViewChange;
-import io.pbft.protocol.message.client.BroadcastRequest;
+import io.pbft.protocol.message.client.FollowRequest;
 import io.pbft.protocol.message.client.ReadRequest;
 import io.pbft.protocol.message.client.Refusal;
 import io.pbft.protocol.message.client.ReplyFetch;
 import io.pbft.protocol.message.client.Request;
-import io.pbft.protocol.message.client.SubscribeRequest;
+import io.pbft.protocol.message.client.SpreadRequest;
 import io.pbft.replica.core.Concern;
 import io.pbft.replica.core.Config;
 import io.pbft.replica.core.Core;
@@ -54,13 +54,13 @@ import io.pbft.replica.core.monitor.PreferredPrimary;
 import io.pbft.replica.core.monitor.PrimaryMonitor;
 import io.pbft.replica.core.monitor.SlowPrimaryDetector;
 import io.pbft.replica.core.ordering.Agreement;
-import io.pbft.replica.core.ordering.BroadcastWaiter;
-import io.pbft.replica.core.ordering.DeferredProposals;
+import io.pbft.replica.core.ordering.DeferredPrePrepares;
 import io.pbft.replica.core.ordering.EquivocationDetector;
-import io.pbft.replica.core.ordering.PendingProposals;
+import io.pbft.replica.core.ordering.PendingPrePrepares;
 import io.pbft.replica.core.ordering.Proposer;
 import io.pbft.replica.core.ordering.RedundantRequestMeter;
 import io.pbft.replica.core.ordering.RequestForwarder;
+import io.pbft.replica.core.ordering.SpreadWaiter;
 import io.pbft.replica.core.outcome.OutcomeConfirmer;
 import io.pbft.replica.core.state.ClockEstimator;
 import io.pbft.replica.core.state.Invariants;
@@ -82,7 +82,7 @@ import java.util.Optional;
  * <ul>
  *   <li>{@link Agreement}: the normal case (PRE-PREPARE, PREPARE and COMMIT)
  *   <li>{@link Proposer}: batching and null requests on the primary
- *   <li>{@link BroadcastWaiter}, {@link OutlineAssembler}: requests that clients broadcast to all replicas
+ *   <li>{@link SpreadWaiter}, {@link OutlineAssembler}: requests that clients spread to all replicas
  *   <li>{@link Execution}: execution of committed batches and the client table
  *   <li>{@link Replies}, {@link ReadHandler}: replies to ordered operations and to unordered reads
  *   <li>{@link Checkpoints}: checkpoints, the window and state transfer
@@ -99,7 +99,7 @@ public final class Replica implements Core {
     private final ReplicaState state;
     private final Agreement agreement;
     private final Proposer proposer;
-    private final DeferredProposals deferredProposals;
+    private final DeferredPrePrepares deferredPrePrepares;
     private final EquivocationDetector equivocationDetector;
     private final Execution execution;
     private final Replies replies;
@@ -113,7 +113,7 @@ public final class Replica implements Core {
     private final LoneViewChanges loneViewChanges;
     private final Complaints complaints;
     private final RedundantRequestMeter redundantRequests;
-    private final BroadcastWaiter broadcastWaiter;
+    private final SpreadWaiter spreadWaiter;
     private final OutlineAssembler outlineAssembler;
     private final RequestForwarder forwarder;
 
@@ -138,19 +138,19 @@ public final class Replica implements Core {
         loneViewChanges = new LoneViewChanges(state, peers, slowPrimaryDetector);
         redundantRequests = new RedundantRequestMeter(state);
         forwarder = new RequestForwarder(state, slowPrimaryDetector);
-        PendingProposals pendingProposals = new PendingProposals(state);
-        deferredProposals = new DeferredProposals(state, idleCheckpoints);
+        PendingPrePrepares pendingPrePrepares = new PendingPrePrepares(state);
+        deferredPrePrepares = new DeferredPrePrepares(state, idleCheckpoints);
         equivocationDetector = new EquivocationDetector(state);
         agreement = new Agreement(
                 state,
                 clockEstimator,
                 slowPrimaryDetector,
                 forwarder,
-                pendingProposals,
-                deferredProposals,
+                pendingPrePrepares,
+                deferredPrePrepares,
                 equivocationDetector);
-        proposer = new Proposer(state, agreement, clockEstimator, idleCheckpoints, pendingProposals);
-        broadcastWaiter = new BroadcastWaiter(state, this::onRequest);
+        proposer = new Proposer(state, agreement, clockEstimator, idleCheckpoints, pendingPrePrepares);
+        spreadWaiter = new SpreadWaiter(state, this::onRequest);
         outlineAssembler = new OutlineAssembler(state, agreement, equivocationDetector);
         readHandler = new ReadHandler(state, execution);
         subscriptions = new EventSubscriptions(state);
@@ -159,7 +159,7 @@ public final class Replica implements Core {
                 state,
                 agreement,
                 proposer,
-                deferredProposals,
+                deferredPrePrepares,
                 checkpoints,
                 watch,
                 loneViewChanges,
@@ -204,13 +204,13 @@ public final class Replica implements Core {
         checkpoints.recover(recovered, recoveryEffects);
         state.log.restore(recovered);
         proposer.markAssignedUpTo(Math.max(state.lowWaterMark(), state.lastExecuted()));
-        for (Proposal proposal : recovered.proposals()) {
-            PrePrepare prePrepare = proposal.prePrepare().statement();
+        for (ProposedBatch proposed : recovered.prePrepares()) {
+            PrePrepare prePrepare = proposed.prePrepare().statement();
             if (prePrepare.view() == state.view() && state.inWindow(prePrepare.seq())) {
                 proposer.markAssignedUpTo(prePrepare.seq());
             }
         }
-        viewChanger.resignIfProposalsLost(proposer.lastAssignedSeq(), recoveryEffects);
+        viewChanger.resignIfPrePreparesLost(proposer.lastAssignedSeq(), recoveryEffects);
     }
 
     @Override
@@ -270,7 +270,7 @@ public final class Replica implements Core {
         catchUp.requestMoreDecisionsIfDue(out);
         finishRejoinIfReady(out);
         proposer.markAssignedUpTo(Math.max(state.lowWaterMark(), state.lastExecuted()));
-        deferredProposals.releaseReady(proposal -> agreement.onPrePrepare(proposal, out));
+        deferredPrePrepares.releaseReady(proposed -> agreement.onPrePrepare(proposed, out));
         // No further batch could be confirmed, and a repair must list each one. Execution continues for the sake of
         // peers.
         if (!inBurst && confirmer.divergence().isEmpty()) {
@@ -291,7 +291,7 @@ public final class Replica implements Core {
             execution.repairAnnouncements().onStatusInterval(out);
         }
         subscriptions.tick();
-        broadcastWaiter.tick(out);
+        spreadWaiter.tick(out);
         outlineAssembler.tick(out);
         forwarder.tick(out);
     }
@@ -320,13 +320,11 @@ public final class Replica implements Core {
         switch (type) {
             case REQUEST -> onRequest(message, out);
             case PROPOSAL -> {
-                catchUp.onProposal(from, message.message(Proposal.class));
-                agreement.onPrePrepare(message.message(Proposal.class), out);
+                catchUp.onPrePrepare(from, message.message(ProposedBatch.class));
+                agreement.onPrePrepare(message.message(ProposedBatch.class), out);
             }
-            case SPREAD -> onBroadcastRequest(message, out);
-            case HELD ->
-                broadcastWaiter.onBroadcastAck(
-                        from, message.message(BroadcastAck.class).request(), out);
+            case SPREAD -> onSpreadRequest(message, out);
+            case HELD -> spreadWaiter.onHeld(from, message.message(Held.class).request(), out);
             case OUTLINE -> outlineAssembler.onOutline(message.message(Outline.class), out);
             case NOTICE -> forwarder.onNotice(from, message.message(RequestNotice.class), out);
             case PREPARE -> agreement.onPrepare(message.signed(Prepare.class), out);
@@ -351,7 +349,7 @@ public final class Replica implements Core {
                 ReplyFetch fetch = message.message(ReplyFetch.class);
                 replies.onReplyFetch(message.from(), fetch.epoch(), fetch.number(), out);
             }
-            case FOLLOW -> subscriptions.onSubscribe(message.from(), message.message(SubscribeRequest.class));
+            case FOLLOW -> subscriptions.onSubscribe(message.from(), message.message(FollowRequest.class));
             case PRE_PREPARE -> equivocationDetector.onPrePrepareWithoutBatch(message.signed(PrePrepare.class), out);
             case LINK -> checkpoints.onTransitionProof(message.message(Link.class), out);
             case REPLY_ROOT, REPLY, READ_REPLY, REFUSAL, STATE_FETCH, STATE_NODES, EVENTS ->
@@ -376,12 +374,12 @@ public final class Replica implements Core {
         }
     }
 
-    private void onBroadcastRequest(Verified<?> message, Effects out) {
+    private void onSpreadRequest(Verified<?> message, Effects out) {
         Request request = unwrapRequest(message).statement();
         if (state.supportsProtocolVersion2()
                 && !state.clientTable.isSettled(request)
-                && state.broadcastRequests.add(message)) {
-            broadcastWaiter.onRequestStored(request.digest(), out);
+                && state.spreadRequests.add(message)) {
+            spreadWaiter.onRequestStored(request.digest(), out);
         } else if (state.isPrimary()) {
             onRequest(message, out);
         } else {
@@ -391,9 +389,7 @@ public final class Replica implements Core {
     }
 
     private static Signed<Request> unwrapRequest(Verified<?> message) {
-        return message.message() instanceof BroadcastRequest broadcast
-                ? broadcast.request()
-                : message.signed(Request.class);
+        return message.message() instanceof SpreadRequest spread ? spread.request() : message.signed(Request.class);
     }
 
     private void onRequest(Verified<?> message, Effects out) {

@@ -4,7 +4,7 @@ import io.pbft.crypto.Digest;
 import io.pbft.protocol.message.Message;
 import io.pbft.protocol.message.Outline;
 import io.pbft.protocol.message.PrePrepare;
-import io.pbft.protocol.message.Proposal;
+import io.pbft.protocol.message.ProposedBatch;
 import io.pbft.protocol.message.Signed;
 import io.pbft.replica.core.Effect;
 import io.pbft.replica.core.Effects;
@@ -32,7 +32,7 @@ final class VoteRetransmitter {
             }
             Signed<PrePrepare> accepted = slot.prePrepareAcceptedIn(state.view());
             if (accepted != null && accepted.statement().replica() == state.self) {
-                broadcast(proposalOrOutline(slot.proposal(accepted)), out);
+                broadcast(prePrepareOrOutline(slot.proposedBatch(accepted)), out);
             }
             broadcast(slot.prepares.voteOf(state.self, state.view()), out);
             if (slot.lastCommitView() != Slot.NO_VIEW) {
@@ -42,19 +42,19 @@ final class VoteRetransmitter {
     }
 
     /**
-     * Returns the message with which to resend a proposal. A large proposal may still be in transit, and a second copy
+     * Returns the message with which to resend a PRE-PREPARE. A large PRE-PREPARE may still be in transit, and a second copy
      * would delay everything behind it. Its outline is sent instead, and a backup that still lacks the batch fetches it
      * (rule: slow links).
      */
-    private Message proposalOrOutline(Proposal proposal) {
-        if (!state.isLargeMessage(LogSize.batchBytes(proposal.batch())) || !state.supportsProtocolVersion2()) {
-            return proposal;
+    private Message prePrepareOrOutline(ProposedBatch proposed) {
+        if (!state.isLargeMessage(LogSize.batchBytes(proposed.batch())) || !state.supportsProtocolVersion2()) {
+            return proposed;
         }
         Set<Digest> all = new TreeSet<>();
-        proposal.batch()
+        proposed.batch()
                 .requests()
                 .forEach(request -> all.add(request.statement().digest()));
-        return Outline.of(proposal, all);
+        return Outline.of(proposed, all);
     }
 
     private static void broadcast(@Nullable Message message, Effects out) {

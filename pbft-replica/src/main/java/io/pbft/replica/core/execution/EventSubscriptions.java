@@ -12,7 +12,7 @@ import io.pbft.protocol.message.CheckpointCertificate;
 import io.pbft.protocol.message.client.Events;
 import io.pbft.protocol.message.client.Events.Availability;
 import io.pbft.protocol.message.client.Events.ChainMark;
-import io.pbft.protocol.message.client.SubscribeRequest;
+import io.pbft.protocol.message.client.FollowRequest;
 import io.pbft.protocol.proof.EventChain;
 import io.pbft.protocol.service.Service;
 import io.pbft.replica.core.Effect;
@@ -61,7 +61,7 @@ public final class EventSubscriptions {
     private static final int SHARED_ACCOUNT = 0;
 
     private static final class PendingRequest {
-        SubscribeRequest request;
+        FollowRequest request;
 
         /** The request is not answered before this sequence number is executed. */
         long notBeforeSeq;
@@ -76,7 +76,7 @@ public final class EventSubscriptions {
         /** Whether it is in {@link Client#uncheckedRequests}. */
         boolean queued;
 
-        PendingRequest(SubscribeRequest request) {
+        PendingRequest(FollowRequest request) {
             this.request = request;
         }
     }
@@ -119,7 +119,7 @@ public final class EventSubscriptions {
         this.sharedQuota = new ResponseQuota(state, SHARED_QUOTA_SCALE);
     }
 
-    public void onSubscribe(NodeId client, SubscribeRequest subscribe) {
+    public void onSubscribe(NodeId client, FollowRequest subscribe) {
         if (client.index() >= Administrators.FIRST_ID) {
             state.countIgnored(IgnoreReason.FOLLOW_FROM_ADMINISTRATOR);
             return;
@@ -272,7 +272,7 @@ public final class EventSubscriptions {
     }
 
     private @Nullable Events buildResponse(int client, PendingRequest pending) {
-        SubscribeRequest subscribe = pending.request;
+        FollowRequest subscribe = pending.request;
         if (state.lastExecuted() < pending.notBeforeSeq) {
             return null;
         }
@@ -301,7 +301,7 @@ public final class EventSubscriptions {
     }
 
     /** The empty prefix matches the events of all services, unless the key limit excludes the named ones. */
-    private boolean isWithinGrant(int client, SubscribeRequest subscribe) {
+    private boolean isWithinGrant(int client, FollowRequest subscribe) {
         GrantedClients granted = state.registry.ownership().granted();
         return subscribe.matches(Bytes.wrap(new byte[] {Service.NAMED}))
                 ? !granted.contains(client)
@@ -310,7 +310,7 @@ public final class EventSubscriptions {
 
     /** Finds the events after the requested position, as far as one response and one turn allow, and charges for it. */
     private Events searchEventLog(int client, PendingRequest pending) {
-        SubscribeRequest subscribe = pending.request;
+        FollowRequest subscribe = pending.request;
         if (pending.logLoadCount != state.eventLog.loadCount()) {
             pending.logLoadCount = state.eventLog.loadCount();
             pending.searchedUpToSeq = 0;
@@ -357,7 +357,7 @@ public final class EventSubscriptions {
                 subscribe.fullEvents() ? Optional.of(chain.content()) : Optional.empty());
     }
 
-    private static List<Emitted> matchingEvents(List<Emitted> batch, SubscribeRequest subscribe) {
+    private static List<Emitted> matchingEvents(List<Emitted> batch, FollowRequest subscribe) {
         return batch.stream()
                 .filter(event -> subscribe.matches(event.key()) && event.place().compareTo(subscribe.after()) > 0)
                 .toList();

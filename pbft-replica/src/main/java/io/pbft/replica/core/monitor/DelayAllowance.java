@@ -83,7 +83,7 @@ final class DelayAllowance {
         long first = Math.max(averagedUpToSeq, state.lastExecuted() - state.parameters.window()) + 1;
         for (long seq = first; seq <= state.lastExecuted(); seq++) {
             int ticks = commitPhaseTicks.getOrDefault(seq, 0);
-            // A primary can time its proposal so that even the shortest phase includes one tick.
+            // A primary can time its PRE-PREPARE so that even the shortest phase includes one tick.
             long micros = ticks == 1 ? tickMicros() / 4 : ticks * tickMicros();
             commitPhaseMicros += (micros - commitPhaseMicros) / AVERAGED_BATCHES;
         }
@@ -112,7 +112,7 @@ final class DelayAllowance {
         // The throttle counts checkpoints, so the short first interval after a repair counts as a whole one.
         long unstable = state.lastExecuted() - next + interval;
         boolean isMissing = unstable >= Math.max(interval, (state.parameters.window() / interval - 2L) * interval)
-                || state.lastExecuted() >= DivergenceRecovery.proposalLimitSeq(state)
+                || state.lastExecuted() >= DivergenceRecovery.orderingLimitSeq(state)
                 || (unstable >= interval && state.log.logSize().mayBeFullOnPrimary());
         return isMissing && !mayPrimaryWithhold(next);
     }

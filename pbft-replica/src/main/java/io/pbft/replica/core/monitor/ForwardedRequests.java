@@ -48,7 +48,7 @@ final class ForwardedRequests {
 
         long extensionMicros;
 
-        /** The number of the first proposal in the current round. A round ends when the request's own client is served. */
+        /** The number of the first PRE-PREPARE in the current round. A round ends when the request's own client is served. */
         long roundStart;
 
         /** The first sequence number that the primary used out of turn. */
@@ -59,7 +59,7 @@ final class ForwardedRequests {
             this.arrivalNumber = state.queue.arrivalNumber(request);
             this.startTick = state.currentTick();
             this.reportedMicrosAtStart = reportedMicros;
-            this.roundStart = nextProposal;
+            this.roundStart = nextPrePrepare;
             this.extensionMicros =
                     Math.max(0, state.pacing.excusedUntilTick(request.client()) - startTick) * allowance.tickMicros();
             // Any number of requests can overtake a large one while the primary fetches it.
@@ -77,10 +77,10 @@ final class ForwardedRequests {
     private final DelayAllowance allowance;
     private final Map<Integer, List<Wait>> waitsByClient = new TreeMap<>();
 
-    /** For each client, the numbers of the proposals with its last turns. They are recorded only while requests wait. */
+    /** For each client, the numbers of the PRE-PREPAREs with its last turns. They are recorded only while requests wait. */
     private final Map<Integer, Deque<Long>> turnsByClient = new TreeMap<>();
 
-    private long nextProposal;
+    private long nextPrePrepare;
     private long checkedUpToSeq;
 
     /** The sum of all reported delays. Requests that wait at the same time report their common delay only once. */
@@ -115,7 +115,7 @@ final class ForwardedRequests {
                 new Request(request.client(), request.epoch(), 1, request.firstNumber(), -1, List.of(Bytes.EMPTY)));
     }
 
-    /** Extends the deadlines for an accepted proposal. {@code requests} omits settled and repeated requests. */
+    /** Extends the deadlines for an accepted PRE-PREPARE. {@code requests} omits settled and repeated requests. */
     void onProposed(long seq, Batch batch, List<Request> requests) {
         for (Request request : requests) {
             if (state.queue.isDeferred(request)) {
@@ -140,7 +140,7 @@ final class ForwardedRequests {
                 }
             }
         }
-        nextProposal++;
+        nextPrePrepare++;
     }
 
     private void startRoundsOfClient(int client, List<Request> served) {
@@ -149,7 +149,7 @@ final class ForwardedRequests {
             // The requests that remain were not forwarded before this one, so they had the turns of other sources.
             boolean isProposed = served.remove(wait.request);
             if (wait.ownTurnsLeft > 0 && (!isProposed || count > 1)) {
-                wait.roundStart = nextProposal;
+                wait.roundStart = nextPrePrepare;
                 wait.outOfTurnSeq = NEVER;
                 wait.extensionMicros += allowance.backlogMicros(count, served.size());
             }
@@ -158,7 +158,7 @@ final class ForwardedRequests {
     }
 
     /**
-     * Records the turns in a proposal. Returns the extension that it justifies for a round that started at a key of the map or
+     * Records the turns in a PRE-PREPARE. Returns the extension that it justifies for a round that started at a key of the map or
      * later. The earlier a round started, the more clients have used up their turns in it.
      */
     private TreeMap<Long, Long> extensionsByRoundStart(List<Request> requests) {
@@ -168,7 +168,7 @@ final class ForwardedRequests {
             extensions.merge(turns.isEmpty() ? 0 : turns.getLast() + 1, DelayAllowance.SIGNATURE_MICROS, Long::sum);
             long firstRoundWithTurn = turns.size() < TURNS_PER_ROUND ? 0 : turns.removeFirst() + 1;
             extensions.merge(firstRoundWithTurn, allowance.turnMicros(request), Long::sum);
-            turns.addLast(nextProposal);
+            turns.addLast(nextPrePrepare);
         }
         long sum = 0;
         for (Map.Entry<Long, Long> entry : extensions.entrySet()) {

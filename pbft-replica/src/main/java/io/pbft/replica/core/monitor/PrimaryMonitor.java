@@ -216,6 +216,6 @@ public final class PrimaryMonitor {
             return false;
         }
         boolean isPrimaryGone = state.connections.isClosedPastTimeout(state.primary());
-        return state.isTimerDue(clocks.proposalTimeMillis() - (isPrimaryGone ? 0 : state.parameters.clockSkewMillis()));
+        return state.isTimerDue(clocks.batchTimeMillis() - (isPrimaryGone ? 0 : state.parameters.clockSkewMillis()));
     }
 }

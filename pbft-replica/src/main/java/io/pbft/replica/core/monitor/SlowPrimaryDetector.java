@@ -34,10 +34,10 @@ public final class SlowPrimaryDetector {
     /** The sequence number of each request that was recently proposed in this view. */
     private final Map<Digest, Long> proposedSeqs = new TreeMap<>();
 
-    /** The keys of {@link #proposedSeqs} by sequence number, so that a proposal does not scan the whole window. */
+    /** The keys of {@link #proposedSeqs} by sequence number, so that a PRE-PREPARE does not scan the whole window. */
     private final TreeMap<Long, List<Digest>> proposedBySeq = new TreeMap<>();
 
-    /** The accepted proposals with an unsettled request. Their execution is progress, even if it rejects the request. */
+    /** The accepted PRE-PREPAREs with an unsettled request. Their execution is progress, even if it rejects the request. */
     private final TreeSet<Long> seqsWithTurn = new TreeSet<>();
 
     /** The used part of each replica's budget. It can reach twice the budget. */
@@ -62,12 +62,12 @@ public final class SlowPrimaryDetector {
         }
     }
 
-    /** Returns whether {@code request} is in an accepted proposal that awaits execution. */
+    /** Returns whether {@code request} is in an accepted PRE-PREPARE that awaits execution. */
     public boolean isProposed(Request request) {
         return proposedSeqs.getOrDefault(request.digest(), 0L) > state.lastExecuted();
     }
 
-    /** Records that this replica accepted a proposal. */
+    /** Records that this replica accepted a PRE-PREPARE. */
     public void onProposed(long seq, Batch batch) {
         Map<Long, List<Digest>> executed = proposedBySeq.headMap(state.lastExecuted(), true);
         executed.values().forEach(digests -> digests.forEach(proposedSeqs::remove));

@@ -9,7 +9,7 @@ import io.pbft.protocol.message.CommitCertificate;
 import io.pbft.protocol.message.PrePrepare;
 import io.pbft.protocol.message.Prepare;
 import io.pbft.protocol.message.PreparedCertificate;
-import io.pbft.protocol.message.Proposal;
+import io.pbft.protocol.message.ProposedBatch;
 import io.pbft.protocol.message.Signed;
 import io.pbft.protocol.message.Vote;
 import io.pbft.protocol.message.client.Refusal;
@@ -47,8 +47,8 @@ public final class Agreement {
     private final ClockEstimator clockEstimator;
     private final SlowPrimaryDetector slowPrimaryDetector;
     private final RequestForwarder forwarder;
-    private final PendingProposals pendingProposals;
-    private final DeferredProposals deferredProposals;
+    private final PendingPrePrepares pendingPrePrepares;
+    private final DeferredPrePrepares deferredPrePrepares;
     private final EquivocationDetector equivocation;
 
     public Agreement(
@@ -56,15 +56,15 @@ public final class Agreement {
             ClockEstimator clockEstimator,
             SlowPrimaryDetector slowPrimaryDetector,
             RequestForwarder forwarder,
-            PendingProposals pendingProposals,
-            DeferredProposals deferredProposals,
+            PendingPrePrepares pendingPrePrepares,
+            DeferredPrePrepares deferredPrePrepares,
             EquivocationDetector equivocation) {
         this.state = state;
         this.clockEstimator = clockEstimator;
         this.slowPrimaryDetector = slowPrimaryDetector;
         this.forwarder = forwarder;
-        this.pendingProposals = pendingProposals;
-        this.deferredProposals = deferredProposals;
+        this.pendingPrePrepares = pendingPrePrepares;
+        this.deferredPrePrepares = deferredPrePrepares;
         this.equivocation = equivocation;
     }
 
@@ -106,18 +106,18 @@ public final class Agreement {
         InvariantViolation.check(state.isPrimary(), "a backup tried to send a PRE-PREPARE");
         PrePrepare prePrepare = new PrePrepare(state.view(), seq, Codec.digest(batch), state.self);
         state.log.getOrCreateSlot(seq).recordPrePrepareSent(state.view());
-        pendingProposals.add(seq, batch);
+        pendingPrePrepares.add(seq, batch);
         out.add(new Effect.JournalAndSend(
-                new Promise.SendPrePrepare(prePrepare, batch, state.broadcastAcks.heldRequestsByBackup(batch))));
+                new Promise.SendPrePrepare(prePrepare, batch, state.heldReports.heldRequestsByBackup(batch))));
     }
 
     /**
      * Accepts a PRE-PREPARE if it is for the current view, lies between the water marks and does not conflict with an
      * earlier one. Beyond the paper's conditions, its batch must fit into the log and have a plausible timestamp.
      */
-    public void onPrePrepare(Proposal proposal, Effects out) {
-        PrePrepare prePrepare = proposal.prePrepare().statement();
-        pendingProposals.onDelivered(prePrepare);
+    public void onPrePrepare(ProposedBatch proposed, Effects out) {
+        PrePrepare prePrepare = proposed.prePrepare().statement();
+        pendingPrePrepares.onDelivered(prePrepare);
         if (!state.isNormal() || prePrepare.view() != state.view()) {
             state.countIgnored(IgnoreReason.PRE_PREPARE_VIEW_NOT_ACTIVE);
             return;
@@ -131,46 +131,46 @@ public final class Agreement {
         Signed<PrePrepare> inNewView = state.newViewPrePrepare(prePrepare.seq());
         Signed<PrePrepare> earlier = accepted == null ? inNewView : accepted;
         if (earlier != null && !earlier.statement().digest().equals(prePrepare.digest())) {
-            state.reportEquivocation(earlier, proposal.prePrepare(), out);
+            state.reportEquivocation(earlier, proposed.prePrepare(), out);
         } else if (accepted != null) {
             state.countIgnored(IgnoreReason.PRE_PREPARE_DUPLICATE);
         } else if (inNewView != null) {
             // A re-proposed batch passed the remaining checks when it was first prepared.
-            acceptPrePrepare(slot, proposal, out);
-        } else if (!state.log.logSize().hasCapacity(proposal.batch())) {
+            acceptPrePrepare(slot, proposed, out);
+        } else if (!state.log.logSize().hasCapacity(proposed.batch())) {
             state.countIgnored(IgnoreReason.PRE_PREPARE_LOG_FULL);
-        } else if (deferredProposals.mustDefer(proposal)) {
-            slot.storeUnacceptedBatch(prePrepare.digest(), proposal.batch());
-            deferredProposals.add(proposal);
+        } else if (deferredPrePrepares.mustDefer(proposed)) {
+            slot.storeUnacceptedBatch(prePrepare.digest(), proposed.batch());
+            deferredPrePrepares.add(proposed);
             state.countIgnored(IgnoreReason.PRE_PREPARE_DEFERRED);
-        } else if (!hasAcceptableTime(proposal)) {
-            slot.storeUnacceptedBatch(prePrepare.digest(), proposal.batch());
+        } else if (!hasAcceptableTime(proposed)) {
+            slot.storeUnacceptedBatch(prePrepare.digest(), proposed.batch());
             state.countIgnored(IgnoreReason.PRE_PREPARE_CLOCK_SKEW);
         } else {
-            acceptPrePrepare(slot, proposal, out);
+            acceptPrePrepare(slot, proposed, out);
         }
     }
 
     /** Returns whether the proposed timestamp is acceptable. A primary always accepts its own. */
-    private boolean hasAcceptableTime(Proposal proposal) {
-        long time = proposal.batch().timeMillis();
+    private boolean hasAcceptableTime(ProposedBatch proposed) {
+        long time = proposed.batch().timeMillis();
         return time == 0
-                || proposal.prePrepare().statement().replica() == state.self
+                || proposed.prePrepare().statement().replica() == state.self
                 || clockEstimator.isAcceptableTime(time);
     }
 
     /** Accepts a PRE-PREPARE of the current view. A backup also votes for it with a PREPARE. */
-    public void acceptPrePrepare(Slot slot, Proposal proposal, Effects out) {
-        slot.accept(proposal);
-        state.broadcastRequests.removeProposed(proposal.batch());
+    public void acceptPrePrepare(Slot slot, ProposedBatch proposed, Effects out) {
+        slot.accept(proposed);
+        state.spreadRequests.removeProposed(proposed.batch());
         if (slot.seq > state.lastExecuted()) {
             // A re-proposed batch that is already executed locally is not in flight. One of its requests may have been
             // queued again since, and then needs a new batch.
-            slowPrimaryDetector.onProposed(slot.seq, proposal.batch());
+            slowPrimaryDetector.onProposed(slot.seq, proposed.batch());
         }
-        PrePrepare prePrepare = proposal.prePrepare().statement();
+        PrePrepare prePrepare = proposed.prePrepare().statement();
         if (prePrepare.replica() != state.self) {
-            sendPrepare(slot, proposal, out);
+            sendPrepare(slot, proposed, out);
         }
         for (Vote vote : slot.votesIn(prePrepare.view())) {
             equivocation.sendEvidenceIfVoteDiffers(slot, vote, out);
@@ -179,15 +179,15 @@ public final class Agreement {
     }
 
     /** Sends a PREPARE, unless this replica may have sent one before it restarted (rule: reserved votes). */
-    private void sendPrepare(Slot slot, Proposal proposal, Effects out) {
-        PrePrepare prePrepare = proposal.prePrepare().statement();
+    private void sendPrepare(Slot slot, ProposedBatch proposed, Effects out) {
+        PrePrepare prePrepare = proposed.prePrepare().statement();
         if (!slot.mayPrepareIn(prePrepare.view())) {
             slot.abstain(prePrepare.view());
             return;
         }
         slot.recordPrepareSent(prePrepare.view());
         Prepare prepare = new Prepare(prePrepare.view(), slot.seq, prePrepare.digest(), state.self);
-        out.add(new Effect.JournalAndSend(new Promise.SendPrepare(prepare, proposal)));
+        out.add(new Effect.JournalAndSend(new Promise.SendPrepare(prepare, proposed)));
     }
 
     public void onPrepare(Signed<Prepare> vote, Effects out) {
@@ -225,7 +225,8 @@ public final class Agreement {
         PreparedCertificate certificate = new PreparedCertificate(accepted, prepares);
         state.log.recordCommitSent(certificate);
         Commit commit = new Commit(state.view(), slot.seq, digest, state.self);
-        Optional<Proposal> unjournaled = slot.hasAbstained() ? Optional.of(slot.proposal(accepted)) : Optional.empty();
+        Optional<ProposedBatch> unjournaled =
+                slot.hasAbstained() ? Optional.of(slot.proposedBatch(accepted)) : Optional.empty();
         out.add(new Effect.JournalAndSend(new Promise.SendCommit(commit, certificate, unjournaled)));
     }
 

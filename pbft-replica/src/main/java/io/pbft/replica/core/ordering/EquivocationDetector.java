@@ -43,7 +43,7 @@ public final class EquivocationDetector {
     }
 
     /**
-     * Checks a PRE-PREPARE that arrived without its batch for evidence of equivocation. It is not a proposal, so it
+     * Checks a PRE-PREPARE that arrived without its batch for evidence of equivocation. It cannot be accepted, so it
      * never creates or changes a slot.
      */
     public void onPrePrepareWithoutBatch(Signed<PrePrepare> received, Effects out) {

@@ -10,12 +10,12 @@ import java.util.TreeMap;
  * Counts the bytes of the batches that this primary has proposed, until the driver delivers them back and they enter the
  * log. Not thread-safe.
  */
-public final class PendingProposals {
+public final class PendingPrePrepares {
     private final ReplicaState state;
     private final TreeMap<Long, Long> bytesBySeq = new TreeMap<>();
     private long bytes;
 
-    public PendingProposals(ReplicaState state) {
+    public PendingPrePrepares(ReplicaState state) {
         this.state = state;
     }
 

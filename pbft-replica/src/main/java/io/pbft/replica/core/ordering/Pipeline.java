@@ -62,7 +62,7 @@ public final class Pipeline {
     private final TreeMap<Long, Long> executedBytesByTick = new TreeMap<>();
 
     private long recentlyExecutedBytes;
-    private long lastProposalTick;
+    private long lastPrePrepareTick;
 
     /** The start of the current interval between paced batches, in ticks times the depth. */
     private long paceStart;
@@ -104,7 +104,7 @@ public final class Pipeline {
         inFlight.put(seq, new InFlightBatch(batch.operationCount(), LogSize.batchBytes(batch), tick));
         inFlightBytes += LogSize.batchBytes(batch);
         inFlightOperations += batch.operationCount();
-        lastProposalTick = tick;
+        lastPrePrepareTick = tick;
         // A late batch may shorten the next interval by a tick. Otherwise, every interval would be rounded up to whole
         // ticks, and requests that a distant client has already paced would wait a second time.
         long earliest = (isDistant() ? tick - 1 : tick) * depth;
@@ -175,7 +175,7 @@ public final class Pipeline {
 
     private boolean isPacedBatchDue(long tick) {
         return (isDistant() || latencyTicks() >= HIGH_LATENCY_TICKS)
-                && tick > lastProposalTick
+                && tick > lastPrePrepareTick
                 && tick * depth >= paceStart + latencyTicks();
     }
 

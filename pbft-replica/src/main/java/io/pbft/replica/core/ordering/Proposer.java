@@ -22,7 +22,7 @@ public final class Proposer {
     private final Agreement agreement;
     private final ClockEstimator clocks;
     private final IdleCheckpointTrigger idleCheckpoints;
-    private final PendingProposals pendingProposals;
+    private final PendingPrePrepares pendingPrePrepares;
     private final Pipeline pipeline;
 
     /** The next sequence number that this replica assigns while it is primary. */
@@ -35,12 +35,12 @@ public final class Proposer {
             Agreement agreement,
             ClockEstimator clocks,
             IdleCheckpointTrigger idleCheckpoints,
-            PendingProposals pendingProposals) {
+            PendingPrePrepares pendingPrePrepares) {
         this.state = state;
         this.agreement = agreement;
         this.clocks = clocks;
         this.idleCheckpoints = idleCheckpoints;
-        this.pendingProposals = pendingProposals;
+        this.pendingPrePrepares = pendingPrePrepares;
         this.pipeline = new Pipeline(
                 state.parameters.pipelineDepth(),
                 state.parameters.batchOperationsMax(),
@@ -69,14 +69,14 @@ public final class Proposer {
             if (requests.isEmpty()) {
                 break;
             }
-            propose(state.registry.buildBatch(nextSeq, clocks.proposalTimeMillis(), requests), out);
+            propose(state.registry.buildBatch(nextSeq, clocks.batchTimeMillis(), requests), out);
         }
     }
 
     /** Waits for the batches in flight, because they may fire or cancel the timer (rule: due timers). */
     private void proposeTimerBatch(Effects out) {
         if (state.hasTimer() && lastAssignedSeq() == state.lastExecuted() && mayProposeInWindow() && !isLogFull()) {
-            long timeMillis = clocks.proposalTimeMillis();
+            long timeMillis = clocks.batchTimeMillis();
             if (state.isTimerDue(timeMillis)) {
                 propose(new Batch(timeMillis, List.of()), out);
             }
@@ -120,7 +120,7 @@ public final class Proposer {
     }
 
     private boolean isLogFull() {
-        return state.log.logSize().isFull(pendingProposals.bytes());
+        return state.log.logSize().isFull(pendingPrePrepares.bytes());
     }
 
     /**
@@ -146,8 +146,8 @@ public final class Proposer {
 
     private boolean mayProposeInWindow() {
         // Leave the last checkpoint interval of the window free, so that a backup whose window advances slightly later
-        // than the primary's can still accept every proposal.
-        return hasPipelineCapacity() && nextSeq <= DivergenceRecovery.proposalLimitSeq(state);
+        // than the primary's can still accept every PRE-PREPARE.
+        return hasPipelineCapacity() && nextSeq <= DivergenceRecovery.orderingLimitSeq(state);
     }
 
     private boolean hasPipelineCapacity() {
@@ -172,7 +172,7 @@ public final class Proposer {
         viewStartSeq = seq;
         nextSeq = seq + 1;
         pipeline.clear();
-        pendingProposals.clear();
+        pendingPrePrepares.clear();
     }
 
     /** Returns whether this primary is still executing batches of earlier views, for which backups excuse no pause. */

@@ -2,7 +2,7 @@ package io.pbft.replica.core.ordering;
 
 import io.pbft.crypto.Digest;
 import io.pbft.protocol.Verified;
-import io.pbft.protocol.message.BroadcastAck;
+import io.pbft.protocol.message.Held;
 import io.pbft.replica.core.Effect;
 import io.pbft.replica.core.Effects;
 import io.pbft.replica.core.state.ReplicaState;
@@ -11,11 +11,11 @@ import java.util.TreeMap;
 import java.util.function.BiConsumer;
 
 /**
- * Delays a request that its client broadcast until the backups report that they have it, and then adds it to the
+ * Delays a request that its client spread until the backups report that they have it, and then adds it to the
  * primary's queue (rule: spread requests). The request waits outside the queue and outside any batch, so a client that
  * sends to only some replicas delays only itself. Not thread-safe.
  */
-public final class BroadcastWaiter {
+public final class SpreadWaiter {
     /**
      * The maximum delay is the request timeout divided by this value, which is half of the client's retransmission
      * delay.
@@ -33,13 +33,13 @@ public final class BroadcastWaiter {
      *
      * @param requestHandler handles a request as if it had just been sent to this replica only
      */
-    public BroadcastWaiter(ReplicaState state, BiConsumer<Verified<?>, Effects> requestHandler) {
+    public SpreadWaiter(ReplicaState state, BiConsumer<Verified<?>, Effects> requestHandler) {
         this.state = state;
         this.requestHandler = requestHandler;
     }
 
     /**
-     * Handles a newly stored broadcast request. A backup notifies the primary, and the primary starts to wait for the
+     * Handles a newly stored spread request. A backup notifies the primary, and the primary starts to wait for the
      * backups.
      */
     public void onRequestStored(Digest request, Effects out) {
@@ -48,17 +48,17 @@ public final class BroadcastWaiter {
             waitsByRequest.put(request, new Wait(state.currentTick(), state.currentTick() + timeoutTicks));
             enqueueIfReady(request, out);
         } else if (state.primary() != state.self) {
-            out.add(new Effect.Send(ReplicaState.replicaNode(state.primary()), new BroadcastAck(request)));
+            out.add(new Effect.Send(ReplicaState.replicaNode(state.primary()), new Held(request)));
         }
     }
 
-    public void onBroadcastAck(int backup, Digest request, Effects out) {
-        state.broadcastAcks.add(backup, request);
+    public void onHeld(int backup, Digest request, Effects out) {
+        state.heldReports.add(backup, request);
         enqueueIfReady(request, out);
     }
 
     public void tick(Effects out) {
-        state.broadcastRequests.tick();
+        state.spreadRequests.tick();
         for (Digest request : List.copyOf(waitsByRequest.keySet())) {
             enqueueIfReady(request, out);
         }
@@ -72,7 +72,7 @@ public final class BroadcastWaiter {
         int holding = 0;
         int missingCount = 0;
         for (int backup : state.members.ids()) {
-            if (state.broadcastAcks.hasRequest(backup, request)) {
+            if (state.heldReports.hasRequest(backup, request)) {
                 holding++;
             } else if (backup != state.self && state.connections.isOpen(backup)) {
                 missingCount++;
@@ -81,9 +81,9 @@ public final class BroadcastWaiter {
         if (missingCount == 0
                 || state.currentTick() >= wait.dueTick()
                 || !state.isPrimary()
-                || state.broadcastRequests.find(request).isEmpty()) {
+                || state.spreadRequests.find(request).isEmpty()) {
             waitsByRequest.remove(request);
-            state.broadcastRequests.take(request).ifPresent(broadcast -> requestHandler.accept(broadcast, out));
+            state.spreadRequests.take(request).ifPresent(broadcast -> requestHandler.accept(broadcast, out));
         } else if (holding >= state.quorum.prepares()) {
             // The remaining backups may be faulty, so give them only as much additional time as the first ones took.
             long dueTick = Math.min(wait.dueTick(), 2 * state.currentTick() - wait.sinceTick() + 1);

@@ -71,7 +71,7 @@ public final class ClockEstimator {
     /**
      * Returns the {@code awaitedSeq} field for this replica's next STATUS. If it is waiting for checkpoint {@code number},
      * the field alternates between that number and the clock. Clock readings must keep flowing, because a replica with
-     * a faulty clock rejects all proposals until it knows a quorum of clocks, and the awaited checkpoint may need its
+     * a faulty clock rejects all PRE-PREPAREs until it knows a quorum of clocks, and the awaited checkpoint may need its
      * vote.
      */
     public long encodeAwaitedField(long number) {
@@ -134,7 +134,7 @@ public final class ClockEstimator {
     }
 
     /** Returns the timestamp to propose, which is the local time clamped to the plausible range. */
-    public long proposalTimeMillis() {
+    public long batchTimeMillis() {
         return Math.max(1, state.wallMillis() + plausibleRange().clamp(0));
     }
 

@@ -46,17 +46,17 @@ public final class DivergenceRecovery {
     }
 
     /**
-     * Returns the last sequence number for ordinary proposals. The last checkpoint interval of the window stays free.
+     * Returns the last sequence number for ordinary PRE-PREPAREs. The last checkpoint interval of the window stays free.
      */
-    public static long proposalLimitSeq(ReplicaState state) {
-        return proposalLimitSeq(state, state.lowWaterMark());
+    public static long orderingLimitSeq(ReplicaState state) {
+        return orderingLimitSeq(state, state.lowWaterMark());
     }
 
     /**
      * Returns that limit for a window that starts at {@code stable}. A full interval also stays free before an era
      * boundary.
      */
-    public static long proposalLimitSeq(ReplicaState state, long stable) {
+    public static long orderingLimitSeq(ReplicaState state, long stable) {
         return Math.min(stable + state.parameters.window(), state.eraBoundary())
                 - state.parameters.checkpointInterval();
     }
@@ -76,7 +76,7 @@ public final class DivergenceRecovery {
      * the window.
      */
     public static boolean mayHaveCheckpoint(ReplicaState state, long seq) {
-        return state.config.isCheckpoint(seq) || seq > proposalLimitSeq(state) || state.isEndOfRepair(seq);
+        return state.config.isCheckpoint(seq) || seq > orderingLimitSeq(state) || state.isEndOfRepair(seq);
     }
 
     /**
@@ -84,13 +84,13 @@ public final class DivergenceRecovery {
      * window does.
      */
     public static boolean isExtraCheckpoint(ReplicaState state, long seq, Batch batch) {
-        return seq > proposalLimitSeq(state) && batch.isNull();
+        return seq > orderingLimitSeq(state) && batch.isNull();
     }
 
     private long nextCheckpointSeq() {
         long next = state.lastExecuted() + 1;
         long usual = state.config.checkpointFrom(next);
-        return usual <= proposalLimitSeq(state) ? usual : next;
+        return usual <= orderingLimitSeq(state) ? usual : next;
     }
 
     /**
@@ -112,10 +112,10 @@ public final class DivergenceRecovery {
 
     /**
      * Requests an extra checkpoint if no regular one can cover {@code seq}. A window that starts at the end of a repair,
-     * or at an extra checkpoint, has ordinary proposals after its last regular checkpoint.
+     * or at an extra checkpoint, has ordinary PRE-PREPAREs after its last regular checkpoint.
      */
     public void ensureCheckpointFrom(long seq) {
-        long limit = proposalLimitSeq(state);
+        long limit = orderingLimitSeq(state);
         if (state.statesDiffer() && seq <= limit && state.config.checkpointFrom(seq) > limit) {
             awaitedSeq = Math.max(awaitedSeq, limit + 1);
         }

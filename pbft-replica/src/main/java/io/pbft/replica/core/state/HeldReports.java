@@ -16,7 +16,7 @@ import java.util.TreeSet;
  * request itself. A false report harms only its sender, which then receives an outline that it cannot complete. Not
  * thread-safe.
  */
-public final class BroadcastAcks {
+public final class HeldReports {
     public static final int PER_BACKUP_MAX = 1_024;
 
     private static final class HeldDigests {

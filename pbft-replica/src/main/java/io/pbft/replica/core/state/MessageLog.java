@@ -6,7 +6,7 @@ import io.pbft.protocol.message.Commit;
 import io.pbft.protocol.message.PrePrepare;
 import io.pbft.protocol.message.Prepare;
 import io.pbft.protocol.message.PreparedCertificate;
-import io.pbft.protocol.message.Proposal;
+import io.pbft.protocol.message.ProposedBatch;
 import io.pbft.protocol.message.Signed;
 import io.pbft.replica.core.InvariantViolation;
 import io.pbft.replica.core.Recovered;
@@ -103,9 +103,9 @@ public final class MessageLog {
         highestCommitSentSeq = Math.max(highestCommitSentSeq, certificate.seq());
     }
 
-    /** Discards the proposals of earlier views once the replica has entered the current view. */
-    public void discardEarlierProposals() {
-        slots.values().forEach(slot -> slot.discardProposalsBefore(state.view()));
+    /** Discards the PRE-PREPAREs of earlier views once the replica has entered the current view. */
+    public void discardEarlierPrePrepares() {
+        slots.values().forEach(slot -> slot.discardPrePreparesBefore(state.view()));
     }
 
     /** Moves an executed batch to the archive. Its slot is gone if the window moved while the batch was executing. */
@@ -127,18 +127,18 @@ public final class MessageLog {
     /** Rebuilds the log from the journal. The view and the stable checkpoint must be restored first. */
     public void restore(Recovered recovered) {
         InvariantViolation.check(slots.isEmpty(), "the journal was restored into a log that is not empty");
-        for (Proposal proposal : recovered.proposals()) {
-            long seq = proposal.prePrepare().statement().seq();
+        for (ProposedBatch proposed : recovered.prePrepares()) {
+            long seq = proposed.prePrepare().statement().seq();
             if (!state.inWindow(seq)) {
                 continue;
             }
             Slot slot = getOrCreateSlot(seq);
             Signed<PrePrepare> known = slot.acceptedPrePrepare();
-            long view = proposal.prePrepare().statement().view();
+            long view = proposed.prePrepare().statement().view();
             if (known == null || known.statement().view() < view) {
-                slot.accept(proposal);
+                slot.accept(proposed);
             }
-            if (proposal.prePrepare().statement().replica() == state.self) {
+            if (proposed.prePrepare().statement().replica() == state.self) {
                 slot.restorePrepareView(view);
             }
         }
@@ -147,10 +147,10 @@ public final class MessageLog {
                 getOrCreateSlot(certificate.seq()).markPrepared(certificate);
             }
         }
-        for (Proposal proposal : recovered.proposals()) {
-            if (state.inWindow(proposal.prePrepare().statement().seq())) {
-                getOrCreateSlot(proposal.prePrepare().statement().seq())
-                        .offerBatch(proposal.prePrepare().statement().digest(), proposal.batch());
+        for (ProposedBatch proposed : recovered.prePrepares()) {
+            if (state.inWindow(proposed.prePrepare().statement().seq())) {
+                getOrCreateSlot(proposed.prePrepare().statement().seq())
+                        .offerBatch(proposed.prePrepare().statement().digest(), proposed.batch());
             }
         }
         for (Signed<Prepare> vote : recovered.prepares()) {
@@ -173,7 +173,7 @@ public final class MessageLog {
             }
         }
         if (state.isNormal()) {
-            discardEarlierProposals();
+            discardEarlierPrePrepares();
         }
         logSize.onRecovered();
     }

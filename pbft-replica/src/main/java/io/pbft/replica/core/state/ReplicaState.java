@@ -63,8 +63,8 @@ public final class ReplicaState {
     public final EventLog eventLog;
     public final RequestQueue queue;
     public final ClientPacing pacing;
-    public final BroadcastRequests broadcastRequests = new BroadcastRequests(this);
-    public final BroadcastAcks broadcastAcks = new BroadcastAcks();
+    public final SpreadRequests spreadRequests = new SpreadRequests(this);
+    public final HeldReports heldReports = new HeldReports();
     public final MessageLog log;
     public final OutcomeLog outcomes;
     public final LocalCheckpoints localCheckpoints = new LocalCheckpoints();
@@ -200,9 +200,9 @@ public final class ReplicaState {
         if (entered == null || entered.statement().view() != view) {
             return null;
         }
-        for (Signed<PrePrepare> proposal : entered.statement().proposals()) {
-            if (proposal.statement().seq() == seq) {
-                return proposal;
+        for (Signed<PrePrepare> prePrepare : entered.statement().prePrepares()) {
+            if (prePrepare.statement().seq() == seq) {
+                return prePrepare;
             }
         }
         return null;

@@ -8,7 +8,7 @@ import io.pbft.protocol.message.Decision;
 import io.pbft.protocol.message.PrePrepare;
 import io.pbft.protocol.message.Prepare;
 import io.pbft.protocol.message.PreparedCertificate;
-import io.pbft.protocol.message.Proposal;
+import io.pbft.protocol.message.ProposedBatch;
 import io.pbft.protocol.message.Signed;
 import io.pbft.protocol.message.Vote;
 import io.pbft.replica.core.InvariantViolation;
@@ -45,7 +45,7 @@ public final class Slot {
     private @Nullable CommitCertificate commitCertificate;
 
     /**
-     * The batches of the accepted proposal, the unaccepted proposal and the two certificates, by digest. The committed batch
+     * The batches of the accepted PRE-PREPARE, the unaccepted PRE-PREPARE and the two certificates, by digest. The committed batch
      * is removed when it is archived.
      */
     private final TreeMap<Digest, Batch> batches = new TreeMap<>();
@@ -83,9 +83,9 @@ public final class Slot {
     }
 
     /** Combines an accepted PRE-PREPARE with its batch. */
-    public Proposal proposal(Signed<PrePrepare> prePrepare) {
+    public ProposedBatch proposedBatch(Signed<PrePrepare> prePrepare) {
         Batch batch = batch(prePrepare.statement().digest());
-        return new Proposal(
+        return new ProposedBatch(
                 prePrepare, InvariantViolation.checkNotNull(batch, "an accepted batch is missing from the log"));
     }
 
@@ -188,15 +188,15 @@ public final class Slot {
         lastCommitView = Math.max(lastCommitView, view);
     }
 
-    public void accept(Proposal proposal) {
-        checkSeq(proposal.prePrepare().statement().seq());
-        acceptedPrePrepare = proposal.prePrepare();
+    public void accept(ProposedBatch proposed) {
+        checkSeq(proposed.prePrepare().statement().seq());
+        acceptedPrePrepare = proposed.prePrepare();
         abstained = false;
-        storeBatch(proposal.prePrepare().statement().digest(), proposal.batch());
+        storeBatch(proposed.prePrepare().statement().digest(), proposed.batch());
         dropUnreferencedBatches();
     }
 
-    /** Stores the batch of a proposal that this replica did not accept, to avoid fetching it if the peers commit it. */
+    /** Stores the batch of a PRE-PREPARE that this replica did not accept, to avoid fetching it if the peers commit it. */
     public void storeUnacceptedBatch(Digest digest, Batch batch) {
         unacceptedDigest = digest;
         storeBatch(digest, batch);
@@ -246,7 +246,7 @@ public final class Slot {
         digests.removeIf(this::hasBatch);
     }
 
-    /** Stores a batch if a proposal or certificate in this slot refers to it, and returns whether one does. */
+    /** Stores a batch if a PRE-PREPARE or certificate in this slot refers to it, and returns whether one does. */
     public boolean offerBatch(Digest digest, Batch batch) {
         if (!isReferenced(digest)) {
             return false;
@@ -309,10 +309,10 @@ public final class Slot {
     }
 
     /**
-     * Discards the proposals of earlier views when {@code view} starts. A batch that prepared or committed is retained
+     * Discards the PRE-PREPAREs of earlier views when {@code view} starts. A batch that prepared or committed is retained
      * for its certificate.
      */
-    void discardProposalsBefore(long view) {
+    void discardPrePreparesBefore(long view) {
         if (acceptedPrePrepare != null && acceptedPrePrepare.statement().view() < view) {
             acceptedPrePrepare = null;
         }

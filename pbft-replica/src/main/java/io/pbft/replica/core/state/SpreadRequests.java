@@ -4,8 +4,8 @@ import io.pbft.crypto.Digest;
 import io.pbft.protocol.Verified;
 import io.pbft.protocol.codec.Codec;
 import io.pbft.protocol.message.Batch;
-import io.pbft.protocol.message.client.BroadcastRequest;
 import io.pbft.protocol.message.client.Request;
+import io.pbft.protocol.message.client.SpreadRequest;
 import io.pbft.replica.core.InvariantViolation;
 import java.util.ArrayList;
 import java.util.List;
@@ -13,12 +13,12 @@ import java.util.Optional;
 import java.util.TreeMap;
 
 /**
- * Stores the requests that clients broadcast with {@link BroadcastRequest} until they are proposed. They start no timer, because
+ * Stores the requests that clients spread with {@link SpreadRequest} until they are proposed. They start no timer, because
  * the client may not have sent them to the primary. They use the capacity that the {@link RequestQueue} leaves free,
  * and the client with the most bytes is evicted first. Eviction is harmless, because the primary sends any request that
  * a backup lacks. Not thread-safe.
  */
-public final class BroadcastRequests {
+public final class SpreadRequests {
     /** The limit per client, which allows four requests for each of its sessions with the default parameters. */
     public static final int CLIENT_REQUESTS_MAX = 64;
 
@@ -38,18 +38,18 @@ public final class BroadcastRequests {
     private final TreeMap<Integer, ClientRequests> byClient = new TreeMap<>();
     private long bytes;
 
-    BroadcastRequests(ReplicaState state) {
+    SpreadRequests(ReplicaState state) {
         this.state = state;
     }
 
     /** Stores a request. Returns false if it is already stored or does not fit. */
     public boolean add(Verified<?> broadcast) {
-        Request request = broadcast.message(BroadcastRequest.class).request().statement();
+        Request request = broadcast.message(SpreadRequest.class).request().statement();
         long size = Math.max(
                 REQUEST_CHARGE_BYTES_MIN,
-                Codec.encodedSize(broadcast.message(BroadcastRequest.class).request()));
+                Codec.encodedSize(broadcast.message(SpreadRequest.class).request()));
         ClientRequests share = byClient.getOrDefault(request.client(), new ClientRequests());
-        // Drop settled requests, which arrived after their proposals or were executed through catch-up.
+        // Drop settled requests, which arrived after their PRE-PREPAREs or were executed through catch-up.
         List.copyOf(share.requests).stream()
                 .filter(stored -> state.clientTable.isSettled(stored.request()))
                 .forEach(this::remove);

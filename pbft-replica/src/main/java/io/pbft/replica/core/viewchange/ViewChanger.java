@@ -6,7 +6,7 @@ import io.pbft.protocol.message.Batch;
 import io.pbft.protocol.message.NewView;
 import io.pbft.protocol.message.PrePrepare;
 import io.pbft.protocol.message.PreparedCertificate;
-import io.pbft.protocol.message.Proposal;
+import io.pbft.protocol.message.ProposedBatch;
 import io.pbft.protocol.message.Signed;
 import io.pbft.protocol.message.ViewChange;
 import io.pbft.protocol.message.client.Request;
@@ -23,7 +23,7 @@ import io.pbft.replica.core.monitor.LoneViewChanges;
 import io.pbft.replica.core.monitor.PreferredPrimary;
 import io.pbft.replica.core.monitor.PrimaryMonitor;
 import io.pbft.replica.core.ordering.Agreement;
-import io.pbft.replica.core.ordering.DeferredProposals;
+import io.pbft.replica.core.ordering.DeferredPrePrepares;
 import io.pbft.replica.core.ordering.Proposer;
 import io.pbft.replica.core.ordering.RequestForwarder;
 import io.pbft.replica.core.state.ReplicaState;
@@ -37,7 +37,7 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Implements view changes (OSDI'99, section 4.4; TOCS'02, section 4.5). It leaves the current view, collects the
- * peers' VIEW-CHANGEs, computes the initial proposals of the next view and enters it. Not thread-safe.
+ * peers' VIEW-CHANGEs, computes the initial PRE-PREPAREs of the next view and enters it. Not thread-safe.
  *
  * <p>{@link PrimaryMonitor} decides when to leave a view, and {@link NewViewTimer} decides when to abandon a view that
  * does not start. The request timer does not run during a view change. {@link NewViewBatches} fetches the batches that
@@ -49,7 +49,7 @@ public final class ViewChanger {
     private final ReplicaState state;
     private final Agreement agreement;
     private final Proposer proposer;
-    private final DeferredProposals deferredProposals;
+    private final DeferredPrePrepares deferredPrePrepares;
     private final Checkpoints checkpoints;
 
     /** The VIEW-CHANGE with the highest view from each replica, including this one. */
@@ -70,7 +70,7 @@ public final class ViewChanger {
             ReplicaState state,
             Agreement agreement,
             Proposer proposer,
-            DeferredProposals deferredProposals,
+            DeferredPrePrepares deferredPrePrepares,
             Checkpoints checkpoints,
             PrimaryMonitor primaryMonitor,
             LoneViewChanges loneViewChanges,
@@ -79,7 +79,7 @@ public final class ViewChanger {
         this.state = state;
         this.agreement = agreement;
         this.proposer = proposer;
-        this.deferredProposals = deferredProposals;
+        this.deferredPrePrepares = deferredPrePrepares;
         this.checkpoints = checkpoints;
         this.primaryMonitor = primaryMonitor;
         this.loneViewChanges = loneViewChanges;
@@ -163,7 +163,7 @@ public final class ViewChanger {
      * Leaves the view if this restarted primary may have proposed batches above {@code last} before it crashed. If it
      * continued, it could propose different batches for the same sequence numbers.
      */
-    public void resignIfProposalsLost(long last, Effects out) {
+    public void resignIfPrePreparesLost(long last, Effects out) {
         if (state.mayHaveProposedBeyond(last)) {
             leaveView(state.view() + 1, "the primary restarted and may have lost some of its proposals", out);
         }
@@ -262,11 +262,11 @@ public final class ViewChanger {
             return;
         }
         NewViewPlan plan = NewViewPlan.of(viewChanges, NewViewPlan.NULL_DIGEST);
-        List<PrePrepare> proposals = new ArrayList<>();
+        List<PrePrepare> prePrepares = new ArrayList<>();
         List<Batch> batches = new ArrayList<>();
         for (long seq = plan.minSeq() + 1; seq <= plan.maxSeq(); seq++) {
             Digest digest = plan.digest(seq);
-            proposals.add(new PrePrepare(state.view(), seq, digest, state.self));
+            prePrepares.add(new PrePrepare(state.view(), seq, digest, state.self));
             batches.add(newViewBatches.requireBatch(seq, digest));
             if (digest.equals(NewViewPlan.NULL_DIGEST)) {
                 state.reportEvent(
@@ -274,7 +274,7 @@ public final class ViewChanger {
             }
         }
         newViewSent = true;
-        out.add(new Effect.JournalAndSend(new Promise.SendNewView(state.view(), viewChanges, proposals, batches)));
+        out.add(new Effect.JournalAndSend(new Promise.SendNewView(state.view(), viewChanges, prePrepares, batches)));
     }
 
     public void onNewView(Signed<NewView> message, Effects out) {
@@ -325,12 +325,12 @@ public final class ViewChanger {
      * 4.4).
      */
     private static boolean matchesPlan(NewView newView, NewViewPlan plan) {
-        if (newView.proposals().size() != plan.digests().size()) {
+        if (newView.prePrepares().size() != plan.digests().size()) {
             return false;
         }
         long seq = plan.minSeq();
-        for (Signed<PrePrepare> proposal : newView.proposals()) {
-            PrePrepare prePrepare = proposal.statement();
+        for (Signed<PrePrepare> proposed : newView.prePrepares()) {
+            PrePrepare prePrepare = proposed.statement();
             seq++;
             if (prePrepare.seq() != seq
                     || prePrepare.view() != newView.view()
@@ -373,15 +373,15 @@ public final class ViewChanger {
         state.queue.onViewStarted(state.currentTick());
         requeueDroppedRequests(plan);
         proposer.startView(Math.max(plan.maxSeq(), state.lowWaterMark()));
-        deferredProposals.clear();
-        for (Signed<PrePrepare> prePrepare : newView.proposals()) {
+        deferredPrePrepares.clear();
+        for (Signed<PrePrepare> prePrepare : newView.prePrepares()) {
             long seq = prePrepare.statement().seq();
             Batch batch = batches.get(seq);
             if (batch != null && state.inWindow(seq) && !rejoining) {
-                agreement.acceptPrePrepare(state.log.getOrCreateSlot(seq), new Proposal(prePrepare, batch), out);
+                agreement.acceptPrePrepare(state.log.getOrCreateSlot(seq), new ProposedBatch(prePrepare, batch), out);
             }
         }
-        state.log.discardEarlierProposals();
+        state.log.discardEarlierPrePrepares();
         latestViewChanges.values().removeIf(vote -> vote.statement().view() <= state.view());
         newViewBatches.clear();
         newViewSent = false;
@@ -402,7 +402,7 @@ public final class ViewChanger {
                             && plan.digest(slot.seq).equals(accepted.statement().digest()))) {
                 continue;
             }
-            Batch batch = slot.proposal(accepted).batch();
+            Batch batch = slot.proposedBatch(accepted).batch();
             for (int i = 0; i < batch.requests().size(); i++) {
                 Signed<Request> request = batch.requests().get(i);
                 if (state.registry.isSignedWithCurrentKey(slot.seq, batch, i)
@@ -560,7 +560,7 @@ public final class ViewChanger {
             state.finishRejoining(view, reason, out);
         } else {
             state.finishRejoining(state.view(), reason, out);
-            resignIfProposalsLost(Math.max(proposer.lastAssignedSeq(), state.lastExecuted()), out);
+            resignIfPrePreparesLost(Math.max(proposer.lastAssignedSeq(), state.lastExecuted()), out);
         }
         // Re-evaluate the VIEW-CHANGEs that arrived while this replica could not vote, because duplicates are ignored.
         followResigningPrimary(out);

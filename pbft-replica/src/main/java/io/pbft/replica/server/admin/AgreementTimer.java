@@ -6,7 +6,7 @@ import io.micrometer.core.instrument.MeterRegistry;
 import io.micrometer.core.instrument.Timer;
 import io.pbft.protocol.message.Message;
 import io.pbft.protocol.message.Prepare;
-import io.pbft.protocol.message.Proposal;
+import io.pbft.protocol.message.ProposedBatch;
 import io.pbft.protocol.message.Signed;
 import io.pbft.protocol.message.client.Reply;
 import java.time.Duration;
@@ -16,7 +16,7 @@ import java.util.concurrent.ConcurrentSkipListMap;
 import java.util.concurrent.TimeUnit;
 
 /**
- * Measures the time from this replica's proposal or PREPARE for a batch to its first reply. It observes outgoing
+ * Measures the time from this replica's PRE-PREPARE or PREPARE for a batch to its first reply. It observes outgoing
  * messages, so that the core needs no clock. Thread-safe.
  */
 final class AgreementTimer {
@@ -44,8 +44,8 @@ final class AgreementTimer {
     }
 
     void onSent(Message message, long nanos) {
-        if (message instanceof Proposal proposal) {
-            startTimingBatch(proposal.prePrepare().statement().seq(), nanos);
+        if (message instanceof ProposedBatch proposed) {
+            startTimingBatch(proposed.prePrepare().statement().seq(), nanos);
         } else if (message instanceof Signed<?> signed && signed.statement() instanceof Prepare prepare) {
             startTimingBatch(prepare.seq(), nanos);
         } else if (message instanceof Reply reply && !reply.items().isEmpty()) {

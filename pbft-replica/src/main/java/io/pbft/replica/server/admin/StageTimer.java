@@ -4,10 +4,10 @@ import com.google.errorprone.annotations.concurrent.GuardedBy;
 import io.micrometer.core.instrument.FunctionTimer;
 import io.micrometer.core.instrument.MeterRegistry;
 import io.pbft.protocol.message.Message;
-import io.pbft.protocol.message.Proposal;
+import io.pbft.protocol.message.ProposedBatch;
 import io.pbft.protocol.message.Signed;
-import io.pbft.protocol.message.client.BroadcastRequest;
 import io.pbft.protocol.message.client.Request;
+import io.pbft.protocol.message.client.SpreadRequest;
 import io.pbft.replica.driver.Stage;
 import java.util.EnumMap;
 import java.util.EnumSet;
@@ -119,8 +119,8 @@ public final class StageTimer {
     public void onReceived(Message message) {
         if (message instanceof Signed<?> signed && signed.statement() instanceof Request request) {
             startQueueStage(request, clock.getAsLong());
-        } else if (message instanceof BroadcastRequest broadcast) {
-            onReceived(broadcast.request());
+        } else if (message instanceof SpreadRequest spread) {
+            onReceived(spread.request());
         }
     }
 
@@ -142,9 +142,9 @@ public final class StageTimer {
 
     /** Records that a message was sent. */
     void onSent(Message message) {
-        if (message instanceof Proposal proposal) {
+        if (message instanceof ProposedBatch proposedBatch) {
             long now = clock.getAsLong();
-            proposal.batch().requests().forEach(request -> endQueueStage(request.statement(), now));
+            proposedBatch.batch().requests().forEach(request -> endQueueStage(request.statement(), now));
         }
     }
 

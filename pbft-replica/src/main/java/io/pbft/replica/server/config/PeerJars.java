@@ -16,7 +16,7 @@ import org.slf4j.LoggerFactory;
 
 /**
  * Compares this replica's service jars with those in the greetings of its peers. The replica ignores a peer with
- * incompatible jars, as if that peer were offline. A replica that is alone with its jars therefore receives no proposal
+ * incompatible jars, as if that peer were offline. A replica that is alone with its jars therefore receives no PRE-PREPARE
  * to vote on and no operation to execute. A faulty peer that lies about its jars only silences itself.
  *
  * <p>On an empty state, the earliest version in a jar becomes the active one, so jars that start at different versions

@@ -12,7 +12,7 @@ import io.pbft.protocol.message.OutcomeCertificate;
 import io.pbft.protocol.message.OutcomeRecord;
 import io.pbft.protocol.message.PreparedBatch;
 import io.pbft.protocol.message.PreparedCertificate;
-import io.pbft.protocol.message.Proposal;
+import io.pbft.protocol.message.ProposedBatch;
 import io.pbft.protocol.proof.EraHistory;
 import io.pbft.protocol.proof.EraProofChain;
 import io.pbft.protocol.repair.OutcomeHistory;
@@ -67,7 +67,7 @@ public record BackupJournal(
                 continue;
             }
             if (entry.kind() == JournalEntry.Kind.PROPOSAL) {
-                Batch batch = ((Proposal) Codec.decode(entry.content())).batch();
+                Batch batch = ((ProposedBatch) Codec.decode(entry.content())).batch();
                 proposed.put(batch.digest(), batch);
             } else if (entry.kind() == JournalEntry.Kind.PREPARED) {
                 certificates.add(Codec.decodePreparedCertificate(entry.content()));

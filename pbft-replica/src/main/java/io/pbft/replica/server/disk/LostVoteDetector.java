@@ -13,7 +13,7 @@ import io.pbft.protocol.message.NewView;
 import io.pbft.protocol.message.PrePrepare;
 import io.pbft.protocol.message.Prepare;
 import io.pbft.protocol.message.PreparedCertificate;
-import io.pbft.protocol.message.Proposal;
+import io.pbft.protocol.message.ProposedBatch;
 import io.pbft.protocol.message.Signed;
 import io.pbft.protocol.message.StableProof;
 import io.pbft.protocol.message.ViewChange;
@@ -75,7 +75,7 @@ public final class LostVoteDetector {
         this.highestRequestedView = recoveredView;
         recovered.viewChange().ifPresent(this::recordSent);
         recovered.newView().ifPresent(this::recordSent);
-        recovered.proposals().forEach(this::recordSent);
+        recovered.prePrepares().forEach(this::recordSent);
         recovered.prepares().forEach(this::recordSent);
         recovered.commits().forEach(this::recordSent);
         recovered.checkpoints().forEach(this::recordSent);
@@ -83,8 +83,8 @@ public final class LostVoteDetector {
 
     /** Records a promise before it is sent. */
     public void recordSent(Message message) {
-        if (message instanceof Proposal proposal) {
-            recordVote(proposal.prePrepare());
+        if (message instanceof ProposedBatch proposed) {
+            recordVote(proposed.prePrepare());
         } else if (message instanceof Signed<?> signed) {
             if (signed.statement() instanceof Prepare vote) {
                 recordVote(MessageType.PREPARE, vote.seq(), vote.view());
@@ -96,13 +96,13 @@ public final class LostVoteDetector {
                 highestRequestedView = Math.max(highestRequestedView, viewChange.view());
             } else if (signed.statement() instanceof NewView newView) {
                 highestEnteredView = Math.max(highestEnteredView, newView.view());
-                newView.proposals().forEach(this::recordVote);
+                newView.prePrepares().forEach(this::recordVote);
             }
         }
     }
 
-    private void recordVote(Signed<PrePrepare> proposal) {
-        PrePrepare header = proposal.statement();
+    private void recordVote(Signed<PrePrepare> proposed) {
+        PrePrepare header = proposed.statement();
         if (header.signer().index() == self) {
             recordVote(MessageType.PRE_PREPARE, header.seq(), header.view());
         }
@@ -160,9 +160,9 @@ public final class LostVoteDetector {
     private void check(ViewChange viewChange) {
         check(viewChange.stable());
         for (PreparedCertificate certificate : viewChange.prepared()) {
-            PrePrepare proposal = certificate.prePrepare().statement();
-            if (proposal.view() >= recoveredView) {
-                check(MessageType.PRE_PREPARE, proposal.signer().index(), proposal.seq(), proposal.view());
+            PrePrepare proposed = certificate.prePrepare().statement();
+            if (proposed.view() >= recoveredView) {
+                check(MessageType.PRE_PREPARE, proposed.signer().index(), proposed.seq(), proposed.view());
             }
             for (Signed<Prepare> vote : certificate.prepares()) {
                 check(MessageType.PREPARE, vote.statement().replica(), certificate.seq(), certificate.view());

@@ -6,7 +6,7 @@ import io.pbft.protocol.NodeId;
 import java.util.OptionalLong;
 
 /**
- * Recognizes a {@link io.pbft.protocol.message.client.SubscribeRequest} without decoding it, so that the response can be routed
+ * Recognizes a {@link io.pbft.protocol.message.client.FollowRequest} without decoding it, so that the response can be routed
  * to the connection that sent it.
  */
 public final class SubscriptionFrame {

@@ -8,7 +8,7 @@ import io.pbft.protocol.codec.CompactReplyCodec;
 import io.pbft.protocol.membership.Members;
 import io.pbft.protocol.message.Message;
 import io.pbft.protocol.message.Outline;
-import io.pbft.protocol.message.Proposal;
+import io.pbft.protocol.message.ProposedBatch;
 import io.pbft.protocol.message.client.Events;
 import io.pbft.protocol.message.client.Reply;
 import io.pbft.replica.Outbox;
@@ -101,10 +101,10 @@ public final class TransportOutbox implements Outbox {
     }
 
     @Override
-    public void propose(Proposal proposal, Map<Integer, Outline> outlines) {
+    public void propose(ProposedBatch proposed, Map<Integer, Outline> outlines) {
         for (NodeId to : peers) {
             Outline outline = outlines.get(to.index());
-            send(to, outline == null ? proposal : outline);
+            send(to, outline == null ? proposed : outline);
         }
     }
 

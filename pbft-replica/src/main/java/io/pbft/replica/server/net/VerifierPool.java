@@ -12,10 +12,10 @@ import io.pbft.protocol.message.Batch;
 import io.pbft.protocol.message.BatchBody;
 import io.pbft.protocol.message.Decision;
 import io.pbft.protocol.message.Message;
-import io.pbft.protocol.message.Proposal;
+import io.pbft.protocol.message.ProposedBatch;
 import io.pbft.protocol.message.Signed;
-import io.pbft.protocol.message.client.BroadcastRequest;
 import io.pbft.protocol.message.client.Request;
+import io.pbft.protocol.message.client.SpreadRequest;
 import io.pbft.protocol.validation.ParallelChecks;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
@@ -232,7 +232,7 @@ public final class VerifierPool implements AutoCloseable {
                     from, MessageCounters.VOTE_QUOTA_EXCEEDED, "it votes more often than a correct replica does");
             return false;
         }
-        Message inner = message instanceof BroadcastRequest broadcast ? broadcast.request() : message;
+        Message inner = message instanceof SpreadRequest spread ? spread.request() : message;
         if (inner instanceof Signed<?> signed
                 && signed.statement() instanceof Request
                 && !approvalQuota.tryAdmit(from, signed.as(Request.class), verifier.approvals())) {
@@ -252,8 +252,8 @@ public final class VerifierPool implements AutoCloseable {
     }
 
     private static Batch batchOf(Message message) {
-        if (message instanceof Proposal proposal) {
-            return proposal.batch();
+        if (message instanceof ProposedBatch proposed) {
+            return proposed.batch();
         }
         if (message instanceof Decision decision) {
             return decision.batch();

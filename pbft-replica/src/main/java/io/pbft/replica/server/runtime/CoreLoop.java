@@ -99,7 +99,7 @@ final class CoreLoop {
 
     /**
      * Runs one pass without waiting, on the thread that also serves the network. No frame is written before the pass
-     * ends, so an earlier proposal would not leave sooner. It would only split the requests over more batches.
+     * ends, so an earlier PRE-PREPARE would not leave sooner. It would only split the requests over more batches.
      */
     void runPass() {
         if (report.primary() && inbox.size() > 1) {

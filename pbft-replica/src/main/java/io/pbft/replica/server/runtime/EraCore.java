@@ -172,7 +172,7 @@ final class EraCore {
     }
 
     private void sendInitialInputs() {
-        // The core needs the current time before its first message, to validate the timestamp of the first proposal.
+        // The core needs the current time before its first message, to validate the timestamp of the first PRE-PREPARE.
         driver.handle(new Input.Tick(System.currentTimeMillis()));
         outbox.peers().forEach(other -> driver.handle(new Input.PeerNotConnected(other.index())));
     }

@@ -9,7 +9,7 @@ import io.pbft.protocol.NodeId;
 import io.pbft.protocol.codec.Codec;
 import io.pbft.protocol.membership.Succession;
 import io.pbft.protocol.message.CheckpointCertificate;
-import io.pbft.protocol.message.Proposal;
+import io.pbft.protocol.message.ProposedBatch;
 import io.pbft.protocol.message.Signed;
 import io.pbft.replica.core.CoreEvent;
 import io.pbft.replica.core.Effect;
@@ -130,8 +130,8 @@ final class EraListener implements DriverListener {
     }
 
     @Override
-    public void onProposalReconstructed(NodeId from, Proposal proposal) {
-        network.verifiers().submit(from, Codec.encodeShared(proposal), ConnectionFlow.NONE);
+    public void onPrePrepareReconstructed(NodeId from, ProposedBatch proposed) {
+        network.verifiers().submit(from, Codec.encodeShared(proposed), ConnectionFlow.NONE);
     }
 
     @Override

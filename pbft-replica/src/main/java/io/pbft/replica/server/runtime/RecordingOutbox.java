@@ -3,7 +3,7 @@ package io.pbft.replica.server.runtime;
 import io.pbft.protocol.NodeId;
 import io.pbft.protocol.message.Message;
 import io.pbft.protocol.message.Outline;
-import io.pbft.protocol.message.Proposal;
+import io.pbft.protocol.message.ProposedBatch;
 import io.pbft.replica.Outbox;
 import io.pbft.replica.server.disk.LostVoteDetector;
 import java.util.Map;
@@ -36,9 +36,9 @@ final class RecordingOutbox implements Outbox {
     }
 
     @Override
-    public void propose(Proposal proposal, Map<Integer, Outline> outlines) {
-        lostVoteDetector.recordSent(proposal);
-        sendListener.accept(proposal);
-        delegate.propose(proposal, outlines);
+    public void propose(ProposedBatch proposed, Map<Integer, Outline> outlines) {
+        lostVoteDetector.recordSent(proposed);
+        sendListener.accept(proposed);
+        delegate.propose(proposed, outlines);
     }
 }

@@ -5,7 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.pbft.protocol.NodeId;
 import io.pbft.protocol.message.Checkpoint;
 import io.pbft.protocol.message.Decision;
-import io.pbft.protocol.message.Proposal;
+import io.pbft.protocol.message.ProposedBatch;
 import io.pbft.protocol.message.StableProof;
 import io.pbft.protocol.message.Status;
 import io.pbft.replica.core.CoreHarness;
@@ -82,10 +82,10 @@ class DistantCatchUpTest {
             world.submit(0, number, "op", 0);
             world.deliver();
         }
-        Proposal second = world.sent.stream()
+        ProposedBatch second = world.sent.stream()
                 .map(CoreHarness.Envelope::message)
-                .filter(Proposal.class::isInstance)
-                .map(Proposal.class::cast)
+                .filter(ProposedBatch.class::isInstance)
+                .map(ProposedBatch.class::cast)
                 .reduce((earlier, later) -> later)
                 .orElseThrow();
         Decision decision = world.decision(0, 2, second.batch());

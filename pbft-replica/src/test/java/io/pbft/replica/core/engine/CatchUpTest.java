@@ -21,7 +21,7 @@ import java.util.function.Predicate;
 import org.junit.jupiter.api.Test;
 
 /**
- * Tests which peers a lagging replica queries, and proposals that arrive before the first tick.
+ * Tests which peers a lagging replica queries, and PRE-PREPAREs that arrive before the first tick.
  */
 class CatchUpTest {
     private final CoreHarness world = new CoreHarness(4);
@@ -64,27 +64,27 @@ class CatchUpTest {
     }
 
     @Test
-    void proposalBeforeFirstTickGetsNoPrepare() {
+    void prePrepareBeforeFirstTickGetsNoPrepare() {
         Core core = Replica.withInvariantChecks(world.config(3), Recovered.nothing());
         Batch batch = world.batch("a");
-        Input proposal = new Input.Received(world.verified(NodeId.replica(0), world.proposal(0, 1, batch)));
+        Input proposed = new Input.Received(world.verified(NodeId.replica(0), world.proposedBatch(0, 1, batch)));
         Effects out = new Effects();
-        core.step(proposal, out);
+        core.step(proposed, out);
         assertThat(out.drain()).noneMatch(Effect.JournalAndSend.class::isInstance);
         core.step(new Input.Tick(world.wallMillis()), out);
         out.drain();
-        core.step(proposal, out);
+        core.step(proposed, out);
         assertThat(out.drain())
                 .anyMatch(effect ->
                         effect instanceof Effect.JournalAndSend bind && bind.promise() instanceof Promise.SendPrepare);
     }
 
     @Test
-    void proposalBeforeFirstTickExecutesWithoutFetch() {
+    void prePrepareBeforeFirstTickExecutesWithoutFetch() {
         Core core = Replica.withInvariantChecks(world.config(3), Recovered.nothing());
         Batch batch = world.batch("a");
         Effects out = new Effects();
-        core.step(new Input.Received(world.verified(NodeId.replica(0), world.proposal(0, 1, batch))), out);
+        core.step(new Input.Received(world.verified(NodeId.replica(0), world.proposedBatch(0, 1, batch))), out);
         for (int replica = 0; replica < 3; replica++) {
             core.step(
                     new Input.Received(world.verified(NodeId.replica(replica), world.commit(replica, 0, 1, batch))),

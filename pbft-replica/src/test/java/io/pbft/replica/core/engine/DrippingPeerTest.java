@@ -9,7 +9,7 @@ import io.pbft.protocol.message.BatchBody;
 import io.pbft.protocol.message.Checkpoint;
 import io.pbft.protocol.message.Commit;
 import io.pbft.protocol.message.Decision;
-import io.pbft.protocol.message.Proposal;
+import io.pbft.protocol.message.ProposedBatch;
 import io.pbft.protocol.message.StableProof;
 import io.pbft.protocol.message.Status;
 import io.pbft.replica.core.CoreHarness;
@@ -62,8 +62,8 @@ class DrippingPeerTest {
                 world.deliver();
             }
             for (CoreHarness.Envelope letter : world.sent) {
-                if (letter.message() instanceof Proposal proposal) {
-                    batches.put(proposal.prePrepare().statement().seq(), proposal.batch());
+                if (letter.message() instanceof ProposedBatch proposed) {
+                    batches.put(proposed.prePrepare().statement().seq(), proposed.batch());
                 }
             }
             assertThat(batches).hasSize(count);

@@ -9,11 +9,11 @@ import io.pbft.protocol.Place;
 import io.pbft.protocol.message.Batch;
 import io.pbft.protocol.message.PrePrepare;
 import io.pbft.protocol.message.PreparedCertificate;
-import io.pbft.protocol.message.Proposal;
+import io.pbft.protocol.message.ProposedBatch;
 import io.pbft.protocol.message.Signed;
 import io.pbft.protocol.message.client.Events;
 import io.pbft.protocol.message.client.Events.Availability;
-import io.pbft.protocol.message.client.SubscribeRequest;
+import io.pbft.protocol.message.client.FollowRequest;
 import io.pbft.protocol.proof.EventChain;
 import io.pbft.replica.core.CoreHarness;
 import io.pbft.replica.core.Effect;
@@ -41,11 +41,11 @@ class EventSubscriptionsTest {
         world.deliver();
     }
 
-    private static SubscribeRequest after(long id, Place after, String prefix, long until) {
-        return new SubscribeRequest(id, 1, Bytes.utf8(prefix), Bytes.EMPTY, after, until, false, true);
+    private static FollowRequest after(long id, Place after, String prefix, long until) {
+        return new FollowRequest(id, 1, Bytes.utf8(prefix), Bytes.EMPTY, after, until, false, true);
     }
 
-    private void ask(int replica, SubscribeRequest question) {
+    private void ask(int replica, FollowRequest question) {
         world.step(replica, new Input.Received(world.verified(CLIENT, question)));
     }
 
@@ -85,7 +85,7 @@ class EventSubscriptionsTest {
         run("tell a", "tell b");
         run("tell c");
         for (int replica = 0; replica < 4; replica++) {
-            ask(replica, new SubscribeRequest(1, 1, Bytes.EMPTY, Bytes.EMPTY, new Place(1, 0), 0, false, replica == 2));
+            ask(replica, new FollowRequest(1, 1, Bytes.EMPTY, Bytes.EMPTY, new Place(1, 0), 0, false, replica == 2));
         }
         for (int replica = 0; replica < 4; replica++) {
             assertThat(answers(replica).get(0).marks())
@@ -148,7 +148,7 @@ class EventSubscriptionsTest {
         run("a");
         assertThat(world.node(1).report().lastExecuted()).isZero();
         assertThat(world.node(1).promises(Promise.SendCommit.class)).isEmpty();
-        ask(1, new SubscribeRequest(1, 1, Bytes.EMPTY, Bytes.EMPTY, Place.NOW, 0, true, false));
+        ask(1, new FollowRequest(1, 1, Bytes.EMPTY, Bytes.EMPTY, Place.NOW, 0, true, false));
         assertThat(answers(1)).as("no COMMIT was promised").hasSize(1);
     }
 
@@ -162,10 +162,9 @@ class EventSubscriptionsTest {
             Signed<PrePrepare> prePrepare = new Signed<>(
                     new PrePrepare(0, promised, Batch.NULL.digest(), 0),
                     Signature.copyOf(new byte[Signature.SIZE], 0, Signature.SIZE));
-            state.log.getOrCreateSlot(promised).accept(new Proposal(prePrepare, Batch.NULL));
+            state.log.getOrCreateSlot(promised).accept(new ProposedBatch(prePrepare, Batch.NULL));
             state.log.recordCommitSent(new PreparedCertificate(prePrepare, List.of()));
-            followers.onSubscribe(
-                    CLIENT, new SubscribeRequest(1, 1, Bytes.EMPTY, Bytes.EMPTY, Place.NOW, 0, true, false));
+            followers.onSubscribe(CLIENT, new FollowRequest(1, 1, Bytes.EMPTY, Bytes.EMPTY, Place.NOW, 0, true, false));
             followers.sendResponses(out);
         }
         assertThat(out.drain()).isEmpty();

@@ -2,7 +2,7 @@ package io.pbft.replica.core.monitor;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.pbft.protocol.message.Proposal;
+import io.pbft.protocol.message.ProposedBatch;
 import io.pbft.protocol.message.Status;
 import io.pbft.replica.core.Concern;
 import io.pbft.replica.core.CoreHarness;
@@ -21,11 +21,12 @@ class ComplaintsTest {
     private CoreHarness world = new CoreHarness(4);
     private int number;
 
-    private void delayProposals(int ticks, IntPredicate from, IntPredicate to) {
-        world.delay = letter ->
-                letter.message() instanceof Proposal && from.test(letter.from().index()) && to.test(letter.to())
-                        ? ticks
-                        : 0;
+    private void delayPrePrepares(int ticks, IntPredicate from, IntPredicate to) {
+        world.delay = letter -> letter.message() instanceof ProposedBatch
+                        && from.test(letter.from().index())
+                        && to.test(letter.to())
+                ? ticks
+                : 0;
     }
 
     /** Delays the messages from the lower replicas to replica {@code first} and above. */
@@ -69,7 +70,7 @@ class ComplaintsTest {
     @CsvSource({"4, 2", "6, 3", "7, 3"})
     void complaintsInEveryQuorumReplacePrimary(int replicas, int far) {
         world = new CoreHarness(replicas);
-        delayProposals(20, primary -> primary == 0, backup -> backup >= replicas - far);
+        delayPrePrepares(20, primary -> primary == 0, backup -> backup >= replicas - far);
         ask(3 * PERIOD, 25);
         assertThat(views()).containsOnly(1L);
         assertThat(world.node(replicas - 1).report().concerns()).contains(new Concern(Concern.Kind.SLOW, 0, 0));
@@ -104,14 +105,14 @@ class ComplaintsTest {
     void replicaThatLeftViewCountsEvenIfItsComplaintsWereLost() {
         world.link = letter ->
                 !(letter.message() instanceof Status status && status.isSlowPrimaryReport() && letter.to() != 3);
-        delayProposals(20, primary -> primary == 0, backup -> true);
+        delayPrePrepares(20, primary -> primary == 0, backup -> true);
         ask(3 * PERIOD / 2, 25);
         assertThat(views()).containsOnly(1L);
     }
 
     @Test
     void viewChangesBecomeRarerIfAllPrimariesAreSlow() {
-        delayProposals(20, primary -> true, backup -> true);
+        delayPrePrepares(20, primary -> true, backup -> true);
         // Each request is charged 20 ticks, and the budget is 100 ticks. A replica does not count its own view, so the
         // views
         // last for one, four, four and sixteen budgets.
@@ -121,7 +122,7 @@ class ComplaintsTest {
 
     @Test
     void slowPrimaryIsReplacedAgainOnItsNextTurn() {
-        delayProposals(20, primary -> primary == 0, backup -> backup > 1);
+        delayPrePrepares(20, primary -> primary == 0, backup -> backup > 1);
         ask(2 * PERIOD, 25);
         for (int primary = 1; primary < 4; primary++) {
             world.step(primary, new Input.ShutdownRequested());

@@ -5,7 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.pbft.protocol.Statement;
 import io.pbft.protocol.message.NewView;
 import io.pbft.protocol.message.Outline;
-import io.pbft.protocol.message.Proposal;
+import io.pbft.protocol.message.ProposedBatch;
 import io.pbft.protocol.message.Status;
 import io.pbft.protocol.message.ViewChange;
 import io.pbft.replica.core.CoreHarness;
@@ -138,8 +138,8 @@ class DistantSitesTest {
     void deadlineOfARequestGrowsWithTheRoundTripAndTheBytesAhead(int bytes, int delay, int millis, int view) {
         setRoundTrips(millis, millis);
         world.delay = letter -> letter.message() instanceof Outline
-                        || (letter.message() instanceof Proposal proposal
-                                && proposal.batch()
+                        || (letter.message() instanceof ProposedBatch proposed
+                                && proposed.batch()
                                                 .requests()
                                                 .get(0)
                                                 .statement()

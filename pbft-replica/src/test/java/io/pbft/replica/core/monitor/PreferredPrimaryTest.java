@@ -2,7 +2,7 @@ package io.pbft.replica.core.monitor;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.pbft.protocol.message.Proposal;
+import io.pbft.protocol.message.ProposedBatch;
 import io.pbft.protocol.message.Signed;
 import io.pbft.protocol.message.Status;
 import io.pbft.protocol.message.client.Request;
@@ -82,7 +82,7 @@ class PreferredPrimaryTest {
         assertThat(view()).isEqualTo(2);
         // Replica 2 keeps the role, because it receives no STATUS.
         world.link = letter -> letter.to() != 2 || !(letter.message() instanceof Status);
-        delayProposalsOf(2);
+        delayPrePreparesOf(2);
         assertThat(view()).isEqualTo(3);
         assertThat(world.node(0).notes(CoreEvent.REQUEST_TIMED_OUT))
                 .extracting(Effect.ReportEvent::detail)
@@ -92,7 +92,7 @@ class PreferredPrimaryTest {
     @Test
     void slowPreferredPrimaryIsReplacedAgainAfterItReturns() {
         world.tick(3 * handoverTicks);
-        delayProposalsOf(3);
+        delayPrePreparesOf(3);
         assertThat(view()).isEqualTo(4);
         // The primary exceeded its budget by at least 10 ticks and at most 100.
         world.tick(10 * SlowPrimaryDetector.REFILL_DIVISOR);
@@ -101,7 +101,7 @@ class PreferredPrimaryTest {
             world.tick(SlowPrimaryDetector.REFILL_DIVISOR);
         }
         assertThat(view()).isEqualTo(7);
-        delayProposalsOf(3);
+        delayPrePreparesOf(3);
         assertThat(view()).isEqualTo(8);
     }
 
@@ -124,9 +124,9 @@ class PreferredPrimaryTest {
     }
 
     /** Sends requests that the primary proposes just within the timeout. */
-    private void delayProposalsOf(int primary) {
-        world.delay =
-                letter -> letter.message() instanceof Proposal && letter.from().index() == primary ? 45 : 0;
+    private void delayPrePreparesOf(int primary) {
+        world.delay = letter ->
+                letter.message() instanceof ProposedBatch && letter.from().index() == primary ? 45 : 0;
         for (int i = 0; i < 10 && view() % 4 == primary; i++) {
             requests++;
             world.submit(0, requests, "op" + requests, world.all());

@@ -13,7 +13,7 @@ import io.pbft.protocol.membership.FeatureLevel;
 import io.pbft.protocol.membership.Registration;
 import io.pbft.protocol.message.Batch;
 import io.pbft.protocol.message.Checkpoint;
-import io.pbft.protocol.message.Proposal;
+import io.pbft.protocol.message.ProposedBatch;
 import io.pbft.protocol.message.Signed;
 import io.pbft.protocol.message.StableProof;
 import io.pbft.protocol.message.Status;
@@ -62,9 +62,9 @@ class SlowPrimaryDetectorTest {
         world.deliver();
     }
 
-    private void delayProposals(int ticks) {
-        world.delay =
-                letter -> letter.message() instanceof Proposal && letter.from().index() == 0 ? ticks : 0;
+    private void delayPrePrepares(int ticks) {
+        world.delay = letter ->
+                letter.message() instanceof ProposedBatch && letter.from().index() == 0 ? ticks : 0;
     }
 
     /** Sends requests to all replicas, one every {@code pause} ticks. */
@@ -88,7 +88,7 @@ class SlowPrimaryDetectorTest {
     @ParameterizedTest
     @CsvSource({"5, 32, 8", "9, 11, 3", "24, 4, 3", "44, 2, 2"})
     void primaryIsReplacedOnceItsDelaysExceedTheBudget(int delayTicks, int tolerated, int further) {
-        delayProposals(delayTicks);
+        delayPrePrepares(delayTicks);
         sendRequests(tolerated, 46);
         assertNoComplaint();
 
@@ -100,7 +100,7 @@ class SlowPrimaryDetectorTest {
 
     @Test
     void delayWithinTheSlackIsTolerated() {
-        delayProposals(4);
+        delayPrePrepares(4);
         sendRequests(300, 6);
         assertNoComplaint();
     }
@@ -108,9 +108,9 @@ class SlowPrimaryDetectorTest {
     @Test
     void promptRequestsDoNotHideLateOnes() {
         for (int i = 0; i < 4; i++) {
-            delayProposals(44);
+            delayPrePrepares(44);
             sendRequests(1, 46);
-            delayProposals(0);
+            delayPrePrepares(0);
             sendRequests(30, 1);
         }
         assertThat(view()).isEqualTo(1);
@@ -118,12 +118,12 @@ class SlowPrimaryDetectorTest {
 
     @Test
     void concurrentRequestsAreChargedOnceForOneStall() {
-        delayProposals(44);
+        delayPrePrepares(44);
         for (int client = 0; client < 8; client++) {
             send(next(client), world.all());
         }
         world.tick(40);
-        delayProposals(0);
+        delayPrePrepares(0);
         world.tick(100);
         assertThat(world.node(1).executed).hasSize(8);
         assertNoComplaint();
@@ -131,7 +131,7 @@ class SlowPrimaryDetectorTest {
 
     @Test
     void budgetRefillsOverTime() {
-        delayProposals(44);
+        delayPrePrepares(44);
         sendRequests(2, 46);
         world.tick(35 * SlowPrimaryDetector.REFILL_DIVISOR);
         sendRequests(1, 60);
@@ -140,11 +140,11 @@ class SlowPrimaryDetectorTest {
 
     @Test
     void replicaGetsNoNewBudgetInItsNextView() {
-        delayProposals(44);
+        delayPrePrepares(44);
         sendRequests(2, 46);
         // The wait for a NEW-VIEW must not count as a pause of the backups, which would refill the budget.
-        CoreHarness.Delay proposals = world.delay;
-        world.delay = letter -> letter.message().type() == MessageType.NEW_VIEW ? 40 : proposals.ticks(letter);
+        CoreHarness.Delay prePrepares = world.delay;
+        world.delay = letter -> letter.message().type() == MessageType.NEW_VIEW ? 40 : prePrepares.ticks(letter);
         for (int primary = 0; primary < 4; primary++) {
             world.step(primary, new Input.ShutdownRequested());
             world.tick(50);
@@ -157,7 +157,7 @@ class SlowPrimaryDetectorTest {
         assertThat(view()).isEqualTo(5);
     }
 
-    /** Replica 1 receives the proposals late, and replica 2 the COMMIT that it needs instead of replica 1's. */
+    /** Replica 1 receives the PRE-PREPAREs late, and replica 2 the COMMIT that it needs instead of replica 1's. */
     @Test
     void delayThatLooksLikeSlowAgreementIsCharged() {
         world.link = letter -> letter.message().type() != MessageType.DECISION;
@@ -178,7 +178,7 @@ class SlowPrimaryDetectorTest {
 
     private void propose(long seq, Batch batch) {
         for (int backup = 1; backup < 4; backup++) {
-            world.receive(backup, 0, world.proposal(0, seq, batch));
+            world.receive(backup, 0, world.proposedBatch(0, seq, batch));
         }
         world.deliver();
     }
@@ -339,7 +339,7 @@ class SlowPrimaryDetectorTest {
     @Test
     void delayOfAProbeIsCharged() {
         world.featureLevel = FeatureLevel.NEWEST;
-        delayProposals(44);
+        delayPrePrepares(44);
         for (int session = 0; session < 4; session++) {
             send(world.probe(0, CoreHarness.EPOCH + session), world.all());
             world.tick(46);
@@ -429,7 +429,7 @@ class SlowPrimaryDetectorTest {
         startWithFourIntervals(true);
         world.link = letter -> letter.message().type() != MessageType.CHECKPOINT;
         sendRequests(24, 1);
-        delayProposals(30);
+        delayPrePrepares(30);
         sendRequests(6, 46);
         assertNoComplaint();
     }
@@ -447,7 +447,7 @@ class SlowPrimaryDetectorTest {
                 : !(letter.from().equals(NodeId.replica(0)) && letter.message().type() == MessageType.CHECKPOINT)
                         && letter.message().type() != MessageType.STABLE_PROOF;
         sendRequests(32, 1);
-        delayProposals(30);
+        delayPrePrepares(30);
         sendRequests(6, 46);
         assertThat(world.sent)
                 .anyMatch(letter -> letter.message() instanceof Status status && status.isSlowPrimaryReport());
@@ -499,8 +499,8 @@ class SlowPrimaryDetectorTest {
     void slowLinksWithSmallRequestsCostOneViewChange() {
         world = new CoreHarness(
                 4, CoreHarness.PARAMETERS.toBuilder().batchBytesMax(16 << 10).build());
-        world.delay = letter -> letter.message() instanceof Proposal proposal
-                ? (int) (25 * LogSize.batchBytes(proposal.batch()) / (16 << 10))
+        world.delay = letter -> letter.message() instanceof ProposedBatch proposed
+                ? (int) (25 * LogSize.batchBytes(proposed.batch()) / (16 << 10))
                 : 0;
         for (int round = 0; round < 40; round++) {
             for (int i = 0; i < 14; i++) {
@@ -530,7 +530,7 @@ class SlowPrimaryDetectorTest {
     @ParameterizedTest
     @ValueSource(booleans = {true, false})
     void primaryMayBeAsBusyAsTheBackups(boolean atTheSameTime) {
-        delayProposals(24);
+        delayPrePrepares(24);
         for (int i = 0; i < 20; i++) {
             send(next(0), world.all());
             world.tick(atTheSameTime ? 1 : 30);
@@ -549,7 +549,7 @@ class SlowPrimaryDetectorTest {
         world = new CoreHarness(
                 4,
                 CoreHarness.unbatchedParameters().toBuilder().pipelineDepth(1).build());
-        delayProposals(1);
+        delayPrePrepares(1);
         for (int i = 0; i < 10; i++) {
             List<Signed<Request>> backlog = new ArrayList<>();
             for (int j = 0; j < 48; j++) {
@@ -578,7 +578,7 @@ class SlowPrimaryDetectorTest {
                         .sessionsPerClient(64)
                         .build());
         world.featureLevel = featureLevel;
-        delayProposals(1);
+        delayPrePrepares(1);
         for (int i = 0; i < 10; i++) {
             long firstEpoch = CoreHarness.EPOCH - 1_000 + (areRepeated ? 0 : 40 * i);
             IntStream.range(0, 40).forEach(session -> send(world.probe(0, firstEpoch + session), 0));
@@ -597,7 +597,7 @@ class SlowPrimaryDetectorTest {
                 4,
                 CoreHarness.unbatchedParameters().toBuilder().pipelineDepth(1).build());
         world.featureLevel = FeatureLevel.NEWEST;
-        delayProposals(1);
+        delayPrePrepares(1);
         List<Bytes> operations = List.of(Bytes.utf8("op"));
         for (long number = 1_000; number <= 8_000; number += 1_000) {
             for (int tick = 0; tick < 40; tick++) {
@@ -618,7 +618,7 @@ class SlowPrimaryDetectorTest {
     /** The primary promptly rejects every copy of a request beyond the window, until a later request settles it. */
     @Test
     void requestThatIsQueuedAgainGetsANewDeadline() {
-        delayProposals(1);
+        delayPrePrepares(1);
         List<Bytes> operations = List.of(Bytes.utf8("op"));
         for (long lowest = 1; lowest < 50_000; lowest += 5_001) {
             Signed<Request> early =

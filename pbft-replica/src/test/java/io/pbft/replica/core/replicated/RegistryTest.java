@@ -31,9 +31,9 @@ import io.pbft.protocol.message.Commit;
 import io.pbft.protocol.message.PrePrepare;
 import io.pbft.protocol.message.Signed;
 import io.pbft.protocol.message.client.Events;
+import io.pbft.protocol.message.client.FollowRequest;
 import io.pbft.protocol.message.client.ReadRequest;
 import io.pbft.protocol.message.client.Request;
-import io.pbft.protocol.message.client.SubscribeRequest;
 import io.pbft.protocol.validation.ApprovalVerifier;
 import io.pbft.replica.core.Config;
 import io.pbft.replica.core.CoreEvent;
@@ -194,7 +194,7 @@ class RegistryTest {
 
     @Test
     void revokedClientsSubscriptionIsRejected() {
-        SubscribeRequest question = new SubscribeRequest(1, 1, Bytes.EMPTY, Bytes.EMPTY, Place.NOW, 2, false, true);
+        FollowRequest question = new FollowRequest(1, 1, Bytes.EMPTY, Bytes.EMPTY, Place.NOW, 2, false, true);
         for (int client = 0; client < 2; client++) {
             world.step(0, new Input.Received(world.verified(NodeId.client(client), question)));
         }
@@ -229,7 +229,7 @@ class RegistryTest {
         send(real, 1, 2, 3);
         Batch batch = new Batch(world.wallMillis, List.of(forged), List.of(key(world, "mine")));
         for (int backup = 1; backup < 4; backup++) {
-            world.receive(backup, 0, world.proposal(0, 1, batch));
+            world.receive(backup, 0, world.proposedBatch(0, 1, batch));
         }
         world.deliver();
         assertThat(world.node(1).report().lastExecuted()).isEqualTo(1);
@@ -248,7 +248,7 @@ class RegistryTest {
         Accepted early = (Accepted) world.verdict(letter, world.node(0).publishedKeys);
         make(registration(0, key(world, "next"), GenesisRegistry.FIRST_CONFIGURATION_NUMBER));
         // The request was delayed between the verifier and the core. If the primary proposed it under the new key, the
-        // backups would reject the proposal and suspect the primary.
+        // backups would reject the PRE-PREPARE and suspect the primary.
         world.step(0, new Input.Received(early.message()));
         world.deliver();
         allExecuted();
@@ -261,7 +261,7 @@ class RegistryTest {
         Signed<Request> forged = request(0, "mine", 1, Bytes.utf8("forged"));
         Batch batch = new Batch(world.wallMillis, List.of(forged), List.of(key(world, "mine")));
         // The batch never prepares, so the next view drops it. A genuine request would be requeued at that point.
-        world.receive(1, 0, world.proposal(0, 1, batch));
+        world.receive(1, 0, world.proposedBatch(0, 1, batch));
         send(request(1, "key 1", 1, Bytes.utf8("real")), 1, 2, 3);
         world.tick(world.ticks(5_000));
         for (int backup = 1; backup < 4; backup++) {
@@ -282,10 +282,10 @@ class RegistryTest {
                 .seal(new Request(ADMIN, CoreHarness.EPOCH, 1, 1, -1, operations))
                 .message();
         Batch batch = new Batch(world.wallMillis, List.of(request), List.of(admin.publicKey()));
-        // The verifier accepts this request only in a batch. Neither proposal prepares.
+        // The verifier accepts this request only in a batch. Neither PRE-PREPARE prepares.
         world.link = letter -> !letter.message().equals(request);
-        world.receive(2, 0, world.proposal(0, 1, batch));
-        world.receive(3, 0, world.proposal(0, 2, batch));
+        world.receive(2, 0, world.proposedBatch(0, 1, batch));
+        world.receive(3, 0, world.proposedBatch(0, 2, batch));
         world.tick(world.ticks(10_000));
         for (int backup = 1; backup < 4; backup++) {
             assertThat(world.node(backup).report().view()).isEqualTo(1);

@@ -125,7 +125,7 @@ class ClockEstimatorTest {
         CoreHarness world = new CoreHarness(4);
         ClockEstimator clocks = clocks(world, 0, 0, HOUR);
         long skew = world.parameters.clockSkewMillis();
-        assertThat(clocks.proposalTimeMillis()).isEqualTo(CoreHarness.START_MILLIS);
+        assertThat(clocks.batchTimeMillis()).isEqualTo(CoreHarness.START_MILLIS);
         assertThat(clocks.isAcceptableTime(CoreHarness.START_MILLIS + skew)).isTrue();
         assertThat(clocks.isAcceptableTime(CoreHarness.START_MILLIS + skew + 1)).isFalse();
         assertThat(clocks.isAcceptableTime(CoreHarness.START_MILLIS - skew)).isTrue();

@@ -217,7 +217,7 @@ class DivergenceRecoveryTest {
             if (report.status() == ReplicaReport.Status.NORMAL && !report.primary()) {
                 int before = node.promises(Promise.SendPrepare.class).size();
                 int primary = (int) (report.view() % world.n);
-                world.receive(node.id, primary, world.proposal(report.view(), free, Batch.NULL));
+                world.receive(node.id, primary, world.proposedBatch(report.view(), free, Batch.NULL));
                 assertThat(node.promises(Promise.SendPrepare.class)).hasSize(before);
                 refused++;
             }
@@ -330,7 +330,7 @@ class DivergenceRecoveryTest {
                 long next = report.lastExecuted() + 1;
                 world.receive(to, 3, new Status(report.view(), false, next - 1, report.stableCheckpoint(), true, next));
                 if (report.status() == ReplicaReport.Status.NORMAL && report.view() % 4 == 3) {
-                    world.receive(to, 3, world.proposal(report.view(), next, Batch.NULL));
+                    world.receive(to, 3, world.proposedBatch(report.view(), next, Batch.NULL));
                 }
             }
             waitIntervals(1);
@@ -356,12 +356,12 @@ class DivergenceRecoveryTest {
         long limit = end - world.parameters.checkpointInterval();
         for (long seq = 5; seq <= limit; seq++) {
             for (int to = 1; to < 4; to++) {
-                world.receive(to, 0, world.proposal(0, seq, world.batch("op" + seq)));
+                world.receive(to, 0, world.proposedBatch(0, seq, world.batch("op" + seq)));
             }
         }
         for (int to = 1; to < 4; to++) {
             world.receive(to, 0, new Status(0, false, 4, 4, true, end));
-            world.receive(to, 0, world.proposal(0, end, Batch.NULL));
+            world.receive(to, 0, world.proposedBatch(0, end, Batch.NULL));
         }
         world.deliver();
         waitIntervals(20);
@@ -379,7 +379,7 @@ class DivergenceRecoveryTest {
         long end = 4L + world.parameters.window();
         for (long seq = 5; seq <= end; seq++) {
             for (int to = 1; to < 4; to++) {
-                world.receive(to, 0, world.proposal(0, seq, world.batch("op" + seq)));
+                world.receive(to, 0, world.proposedBatch(0, seq, world.batch("op" + seq)));
             }
         }
         world.deliver();

@@ -62,7 +62,7 @@ class InvariantsTest {
 
     @Test
     void rejectsPrePrepareOfFutureView() {
-        slot.accept(world.proposal(1, 1, Batch.NULL));
+        slot.accept(world.proposedBatch(1, 1, Batch.NULL));
         assertViolates("PRE-PREPARE of a future view", false);
     }
 
@@ -92,7 +92,7 @@ class InvariantsTest {
 
     @Test
     void rejectsCommitThatReadsDoNotWaitFor() {
-        slot.accept(world.proposal(0, 1, Batch.NULL));
+        slot.accept(world.proposedBatch(0, 1, Batch.NULL));
         slot.recordCommitSent(prepared);
         assertViolates("reads wait", false);
     }

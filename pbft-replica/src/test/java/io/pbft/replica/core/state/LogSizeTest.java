@@ -107,13 +107,13 @@ class LogSizeTest {
         Batch large = world.batch(LARGE, LARGE, LARGE, LARGE);
         int most = 2 * FILL_THE_LOG / 4;
         for (int seq = 1; seq <= most + 10; seq++) {
-            world.receive(3, 0, world.proposal(0, seq, large));
+            world.receive(3, 0, world.proposedBatch(0, seq, large));
         }
         assertThat(world.node(3).promises(Promise.SendPrepare.class)).hasSize(most);
         assertThat(world.node(3).report().ignoredMessages())
                 .containsEntry("PRE-PREPARE beyond what the log may hold", 10L);
         // A null request is still accepted, because it helps to free the log.
-        world.receive(3, 0, world.proposal(0, most + 11, Batch.NULL));
+        world.receive(3, 0, world.proposedBatch(0, most + 11, Batch.NULL));
         assertThat(world.node(3).promises(Promise.SendPrepare.class)).hasSize(most + 1);
 
         // The batches of the Byzantine primary do not count against the next primary.
@@ -123,8 +123,8 @@ class LogSizeTest {
                 world.viewChange(2, 1, CheckpointCertificate.GENESIS));
         world.receive(3, 1, world.newView(1, proof, 1));
         assertThat(world.node(3).report().view()).isEqualTo(1);
-        world.receive(3, 1, world.proposal(1, 1, world.batch("small")));
-        world.receive(3, 1, world.proposal(1, 2, large));
+        world.receive(3, 1, world.proposedBatch(1, 1, world.batch("small")));
+        world.receive(3, 1, world.proposedBatch(1, 2, large));
         assertThat(world.node(3).promises(Promise.SendPrepare.class)).hasSize(most + 3);
     }
 
@@ -193,23 +193,23 @@ class LogSizeTest {
         Batch large = world.batch(LARGE, LARGE, LARGE, LARGE);
         int most = 2 * FILL_THE_LOG / 4;
         for (int seq = 1; seq <= most; seq++) {
-            world.receive(3, 0, world.proposal(0, seq, large));
+            world.receive(3, 0, world.proposedBatch(0, seq, large));
         }
         CheckpointCertificate stable = world.checkpointCertificate(INTERVAL, Digest.of(Bytes.utf8("state")));
         world.receive(3, 1, world.newView(1, viewChanges(stable), INTERVAL + 1));
         for (int seq = 1; seq <= most + 10; seq++) {
-            world.receive(3, 1, world.proposal(1, INTERVAL + seq, large));
+            world.receive(3, 1, world.proposedBatch(1, INTERVAL + seq, large));
         }
         assertThat(world.node(3).promises(Promise.SendPrepare.class)).hasSize(2 * most);
     }
 
     @Test
-    void unpreparedProposalsAreReleasedWithTheirView() {
+    void unpreparedPrePreparesAreReleasedWithTheirView() {
         world.link = letter -> letter.from().isClient();
         Batch large = world.batch(LARGE, LARGE, LARGE, LARGE);
         int most = 2 * FILL_THE_LOG / 4;
         for (int seq = 1; seq <= most; seq++) {
-            world.receive(3, 0, world.proposal(0, seq, large));
+            world.receive(3, 0, world.proposedBatch(0, seq, large));
         }
         world.receive(3, 0, world.viewChange(0, 3, CheckpointCertificate.GENESIS));
         world.receive(3, 1, world.viewChange(1, 3, CheckpointCertificate.GENESIS));
@@ -231,21 +231,21 @@ class LogSizeTest {
         Batch large = world.batch(LARGE, LARGE, LARGE, LARGE);
         int most = 2 * FILL_THE_LOG / 4;
         for (int seq = 1; seq <= most; seq++) {
-            world.receive(3, 0, world.proposal(0, seq, large));
+            world.receive(3, 0, world.proposedBatch(0, seq, large));
         }
         world.receive(3, 1, world.newView(1, viewChanges(CheckpointCertificate.GENESIS), 1));
         world.crash(3);
         world.restart(3);
         world.tick(1);
         int before = world.node(3).promises(Promise.SendPrepare.class).size();
-        world.receive(3, 1, world.proposal(1, 1, large));
+        world.receive(3, 1, world.proposedBatch(1, 1, large));
         assertThat(world.node(3).report().view()).isEqualTo(1);
         assertThat(world.node(3).promises(Promise.SendPrepare.class)).hasSize(before + 1);
     }
 
     @Test
     @Tag("slow")
-    void proposalsThatAreNotYetDurableCountTowardLimit() {
+    void prePreparesThatAreNotYetDurableCountTowardLimit() {
         CoreHarness deep = new CoreHarness(4, parameters(2 * INTERVAL, 2 * INTERVAL));
         CoreHarness.Node primary = deep.node(0);
         // Build up throughput first, because the bytes in flight are limited to the bytes executed recently.

@@ -112,8 +112,8 @@ class ReplicaStateTest {
         assertHalts("the replica tried to send a PREPARE without a PRE-PREPARE", () -> slot.recordPrepareSent(0));
         assertHalts(
                 "a slot received a message for a different sequence number",
-                () -> slot.accept(world.proposal(0, 2, Batch.NULL)));
-        slot.accept(world.proposal(0, 1, Batch.NULL));
+                () -> slot.accept(world.proposedBatch(0, 2, Batch.NULL)));
+        slot.accept(world.proposedBatch(0, 1, Batch.NULL));
         assertHalts("a backup abstained without a PRE-PREPARE, or although it could vote", () -> slot.abstain(0));
         slot.recordPrepareSent(0);
         assertHalts("the replica tried to send a second PREPARE for a slot", () -> slot.recordPrepareSent(0));
@@ -124,7 +124,7 @@ class ReplicaStateTest {
     void logAllowsOneCommitForTheAcceptedBatchInTheCurrentView() {
         PreparedCertificate prepared = world.preparedCertificate(0, 1, Batch.NULL);
         assertHalts("that it did not accept", () -> state.log.recordCommitSent(prepared));
-        state.log.getOrCreateSlot(1).accept(world.proposal(0, 1, Batch.NULL));
+        state.log.getOrCreateSlot(1).accept(world.proposedBatch(0, 1, Batch.NULL));
         state.log.recordCommitSent(prepared);
         assertHalts("the replica tried to send a second COMMIT for a slot", () -> state.log.recordCommitSent(prepared));
         state.startViewChange(1, "test", out);

@@ -8,7 +8,7 @@ import io.pbft.protocol.Limits;
 import io.pbft.protocol.message.Batch;
 import io.pbft.protocol.message.CommitCertificate;
 import io.pbft.protocol.message.PrePrepare;
-import io.pbft.protocol.message.Proposal;
+import io.pbft.protocol.message.ProposedBatch;
 import io.pbft.protocol.message.Signed;
 import io.pbft.protocol.message.client.Request;
 import java.util.List;
@@ -27,7 +27,7 @@ class SlotTest {
         Batch batch = new Batch(1, List.of(new Signed<>(request, NONE)));
         Signed<PrePrepare> prePrepare = new Signed<>(new PrePrepare(0, 1, batch.digest(), 0), NONE);
         long room = Limits.LOG_BYTES_MAX - LogSize.batchBytes(batch);
-        slot.accept(new Proposal(prePrepare, batch));
+        slot.accept(new ProposedBatch(prePrepare, batch));
         slot.markCommitted(new CommitCertificate(0, 1, batch.digest(), List.of()));
         assertThat(slot.batch(batch.digest())).isSameAs(batch);
 
@@ -35,9 +35,9 @@ class SlotTest {
         slot.archiveCommittedBatch();
 
         assertThat(slot.batch(batch.digest())).isEqualTo(batch).isNotSameAs(batch);
-        assertThat(slot.proposal(prePrepare)).isEqualTo(new Proposal(prePrepare, batch));
+        assertThat(slot.proposedBatch(prePrepare)).isEqualTo(new ProposedBatch(prePrepare, batch));
         // A new view that re-proposes the batch supplies it again.
-        slot.accept(new Proposal(prePrepare, batch));
+        slot.accept(new ProposedBatch(prePrepare, batch));
         assertThat(slot.batch(batch.digest())).isNotSameAs(batch);
         // The batch counts once toward the log size until the window moves past it.
         assertThat(logSize.isFull(room)).isTrue();

@@ -14,7 +14,7 @@ import io.pbft.protocol.message.CheckpointCertificate;
 import io.pbft.protocol.message.Commit;
 import io.pbft.protocol.message.NewView;
 import io.pbft.protocol.message.PreparedCertificate;
-import io.pbft.protocol.message.Proposal;
+import io.pbft.protocol.message.ProposedBatch;
 import io.pbft.protocol.message.Signed;
 import io.pbft.protocol.message.ViewChange;
 import io.pbft.protocol.message.client.Request;
@@ -76,7 +76,7 @@ class NewViewTest {
     void gapsAreFilledWithNullRequests() {
         PreparedCertificate at5 = world.preparedCertificate(0, 5, batch);
         for (int id = 1; id < 4; id++) {
-            world.receive(id, 0, world.proposal(0, 5, batch));
+            world.receive(id, 0, world.proposedBatch(0, 5, batch));
         }
         world.crash(0);
         List<Signed<ViewChange>> v = List.of(
@@ -107,7 +107,7 @@ class NewViewTest {
                 world.newView(1, v, 1, batch.digest(), other));
         for (Signed<NewView> newView : wrong) {
             CoreHarness fresh = new CoreHarness(4);
-            fresh.receive(3, 0, fresh.proposal(0, 1, batch));
+            fresh.receive(3, 0, fresh.proposedBatch(0, 1, batch));
             fresh.receive(3, 1, newView);
             assertThat(fresh.node(3).report().view()).isEqualTo(2);
             assertThat(fresh.node(3).report().status()).isEqualTo(ReplicaReport.Status.VIEW_CHANGE);
@@ -119,7 +119,7 @@ class NewViewTest {
     @Test
     void newViewBelowOwnViewChangeIsRejected() {
         world.link = letter -> letter.from().isClient();
-        world.receive(3, 0, world.proposal(0, 1, batch));
+        world.receive(3, 0, world.proposedBatch(0, 1, batch));
         world.receive(3, 1, world.viewChange(1, 2, START));
         world.receive(3, 2, world.viewChange(2, 2, START));
         assertThat(world.node(3).report().view()).isEqualTo(2);
@@ -132,7 +132,7 @@ class NewViewTest {
     @Test
     void conflictingNewViewIsEvidenceAndChangesNothing() {
         world.link = letter -> letter.from().isClient();
-        world.receive(3, 0, world.proposal(0, 1, batch));
+        world.receive(3, 0, world.proposedBatch(0, 1, batch));
         world.receive(3, 1, world.viewChange(1, 1, START));
         world.receive(3, 2, world.viewChange(2, 1, START));
         Signed<NewView> first = world.newView(1, preparedAtOne(), 1, batch.digest());
@@ -219,7 +219,7 @@ class NewViewTest {
     @Test
     void batchIsFetchedFromOtherPeersIfItsHolderIsSilent() {
         world.link = letter -> letter.from().isClient();
-        world.receive(2, 0, world.proposal(0, 1, batch));
+        world.receive(2, 0, world.proposedBatch(0, 1, batch));
         world.receive(3, 1, world.newView(1, preparedAtOne(), 1, batch.digest()));
         world.node(0).up = false;
         world.link = letter -> true;
@@ -230,7 +230,7 @@ class NewViewTest {
     @Test
     void newPrimaryFetchesMissingBatchBeforeLeading() {
         world.link = letter -> letter.from().isClient();
-        world.receive(0, 0, world.proposal(0, 1, batch));
+        world.receive(0, 0, world.proposedBatch(0, 1, batch));
         world.receive(1, 0, preparedAtOne().get(0));
         world.receive(1, 2, preparedAtOne().get(2));
         assertThat(world.node(1).report().view()).isEqualTo(1);
@@ -240,7 +240,7 @@ class NewViewTest {
         Promise.SendNewView lead =
                 world.node(1).promises(Promise.SendNewView.class).get(0);
         assertThat(lead.batches()).containsExactly(batch);
-        assertThat(lead.proposals().get(0).digest()).isEqualTo(batch.digest());
+        assertThat(lead.prePrepares().get(0).digest()).isEqualTo(batch.digest());
         assertThat(world.node(1).report().status()).isEqualTo(ReplicaReport.Status.NORMAL);
     }
 
@@ -259,14 +259,14 @@ class NewViewTest {
 
     @Test
     void replicaDoesNotVoteInViewItHasLeft() {
-        Proposal proposal = world.proposal(0, 1, batch);
-        world.receive(3, 0, proposal);
+        ProposedBatch proposedBatch = world.proposedBatch(0, 1, batch);
+        world.receive(3, 0, proposedBatch);
         world.receive(3, 1, world.viewChange(1, 1, START));
         world.receive(3, 2, world.viewChange(2, 1, START));
         assertThat(world.node(3).report().view()).isEqualTo(1);
         world.receive(3, 1, world.prepare(1, 0, 1, batch));
         world.receive(3, 2, world.prepare(2, 0, 1, batch));
-        world.receive(3, 0, world.proposal(0, 2, world.batch("next")));
+        world.receive(3, 0, world.proposedBatch(0, 2, world.batch("next")));
         assertThat(world.node(3).promises(Promise.SendPrepare.class)).hasSize(1);
         assertThat(world.node(3).promises(Promise.SendCommit.class)).isEmpty();
     }
@@ -295,7 +295,7 @@ class NewViewTest {
         CoreHarness world = new CoreHarness(4, CoreHarness.unbatchedParameters());
         // "a" prepares at 1, "b" is proposed at 2 and reaches only replica 1, and "c" is never proposed.
         world.link = letter -> !carries(letter, Commit.class)
-                && !(letter.message() instanceof Proposal p
+                && !(letter.message() instanceof ProposedBatch p
                         && p.prePrepare().statement().seq() == 2
                         && letter.to() != 1);
         world.submit(0, 1, "a", world.all());
@@ -323,11 +323,11 @@ class NewViewTest {
 
     @Test
     void requestDisplacedByNullRequestIsRequeued() {
-        // Only replica 1 has a proposal at 1, and a different batch has prepared at 2.
+        // Only replica 1 has a PRE-PREPARE at 1, and a different batch has prepared at 2.
         Batch pressedOut = new Batch(world.wallMillis(), List.of(world.request(2, 1, "pressed out")));
-        world.receive(1, 0, world.proposal(0, 1, pressedOut));
+        world.receive(1, 0, world.proposedBatch(0, 1, pressedOut));
         for (int id = 1; id < 4; id++) {
-            world.receive(id, 0, world.proposal(0, 2, batch));
+            world.receive(id, 0, world.proposedBatch(0, 2, batch));
         }
         world.crash(0);
         world.inFlight.clear();
@@ -343,11 +343,11 @@ class NewViewTest {
     @Test
     void preparedBatchIsRetainedAfterLaterViewReplacesIt() {
         world.link = letter -> letter.from().isClient();
-        world.receive(3, 0, world.proposal(0, 1, batch));
+        world.receive(3, 0, world.proposedBatch(0, 1, batch));
         world.receive(3, 1, world.prepare(1, 0, 1, batch));
         assertThat(world.node(3).promises(Promise.SendCommit.class)).hasSize(1);
         Batch second = world.batch("second");
-        world.receive(3, 0, world.proposal(0, 2, second));
+        world.receive(3, 0, world.proposedBatch(0, 2, second));
         List<Signed<ViewChange>> v = List.of(
                 world.viewChange(0, 1, START, world.preparedCertificate(0, 2, second)),
                 world.viewChange(1, 1, START),
@@ -363,7 +363,7 @@ class NewViewTest {
     @Test
     void commitsOfOldViewCountDuringViewChange() {
         world.link = letter -> letter.from().isClient();
-        world.receive(3, 0, world.proposal(0, 1, batch));
+        world.receive(3, 0, world.proposedBatch(0, 1, batch));
         world.receive(3, 1, world.viewChange(1, 1, START));
         world.receive(3, 2, world.viewChange(2, 1, START));
         assertThat(world.node(3).report().status()).isEqualTo(ReplicaReport.Status.VIEW_CHANGE);

@@ -5,7 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.pbft.protocol.message.CheckpointCertificate;
 import io.pbft.protocol.message.NewView;
 import io.pbft.protocol.message.PreparedCertificate;
-import io.pbft.protocol.message.Proposal;
+import io.pbft.protocol.message.ProposedBatch;
 import io.pbft.protocol.message.Signed;
 import io.pbft.protocol.message.ViewChange;
 import io.pbft.replica.core.CoreHarness;
@@ -59,7 +59,7 @@ class PaperViewChangeTest {
     void viewChangeContainsOnlyCertificatesAboveCheckpoint() {
         order(1, 6);
         // Every replica accepts the seventh request, but none prepares it.
-        world.link = letter -> letter.from().isClient() || letter.message() instanceof Proposal;
+        world.link = letter -> letter.from().isClient() || letter.message() instanceof ProposedBatch;
         order(7, 7);
         world.link = letter -> true;
         world.crash(0);
@@ -83,8 +83,8 @@ class PaperViewChangeTest {
         thePrimaryDies();
         Signed<NewView> newView =
                 world.node(2).promises(Promise.EnterView.class).get(0).newView();
-        assertThat(newView.statement().proposals())
-                .extracting(proposal -> proposal.statement().seq())
+        assertThat(newView.statement().prePrepares())
+                .extracting(prePrepare -> prePrepare.statement().seq())
                 .containsExactly(5L, 6L);
         for (int replica = 1; replica < 4; replica++) {
             CoreHarness.Node node = world.node(replica);

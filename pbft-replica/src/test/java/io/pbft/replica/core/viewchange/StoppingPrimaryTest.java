@@ -19,7 +19,7 @@ class StoppingPrimaryTest {
         CoreHarness world = new CoreHarness(4);
         world.submit(0, 1, "a", world.all());
         world.deliver();
-        // Only the primary has this request, and its proposal is lost.
+        // Only the primary has this request, and its PRE-PREPARE is lost.
         world.link = letter -> letter.message().type() != MessageType.PROPOSAL;
         world.submit(0, 2, "b", 0);
         world.deliver();

@@ -43,7 +43,7 @@ class WithheldBatchTest {
         Batch withheld = world.batch("withheld");
         if (liar == 0) {
             for (int id = 1; id < 4; id++) {
-                world.receive(id, 0, world.proposal(0, 1, withheld));
+                world.receive(id, 0, world.proposedBatch(0, 1, withheld));
             }
         } else {
             world.submit(7, 1, "withheld", 0);

@@ -6,7 +6,7 @@ import io.micrometer.core.instrument.simple.SimpleMeterRegistry;
 import io.pbft.crypto.Bytes;
 import io.pbft.protocol.message.Batch;
 import io.pbft.protocol.message.PrePrepare;
-import io.pbft.protocol.message.Proposal;
+import io.pbft.protocol.message.ProposedBatch;
 import io.pbft.protocol.message.Signed;
 import io.pbft.protocol.message.client.Request;
 import io.pbft.replica.driver.DriverFixture;
@@ -59,9 +59,9 @@ class StageTimerTest {
                 new Request(client, 1L << 20, 1, first, -1, Collections.nCopies(operations, Bytes.utf8("put"))));
     }
 
-    private static Proposal proposal(List<Signed<Request>> requests) {
+    private static ProposedBatch proposedBatch(List<Signed<Request>> requests) {
         Batch batch = new Batch(1_000, requests);
-        return new Proposal(DriverFixture.signed(new PrePrepare(0, 1, batch.digest(), 0)), batch);
+        return new ProposedBatch(DriverFixture.signed(new PrePrepare(0, 1, batch.digest(), 0)), batch);
     }
 
     @Test
@@ -160,32 +160,32 @@ class StageTimerTest {
         timer.onReceived(first);
         timer.onReceived(second);
         now = 10;
-        timer.onSent(proposal(List.of(first, second, unseen)));
+        timer.onSent(proposedBatch(List.of(first, second, unseen)));
         assertThat(timer.operationCount(Stage.QUEUE)).isEqualTo(4);
         assertThat(timer.totalNanos(Stage.QUEUE)).isEqualTo(32);
         now = 100;
-        timer.onSent(proposal(List.of(first, second, unseen)));
+        timer.onSent(proposedBatch(List.of(first, second, unseen)));
         assertThat(timer.operationCount(Stage.QUEUE)).isEqualTo(4);
     }
 
-    /** During a stall, clients retransmit their requests and the primary repeats its proposals. */
+    /** During a stall, clients retransmit their requests and the primary repeats its PRE-PREPAREs. */
     @Test
     void retransmittedRequestIsCountedOnce() {
         Signed<Request> request = request(0, 1, 3);
         now = 0;
         timer.onReceived(request);
         now = 10;
-        timer.onSent(proposal(List.of(request)));
+        timer.onSent(proposedBatch(List.of(request)));
         now = 1_000;
         timer.onReceived(request);
         now = 1_001;
-        timer.onSent(proposal(List.of(request)));
+        timer.onSent(proposedBatch(List.of(request)));
         assertThat(timer.operationCount(Stage.QUEUE)).isEqualTo(3);
         assertThat(timer.totalNanos(Stage.QUEUE)).isEqualTo(30);
         Signed<Request> next = request(0, 1 + 4_096, 1);
         timer.onReceived(next);
         now = 1_006;
-        timer.onSent(proposal(List.of(next)));
+        timer.onSent(proposedBatch(List.of(next)));
         assertThat(timer.totalNanos(Stage.QUEUE)).isEqualTo(35);
     }
 
@@ -199,16 +199,16 @@ class StageTimerTest {
         now = 5;
         timer.onReceived(other);
         now = 7;
-        timer.onSent(proposal(List.of(other)));
+        timer.onSent(proposedBatch(List.of(other)));
         assertThat(timer.operationCount(Stage.QUEUE)).isZero();
-        timer.onSent(proposal(List.of(one)));
+        timer.onSent(proposedBatch(List.of(one)));
         assertThat(timer.totalNanos(Stage.QUEUE)).isEqualTo(7);
 
         timer.onReceived(one);
         now = TimeUnit.SECONDS.toNanos(11);
         timer.onReceived(other);
         now += 2;
-        timer.onSent(proposal(List.of(other)));
+        timer.onSent(proposedBatch(List.of(other)));
         assertThat(timer.totalNanos(Stage.QUEUE)).isEqualTo(9);
     }
 

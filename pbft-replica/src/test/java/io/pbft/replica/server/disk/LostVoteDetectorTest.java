@@ -16,7 +16,7 @@ import io.pbft.protocol.message.NewView;
 import io.pbft.protocol.message.PrePrepare;
 import io.pbft.protocol.message.Prepare;
 import io.pbft.protocol.message.PreparedCertificate;
-import io.pbft.protocol.message.Proposal;
+import io.pbft.protocol.message.ProposedBatch;
 import io.pbft.protocol.message.Signed;
 import io.pbft.protocol.message.StableProof;
 import io.pbft.protocol.message.ViewChange;
@@ -116,9 +116,9 @@ class LostVoteDetectorTest {
                 2));
     }
 
-    /** Proposals and view changes are binding too, because a primary with an old journal would propose again. */
+    /** PRE-PREPAREs and view changes are binding too, because a primary with an old journal would propose again. */
     @Test
-    void unknownOwnProposalsAndViewChangesAreDetected() {
+    void unknownOwnPrePreparesAndViewChangesAreDetected() {
         noticed(newView(4, 0, 0, 1, SELF), "VIEW-CHANGE of its own for view 4");
         noticed(newView(7, SELF, 0, 1, 2), "NEW-VIEW of its own for view 7");
         noticed(prepared(3, SELF), "PRE_PREPARE of its own for sequence number 7 in view 3");
@@ -130,7 +130,7 @@ class LostVoteDetectorTest {
         known(newView(7, SELF, 0, 1, 2));
         known(prepared(7, SELF));
         noticed(prepared(11, SELF), "view 11");
-        votes.recordSent(new Proposal(DriverFixture.signed(new PrePrepare(11, 7, Digest.ZERO, SELF)), Batch.NULL));
+        votes.recordSent(new ProposedBatch(DriverFixture.signed(new PrePrepare(11, 7, Digest.ZERO, SELF)), Batch.NULL));
         known(prepared(11, SELF));
     }
 
@@ -140,7 +140,7 @@ class LostVoteDetectorTest {
                 nothing.stable(),
                 newView,
                 nothing.viewChange(),
-                nothing.proposals(),
+                nothing.prePrepares(),
                 nothing.prepared(),
                 nothing.prepares(),
                 nothing.commits(),

@@ -38,7 +38,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 
 /** Tests that the stored era takes precedence over cluster.json. */
 class EraStoreTest {
-    private static final long BORDER = 320;
+    private static final long BOUNDARY = 320;
     private static final List<ReplicaInfo> MEMBERS = replicas(0, 1, 2, 3);
 
     private final ClusterConfig first = cluster(1);
@@ -82,10 +82,14 @@ class EraStoreTest {
         List<Signed<Checkpoint>> proof = IntStream.range(0, 3)
                 .mapToObj(replica -> new Signed<>(
                         new Checkpoint(
-                                BORDER, state, replica, 0, Optional.of(new Checkpoint.Boundary(BORDER, plan.digest()))),
+                                BOUNDARY,
+                                state,
+                                replica,
+                                0,
+                                Optional.of(new Checkpoint.Boundary(BOUNDARY, plan.digest()))),
                         signature))
                 .toList();
-        return new Link(new Plan.Approved(plan, List.of()), new CheckpointCertificate(BORDER, state, proof));
+        return new Link(new Plan.Approved(plan, List.of()), new CheckpointCertificate(BOUNDARY, state, proof));
     }
 
     @Test

@@ -21,8 +21,8 @@ import io.pbft.protocol.message.BatchBody;
 import io.pbft.protocol.message.Commit;
 import io.pbft.protocol.message.Message;
 import io.pbft.protocol.message.Signed;
-import io.pbft.protocol.message.client.BroadcastRequest;
 import io.pbft.protocol.message.client.Request;
+import io.pbft.protocol.message.client.SpreadRequest;
 import io.pbft.replica.driver.DriverFixture;
 import java.util.ArrayList;
 import java.util.Collections;
@@ -146,7 +146,7 @@ class VerificationCostTest {
     void requestOverTheLimitCostsNoChecks() {
         for (Bytes operation : List.of(operation(1, Administrators.MAX), operation(Proposal.ACTIONS_MAX, 0))) {
             assertThat(accepts(OPERATOR, request(5, operation))).isFalse();
-            assertThat(accepts(OPERATOR, new BroadcastRequest(request(5, operation))))
+            assertThat(accepts(OPERATOR, new SpreadRequest(request(5, operation))))
                     .isFalse();
             assertThat(accepts(BACKUP, request(5, operation))).isFalse();
         }
@@ -175,7 +175,7 @@ class VerificationCostTest {
     @Test
     void floodCostsOneBurstUntilTheQuotaRefills() {
         flood(OPERATOR);
-        assertThat(accepts(OPERATOR, new BroadcastRequest(request(1, LARGEST)))).isFalse();
+        assertThat(accepts(OPERATOR, new SpreadRequest(request(1, LARGEST)))).isFalse();
         assertThat(coreChecks).hasValue(ApprovalQuota.BURST_CHECKS);
         assertThat(accepts(OPERATOR, request(1, operation(1, 3)))).isTrue();
         nanos += CHECKS_MAX * ApprovalQuota.NANOS_PER_CHECK;

@@ -113,9 +113,9 @@ class CoreLoopTest {
         assertThat(bench.core.inputs).startsWith(new Input.Burst(true)).endsWith(new Input.Burst(false));
     }
 
-    /** The network threads can send a proposal while the core's own thread continues. */
+    /** The network threads can send a PRE-PREPARE while the core's own thread continues. */
     @Test
-    void dedicatedThreadDoesNotDelayProposals() {
+    void dedicatedThreadDoesNotDelayPrePrepares() {
         arrive(2);
         loop.waitAndRunPass();
         assertThat(bench.core.learned(Input.Received.class)).hasSize(2);

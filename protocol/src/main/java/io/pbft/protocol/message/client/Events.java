@@ -9,7 +9,7 @@ import java.util.List;
 import java.util.Optional;
 
 /**
- * One replica's response to a {@link SubscribeRequest}. It is unsigned, so only the connection authenticates it.
+ * One replica's response to a {@link FollowRequest}. It is unsigned, so only the connection authenticates it.
  *
  * @param upTo for {@link Availability#KEPT}, the position up to which {@code marks} covers the requested events. For {@link
  *     Availability#GONE}, the position after which all events are still retained
@@ -49,7 +49,7 @@ public record Events(
     }
 
     /** Creates a response without events. */
-    public Events(SubscribeRequest request, Availability availability, Place upTo) {
+    public Events(FollowRequest request, Availability availability, Place upTo) {
         this(request.id(), request.nonce(), availability, upTo, List.of(), Optional.empty());
     }
 

@@ -19,7 +19,7 @@ import io.pbft.protocol.message.Message;
  * @param fullEvents whether to send the events or only their digests
  * @param era see {@link ReadRequest}
  */
-public record SubscribeRequest(
+public record FollowRequest(
         long id,
         long nonce,
         Bytes prefix,
@@ -31,7 +31,7 @@ public record SubscribeRequest(
         long era)
         implements Message {
     /** Creates a request for era 0. */
-    public SubscribeRequest(
+    public FollowRequest(
             long id,
             long nonce,
             Bytes prefix,
