@@ -1,14 +1,14 @@
 package io.pbft.cli;
 
 import io.pbft.cli.support.EnvironmentDefaults;
-import io.pbft.cli.support.Exit;
 import io.pbft.cli.support.Failures;
 import io.pbft.cli.support.StackTraces;
 import io.pbft.cli.support.StandardOutput;
-import io.pbft.cli.text.ArgumentBytes;
 import io.pbft.cli.text.ArgumentBytesWriter;
 import io.pbft.cli.text.RawArguments;
-import io.pbft.cli.text.TerminalText;
+import io.pbft.support.Exit;
+import io.pbft.support.text.ArgumentBytes;
+import io.pbft.support.text.TerminalText;
 import java.io.IOException;
 import java.io.PrintWriter;
 import java.nio.file.Path;

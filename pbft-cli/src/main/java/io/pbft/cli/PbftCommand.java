@@ -2,7 +2,7 @@ package io.pbft.cli;
 
 import ch.qos.logback.classic.Level;
 import io.pbft.cli.gateway.GatewayCommand;
-import io.pbft.cli.observer.ObserverCommand;
+import io.pbft.cli.ledger.ObserverCommand;
 import io.pbft.cli.recover.RecoverCommand;
 import io.pbft.cli.run.EtcdCommand;
 import io.pbft.cli.run.ReplicaCommand;

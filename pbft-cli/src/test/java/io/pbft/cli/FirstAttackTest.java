@@ -2,7 +2,7 @@ package io.pbft.cli;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.pbft.cli.support.Exit;
+import io.pbft.support.Exit;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;

@@ -6,7 +6,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import io.pbft.cli.cluster.ClusterDirectory;
 import io.pbft.cli.cluster.ReplicaPack;
 import io.pbft.cli.cluster.UnassignedKeyStore;
-import io.pbft.cli.support.Exit;
+import io.pbft.support.Exit;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;

@@ -3,9 +3,9 @@ package io.pbft.cli;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.pbft.cli.cluster.ClusterDirectory;
-import io.pbft.cli.support.Exit;
 import io.pbft.protocol.ClusterConfig;
 import io.pbft.protocol.membership.ClusterIds;
+import io.pbft.support.Exit;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.io.PrintStream;

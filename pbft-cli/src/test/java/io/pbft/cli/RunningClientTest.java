@@ -3,7 +3,6 @@ package io.pbft.cli;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import io.pbft.cli.support.Exit;
 import io.pbft.client.ClientConfig;
 import io.pbft.client.EventsEndedException;
 import io.pbft.client.Follower;
@@ -26,6 +25,7 @@ import io.pbft.replica.server.ReplicaServer;
 import io.pbft.replica.server.net.FreePorts;
 import io.pbft.replica.service.Services;
 import io.pbft.replica.service.Timers;
+import io.pbft.support.Exit;
 import java.io.PrintWriter;
 import java.io.StringWriter;
 import java.nio.file.Path;

@@ -4,7 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
-import io.pbft.cli.support.Exit;
+import io.pbft.support.Exit;
 import java.io.IOException;
 import org.junit.jupiter.api.Test;
 

@@ -2,10 +2,10 @@ package io.pbft.cli;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.pbft.cli.support.Exit;
 import io.pbft.cli.text.RawArguments;
-import io.pbft.cli.text.TerminalText;
 import io.pbft.simulator.SimOptions;
+import io.pbft.support.Exit;
+import io.pbft.support.text.TerminalText;
 import java.util.List;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;

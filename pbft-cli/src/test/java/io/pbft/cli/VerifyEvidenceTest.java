@@ -3,7 +3,6 @@ package io.pbft.cli;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.pbft.cli.cluster.ClusterDirectory;
-import io.pbft.cli.support.Exit;
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Digest;
 import io.pbft.crypto.Ed25519;
@@ -20,6 +19,7 @@ import io.pbft.protocol.message.CheckpointCertificate;
 import io.pbft.protocol.message.Commit;
 import io.pbft.protocol.message.Signed;
 import io.pbft.protocol.proof.Equivocation;
+import io.pbft.support.Exit;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.security.SecureRandom;

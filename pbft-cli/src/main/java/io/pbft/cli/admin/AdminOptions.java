@@ -72,7 +72,7 @@ public final class AdminOptions {
     /**
      * Connects, and records in {@code cluster.json} any membership change that has completed since the last command.
      *
-     * @throws io.pbft.cli.support.CliException if the cluster has no administrators, or the keys are not theirs
+     * @throws io.pbft.support.CliException if the cluster has no administrators, or the keys are not theirs
      */
     AdminSession connect() {
         AdminSession session = connect(clusterDirectory(), adminKeyFiles);

@@ -2,9 +2,7 @@ package io.pbft.cli.admin;
 
 import io.pbft.cli.cluster.ClusterDirectory;
 import io.pbft.cli.cluster.StatusResult;
-import io.pbft.cli.probe.ClientKey;
 import io.pbft.cli.probe.ClusterProbe;
-import io.pbft.cli.support.CliException;
 import io.pbft.client.PbftClient;
 import io.pbft.client.PbftException;
 import io.pbft.client.ReadMode;
@@ -26,6 +24,8 @@ import io.pbft.protocol.membership.AdminResult;
 import io.pbft.protocol.membership.Registration;
 import io.pbft.protocol.membership.ServiceChange;
 import io.pbft.replica.server.status.ProbeResult;
+import io.pbft.support.CliException;
+import io.pbft.support.cluster.ClientKey;
 import java.io.IOException;
 import java.io.PrintWriter;
 import java.nio.file.Files;

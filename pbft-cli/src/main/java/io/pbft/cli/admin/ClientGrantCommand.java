@@ -2,11 +2,11 @@ package io.pbft.cli.admin;
 
 import io.pbft.cli.cluster.ClusterDirOption;
 import io.pbft.cli.governance.ProposeOptions;
-import io.pbft.cli.support.CliException;
 import io.pbft.crypto.Bytes;
 import io.pbft.protocol.Rights;
 import io.pbft.protocol.governance.Action;
 import io.pbft.protocol.governance.Grant;
+import io.pbft.support.CliException;
 import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.Callable;

@@ -1,11 +1,11 @@
 package io.pbft.cli.admin;
 
 import io.pbft.cli.governance.ProposeOptions;
-import io.pbft.cli.support.Exit;
-import io.pbft.cli.support.Json;
 import io.pbft.client.admin.internal.SettingsChanges;
 import io.pbft.protocol.ClientQuota;
 import io.pbft.protocol.governance.Action;
+import io.pbft.support.Exit;
+import io.pbft.support.text.Json;
 import java.io.PrintWriter;
 import java.util.List;
 import java.util.concurrent.Callable;

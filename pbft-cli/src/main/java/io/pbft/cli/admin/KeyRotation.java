@@ -1,6 +1,5 @@
 package io.pbft.cli.admin;
 
-import io.pbft.cli.support.CliException;
 import io.pbft.client.admin.internal.RegistrySnapshot;
 import io.pbft.crypto.Ed25519;
 import io.pbft.crypto.KeyFiles;
@@ -9,6 +8,7 @@ import io.pbft.crypto.io.DurableFiles;
 import io.pbft.protocol.membership.AdminResult;
 import io.pbft.protocol.membership.AdminResult.Verdict;
 import io.pbft.protocol.membership.Registration;
+import io.pbft.support.CliException;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;

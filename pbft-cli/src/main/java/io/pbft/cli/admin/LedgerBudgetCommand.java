@@ -2,8 +2,8 @@ package io.pbft.cli.admin;
 
 import io.pbft.cli.cluster.ClusterDirOption;
 import io.pbft.cli.governance.ProposeOptions;
-import io.pbft.cli.support.CliException;
 import io.pbft.protocol.governance.Action;
+import io.pbft.support.CliException;
 import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.Callable;

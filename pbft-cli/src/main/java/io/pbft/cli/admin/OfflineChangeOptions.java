@@ -2,11 +2,11 @@ package io.pbft.cli.admin;
 
 import io.pbft.checkpoint.StorageFailure;
 import io.pbft.cli.cluster.ClusterDirectory;
-import io.pbft.cli.support.CliException;
 import io.pbft.protocol.ClusterConfig;
 import io.pbft.protocol.ClusterConfig.ReplicaInfo;
 import io.pbft.replica.server.ReplicaFolder;
 import io.pbft.replica.server.config.ExecutionParametersChange;
+import io.pbft.support.CliException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;

@@ -1,14 +1,14 @@
 package io.pbft.cli.admin;
 
 import io.pbft.cli.cluster.ClusterDirectory;
-import io.pbft.cli.support.CliException;
-import io.pbft.cli.support.Exit;
 import io.pbft.cli.support.Failures;
 import io.pbft.client.admin.AdminException;
 import io.pbft.client.admin.internal.PendingPlan;
 import io.pbft.client.admin.internal.Reconfiguration;
 import io.pbft.client.admin.internal.RegistrySnapshot;
 import io.pbft.crypto.PublicKey;
+import io.pbft.support.CliException;
+import io.pbft.support.Exit;
 import java.io.PrintWriter;
 import java.nio.file.Path;
 import java.util.ArrayList;

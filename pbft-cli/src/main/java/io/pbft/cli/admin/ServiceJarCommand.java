@@ -1,14 +1,10 @@
 package io.pbft.cli.admin;
 
-import io.pbft.cli.determinism.JarScan;
+import io.pbft.audit.determinism.JarScan;
 import io.pbft.cli.governance.ProposeOptions;
 import io.pbft.cli.service.JarRisks;
-import io.pbft.cli.service.ServiceFiles;
 import io.pbft.cli.service.ServiceListing;
 import io.pbft.cli.service.WorkLimitOptions;
-import io.pbft.cli.support.CliException;
-import io.pbft.cli.support.Exit;
-import io.pbft.cli.support.Json;
 import io.pbft.client.admin.AdminClient;
 import io.pbft.client.admin.internal.JarChanges;
 import io.pbft.protocol.Quorum;
@@ -19,6 +15,10 @@ import io.pbft.protocol.service.JarVersion;
 import io.pbft.protocol.service.WorkLimits;
 import io.pbft.replica.limits.NewApi;
 import io.pbft.replica.service.PinnedJar;
+import io.pbft.support.CliException;
+import io.pbft.support.Exit;
+import io.pbft.support.jar.ServiceFiles;
+import io.pbft.support.text.Json;
 import java.io.PrintWriter;
 import java.nio.file.Path;
 import java.util.List;

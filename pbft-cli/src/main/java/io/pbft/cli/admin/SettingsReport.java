@@ -2,13 +2,13 @@ package io.pbft.cli.admin;
 
 import com.fasterxml.jackson.databind.node.ArrayNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
-import io.pbft.cli.support.Exit;
-import io.pbft.cli.support.Json;
 import io.pbft.client.admin.internal.SettingsChanges;
 import io.pbft.protocol.BuiltInService;
 import io.pbft.protocol.ClientQuota;
 import io.pbft.protocol.ClusterSettings;
 import io.pbft.protocol.governance.LedgerBudget;
+import io.pbft.support.Exit;
+import io.pbft.support.text.Json;
 import java.io.PrintWriter;
 import java.util.List;
 import java.util.function.Function;

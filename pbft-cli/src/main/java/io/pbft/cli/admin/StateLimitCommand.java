@@ -1,9 +1,9 @@
 package io.pbft.cli.admin;
 
 import io.pbft.cli.governance.ProposeOptions;
-import io.pbft.cli.support.CliException;
 import io.pbft.protocol.ClusterSettings;
 import io.pbft.protocol.governance.Action;
+import io.pbft.support.CliException;
 import java.util.List;
 import java.util.concurrent.Callable;
 import java.util.regex.Matcher;

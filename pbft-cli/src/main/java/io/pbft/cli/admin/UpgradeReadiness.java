@@ -5,13 +5,13 @@ import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.pbft.cli.cluster.ClusterDirectory;
 import io.pbft.cli.cluster.StatusCollector;
 import io.pbft.cli.service.ServiceListing;
-import io.pbft.cli.support.Json;
 import io.pbft.protocol.ClusterConfig;
 import io.pbft.protocol.Quorum;
 import io.pbft.protocol.membership.ServiceReport;
 import io.pbft.replica.server.status.HealthReport;
 import io.pbft.replica.server.status.ProbeResult;
 import io.pbft.replica.server.status.Versions;
+import io.pbft.support.text.Json;
 import java.io.PrintWriter;
 import java.util.ArrayList;
 import java.util.List;
@@ -28,7 +28,7 @@ import java.util.TreeMap;
 record UpgradeReadiness(int activeVersion, List<ProbeResult> probeResults, Map<Integer, String> obstacles) {
     private static final String ROW_FORMAT = "%-8s %-15s %-8s %-9s %-9s %-20s %s";
 
-    /** @throws io.pbft.cli.support.CliException if this machine has no way to query the replicas */
+    /** @throws io.pbft.support.CliException if this machine has no way to query the replicas */
     static UpgradeReadiness of(ClusterDirectory directory, ClusterConfig cluster) {
         List<ProbeResult> all = StatusCollector.collect(directory, cluster).replicas();
         Map<Integer, String> obstacles = new TreeMap<>();

@@ -1,10 +1,10 @@
 package io.pbft.cli.backup;
 
-import io.pbft.cli.cluster.KnownEras;
 import io.pbft.protocol.ClusterConfig;
 import io.pbft.protocol.NodeId;
 import io.pbft.protocol.message.CheckpointCertificate;
 import io.pbft.replica.server.disk.BackupFile;
+import io.pbft.support.cluster.KnownEras;
 import java.util.List;
 import java.util.Optional;
 

@@ -1,8 +1,6 @@
 package io.pbft.cli.backup;
 
 import io.pbft.cli.cluster.ClientIdentityOptions;
-import io.pbft.cli.support.CliException;
-import io.pbft.cli.support.Exit;
 import io.pbft.cli.support.Failures;
 import io.pbft.cli.support.InputFile;
 import io.pbft.cli.support.ProgressReporter;
@@ -13,6 +11,8 @@ import io.pbft.client.RejectedException;
 import io.pbft.client.Reply;
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.NativeProvider;
+import io.pbft.support.CliException;
+import io.pbft.support.Exit;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;

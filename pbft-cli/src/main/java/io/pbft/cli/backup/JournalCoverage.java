@@ -1,10 +1,10 @@
 package io.pbft.cli.backup;
 
-import io.pbft.cli.cluster.KnownEras;
 import io.pbft.protocol.ClusterConfig;
 import io.pbft.replica.server.disk.BackupFile;
 import io.pbft.replica.server.disk.BackupJournal;
 import io.pbft.replica.server.disk.BackupOrigin;
+import io.pbft.support.cluster.KnownEras;
 import java.util.ArrayList;
 import java.util.List;
 

@@ -1,7 +1,5 @@
 package io.pbft.cli.backup;
 
-import io.pbft.cli.cluster.KnownEras;
-import io.pbft.cli.support.CliException;
 import io.pbft.cli.support.InputFile;
 import io.pbft.crypto.Ed25519;
 import io.pbft.etcd.store.EtcdMachine;
@@ -16,6 +14,8 @@ import io.pbft.protocol.message.PreparedCertificate;
 import io.pbft.replica.server.disk.BackupFile;
 import io.pbft.replica.server.disk.BackupFile.InvalidBackupException;
 import io.pbft.replica.server.disk.BackupJournal;
+import io.pbft.support.CliException;
+import io.pbft.support.cluster.KnownEras;
 import java.io.DataInputStream;
 import java.io.IOException;
 import java.nio.file.Path;

@@ -2,9 +2,9 @@ package io.pbft.cli.backup;
 
 import com.fasterxml.jackson.databind.ObjectMapper;
 import com.fasterxml.jackson.databind.node.ObjectNode;
-import io.pbft.cli.support.Json;
 import io.pbft.cli.text.Encoding;
 import io.pbft.crypto.Bytes;
+import io.pbft.support.text.Json;
 
 /**
  * Formats an entry as one line of JSON: {@code {"key":"greeting","value":"hello"}}. Data that is not UTF-8 is encoded

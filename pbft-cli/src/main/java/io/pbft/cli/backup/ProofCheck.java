@@ -1,10 +1,8 @@
 package io.pbft.cli.backup;
 
 import com.fasterxml.jackson.databind.node.ObjectNode;
-import io.pbft.cli.history.OperationText;
-import io.pbft.cli.history.ProvenKey;
-import io.pbft.cli.support.Json;
-import io.pbft.cli.text.Literal;
+import io.pbft.audit.history.OperationText;
+import io.pbft.audit.history.ProvenKey;
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Ed25519;
 import io.pbft.protocol.ClusterConfig;
@@ -15,6 +13,8 @@ import io.pbft.replica.ledger.HeadFrames;
 import io.pbft.replica.ledger.proof.LedgerProof;
 import io.pbft.replica.ledger.proof.ProofException;
 import io.pbft.replica.ledger.proof.ProofFile;
+import io.pbft.support.text.Json;
+import io.pbft.support.text.Literal;
 import java.io.IOException;
 import java.io.InputStream;
 import java.time.Instant;

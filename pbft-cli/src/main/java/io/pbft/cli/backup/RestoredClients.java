@@ -1,7 +1,6 @@
 package io.pbft.cli.backup;
 
 import io.pbft.cli.cluster.ClusterDirectory.Layout;
-import io.pbft.cli.support.CliException;
 import io.pbft.crypto.Bytes;
 import io.pbft.protocol.ClusterConfig;
 import io.pbft.protocol.Limits;
@@ -12,6 +11,7 @@ import io.pbft.protocol.wire.WireReader;
 import io.pbft.protocol.wire.WireWriter;
 import io.pbft.replica.core.GenesisRegistry;
 import io.pbft.replica.core.replicated.SystemEntry;
+import io.pbft.support.CliException;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;

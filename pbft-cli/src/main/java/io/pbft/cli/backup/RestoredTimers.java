@@ -2,9 +2,9 @@ package io.pbft.cli.backup;
 
 import io.pbft.checkpoint.State;
 import io.pbft.checkpoint.tree.StateEntry;
-import io.pbft.cli.support.CliException;
 import io.pbft.replica.timer.TimerAdministration;
 import io.pbft.replica.timer.TimerTable;
+import io.pbft.support.CliException;
 import java.util.Optional;
 import java.util.Set;
 import java.util.TreeSet;

@@ -2,8 +2,6 @@ package io.pbft.cli.backup;
 
 import io.pbft.checkpoint.StateView;
 import io.pbft.checkpoint.io.Directories;
-import io.pbft.cli.cluster.KnownEras;
-import io.pbft.cli.support.CliException;
 import io.pbft.cli.support.Failures;
 import io.pbft.cli.support.InputFile;
 import io.pbft.crypto.Digest;
@@ -18,6 +16,8 @@ import io.pbft.replica.core.replicated.Inheritance;
 import io.pbft.replica.ledger.replay.ReplayBackup;
 import io.pbft.replica.server.ReplicaFolder;
 import io.pbft.replica.server.disk.BackupFile;
+import io.pbft.support.CliException;
+import io.pbft.support.cluster.KnownEras;
 import java.io.DataInputStream;
 import java.io.IOException;
 import java.io.PrintWriter;

@@ -1,11 +1,11 @@
 package io.pbft.cli.backup;
 
+import io.pbft.audit.history.DecodedOperation;
 import io.pbft.checkpoint.tree.StateEntry;
-import io.pbft.cli.history.DecodedOperation;
-import io.pbft.cli.support.CliException;
 import io.pbft.cli.support.Failures;
 import io.pbft.cli.support.NewFile;
 import io.pbft.protocol.service.Service;
+import io.pbft.support.CliException;
 import java.io.IOException;
 import java.io.OutputStream;
 import java.io.PrintWriter;

@@ -4,7 +4,7 @@ import com.fasterxml.jackson.databind.node.ArrayNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import com.google.errorprone.annotations.FormatMethod;
 import io.pbft.cli.load.LoadGenerator;
-import io.pbft.cli.support.Json;
+import io.pbft.support.text.Json;
 import java.io.PrintWriter;
 import java.util.List;
 import java.util.Locale;

@@ -1,8 +1,8 @@
 package io.pbft.cli.bench;
 
 import com.fasterxml.jackson.databind.node.ObjectNode;
-import io.pbft.cli.support.Json;
 import io.pbft.replica.driver.Stage;
+import io.pbft.support.text.Json;
 import java.io.PrintWriter;
 import java.util.Collections;
 import java.util.Comparator;

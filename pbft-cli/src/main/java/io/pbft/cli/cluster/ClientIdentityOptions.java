@@ -1,14 +1,14 @@
 package io.pbft.cli.cluster;
 
-import io.pbft.cli.probe.ClientKey;
 import io.pbft.cli.probe.ClusterProbe;
-import io.pbft.cli.support.CliException;
 import io.pbft.cli.support.Failures;
 import io.pbft.client.ClientConfig;
 import io.pbft.client.NotAuthorisedException;
 import io.pbft.protocol.ClusterConfig;
 import io.pbft.protocol.NodeId;
 import io.pbft.replica.server.status.ProbeResult;
+import io.pbft.support.CliException;
+import io.pbft.support.cluster.ClientKey;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;

@@ -1,6 +1,5 @@
 package io.pbft.cli.cluster;
 
-import io.pbft.cli.support.CliException;
 import io.pbft.client.ClientConfig;
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Ed25519;
@@ -19,6 +18,8 @@ import io.pbft.protocol.membership.ClusterIds;
 import io.pbft.protocol.wire.Addresses;
 import io.pbft.replica.server.ReplicaFolder;
 import io.pbft.replica.server.files.DirectoryMarkers;
+import io.pbft.support.CliException;
+import io.pbft.support.cluster.KnownEras;
 import java.io.IOException;
 import java.net.InetSocketAddress;
 import java.nio.charset.StandardCharsets;

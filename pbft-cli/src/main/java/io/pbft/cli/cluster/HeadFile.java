@@ -1,12 +1,12 @@
 package io.pbft.cli.cluster;
 
-import io.pbft.cli.support.CliException;
 import io.pbft.cli.support.InputFile;
 import io.pbft.crypto.Bytes;
 import io.pbft.protocol.message.CheckpointCertificate;
 import io.pbft.replica.ledger.HeadFrames;
 import io.pbft.replica.ledger.proof.ProofException;
 import io.pbft.replica.ledger.proof.ProofFile;
+import io.pbft.support.CliException;
 import java.io.BufferedInputStream;
 import java.io.IOException;
 import java.nio.file.Path;

@@ -1,7 +1,7 @@
 package io.pbft.cli.cluster;
 
-import io.pbft.cli.support.CliException;
 import io.pbft.cli.support.HostPort;
+import io.pbft.support.CliException;
 import java.util.List;
 import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Option;

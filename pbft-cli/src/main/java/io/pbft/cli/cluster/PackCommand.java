@@ -1,11 +1,11 @@
 package io.pbft.cli.cluster;
 
-import io.pbft.cli.support.CliException;
-import io.pbft.cli.support.Exit;
 import io.pbft.cli.support.RiskOptions;
 import io.pbft.protocol.ClusterConfig;
 import io.pbft.replica.server.ReplicaFolder;
 import io.pbft.replica.server.files.DurableFile;
+import io.pbft.support.CliException;
+import io.pbft.support.Exit;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;

@@ -1,6 +1,6 @@
 package io.pbft.cli.cluster;
 
-import io.pbft.cli.support.Exit;
+import io.pbft.support.Exit;
 import java.nio.file.Path;
 import java.util.concurrent.Callable;
 import picocli.CommandLine.Command;

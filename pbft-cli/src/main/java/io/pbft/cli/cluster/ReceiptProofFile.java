@@ -1,7 +1,5 @@
 package io.pbft.cli.cluster;
 
-import io.pbft.cli.probe.ClientKey;
-import io.pbft.cli.probe.EraHistoryQuery;
 import io.pbft.cli.support.Failures;
 import io.pbft.cli.support.InputFile;
 import io.pbft.client.ClientConfig;
@@ -11,6 +9,9 @@ import io.pbft.protocol.Limits;
 import io.pbft.protocol.MalformedMessage;
 import io.pbft.protocol.proof.EraHistory;
 import io.pbft.protocol.proof.EraProofChain;
+import io.pbft.support.cluster.ClientKey;
+import io.pbft.support.cluster.EraHistoryQuery;
+import io.pbft.support.cluster.KnownEras;
 import java.io.BufferedInputStream;
 import java.io.DataInputStream;
 import java.io.EOFException;

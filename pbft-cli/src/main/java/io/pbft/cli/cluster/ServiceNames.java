@@ -1,7 +1,7 @@
 package io.pbft.cli.cluster;
 
-import io.pbft.cli.support.CliException;
 import io.pbft.protocol.BuiltInService;
+import io.pbft.support.CliException;
 import java.util.Arrays;
 import java.util.EnumSet;
 import java.util.List;

@@ -1,8 +1,6 @@
 package io.pbft.cli.cluster;
 
-import io.pbft.cli.probe.ClientKey;
 import io.pbft.cli.probe.ClusterProbe;
-import io.pbft.cli.support.CliException;
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Ed25519;
 import io.pbft.crypto.KeyFiles;
@@ -14,6 +12,8 @@ import io.pbft.replica.server.ReplicaFolder;
 import io.pbft.replica.server.admin.AdminEndpoint;
 import io.pbft.replica.server.doctor.ClusterHealth;
 import io.pbft.replica.server.status.ProbeResult;
+import io.pbft.support.CliException;
+import io.pbft.support.cluster.ClientKey;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.time.Duration;

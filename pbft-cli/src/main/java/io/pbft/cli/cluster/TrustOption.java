@@ -1,7 +1,7 @@
 package io.pbft.cli.cluster;
 
-import io.pbft.cli.support.CliException;
 import io.pbft.client.ClientConfig;
+import io.pbft.support.CliException;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Option;
 

@@ -1,6 +1,6 @@
 package io.pbft.cli.container;
 
-import io.pbft.cli.support.CliException;
+import io.pbft.support.CliException;
 import java.util.List;
 import java.util.Optional;
 import picocli.CommandLine.Model.CommandSpec;

@@ -1,10 +1,10 @@
 package io.pbft.cli.demo;
 
-import io.pbft.cli.support.Exit;
-import io.pbft.cli.support.Json;
 import io.pbft.cli.support.LogSetup;
 import io.pbft.crypto.NativeProvider;
 import io.pbft.protocol.Limits;
+import io.pbft.support.Exit;
+import io.pbft.support.text.Json;
 import java.io.PrintWriter;
 import java.nio.file.Path;
 import java.time.Duration;

@@ -3,7 +3,7 @@ package io.pbft.cli.demo;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import com.google.errorprone.annotations.FormatMethod;
 import com.google.errorprone.annotations.FormatString;
-import io.pbft.cli.support.Json;
+import io.pbft.support.text.Json;
 import java.io.PrintWriter;
 import java.util.List;
 import java.util.Locale;

@@ -2,13 +2,13 @@ package io.pbft.cli.demo;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
-import io.pbft.cli.support.CliException;
 import io.pbft.cli.support.CommandRunner;
-import io.pbft.cli.support.Exit;
-import io.pbft.cli.support.Json;
 import io.pbft.crypto.NativeProvider;
 import io.pbft.protocol.Limits;
 import io.pbft.protocol.Quorum;
+import io.pbft.support.CliException;
+import io.pbft.support.Exit;
+import io.pbft.support.text.Json;
 import java.io.PrintWriter;
 import java.util.List;
 import java.util.Locale;

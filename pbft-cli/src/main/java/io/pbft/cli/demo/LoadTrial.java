@@ -1,7 +1,7 @@
 package io.pbft.cli.demo;
 
-import io.pbft.cli.support.CliException;
 import io.pbft.client.ClientConfig;
+import io.pbft.support.CliException;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;

@@ -1,7 +1,6 @@
 package io.pbft.cli.demo;
 
 import io.pbft.cli.cluster.ClusterDirectory;
-import io.pbft.cli.support.CliException;
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Ed25519;
 import io.pbft.protocol.ClusterConfig;
@@ -10,6 +9,7 @@ import io.pbft.protocol.NodeId;
 import io.pbft.protocol.Verifier;
 import io.pbft.protocol.proof.Equivocation;
 import io.pbft.replica.server.ReplicaFolder;
+import io.pbft.support.CliException;
 import java.io.File;
 import java.io.IOException;
 import java.nio.file.Files;

@@ -5,10 +5,10 @@ import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.pbft.cli.cluster.LocalAdminClient;
 import io.pbft.cli.cluster.StatusResult;
 import io.pbft.cli.run.ReplicaProcess;
-import io.pbft.cli.support.Json;
 import io.pbft.protocol.ClusterConfig;
 import io.pbft.replica.server.ReplicaFolder;
 import io.pbft.replica.server.admin.AdminEndpoint;
+import io.pbft.support.text.Json;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -44,7 +44,7 @@ final class RollingRestartBenchmark {
     }
 
     /**
-     * @throws io.pbft.cli.support.CliException if a replica did not become ready, or an operation failed, was lost or
+     * @throws io.pbft.support.CliException if a replica did not become ready, or an operation failed, was lost or
      *     was executed twice
      */
     List<RestartResult> run(int clients, int rounds) throws InterruptedException {

@@ -2,9 +2,9 @@ package io.pbft.cli.diagnose;
 
 import io.pbft.checkpoint.durable.StateCompaction;
 import io.pbft.cli.cluster.ClusterDirOption;
-import io.pbft.cli.support.Exit;
-import io.pbft.cli.support.Json;
 import io.pbft.replica.server.ReplicaFolder;
+import io.pbft.support.Exit;
+import io.pbft.support.text.Json;
 import java.io.PrintWriter;
 import java.util.Locale;
 import java.util.concurrent.Callable;

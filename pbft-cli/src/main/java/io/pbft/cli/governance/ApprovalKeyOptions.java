@@ -1,12 +1,12 @@
 package io.pbft.cli.governance;
 
-import io.pbft.cli.support.CliException;
 import io.pbft.crypto.Ed25519;
 import io.pbft.crypto.KeyFiles;
 import io.pbft.crypto.PublicKey;
 import io.pbft.crypto.Signer;
 import io.pbft.crypto.SshAgentSigner;
 import io.pbft.protocol.membership.Change.Approval;
+import io.pbft.support.CliException;
 import java.io.PrintWriter;
 import java.io.UncheckedIOException;
 import java.nio.file.Files;

@@ -2,12 +2,12 @@ package io.pbft.cli.governance;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
-import io.pbft.cli.support.Json;
 import io.pbft.protocol.ClusterConfig;
 import io.pbft.protocol.governance.Charter;
 import io.pbft.protocol.governance.EraConfig;
 import io.pbft.protocol.governance.Identities;
 import io.pbft.protocol.governance.Proposal;
+import io.pbft.support.text.Json;
 import java.io.PrintWriter;
 import java.util.Optional;
 

@@ -2,8 +2,6 @@ package io.pbft.cli.governance;
 
 import io.pbft.cli.cluster.ClusterDirOption;
 import io.pbft.cli.cluster.ClusterDirectory;
-import io.pbft.cli.support.CliException;
-import io.pbft.cli.support.Exit;
 import io.pbft.client.ClientConfig;
 import io.pbft.client.admin.AdminClient;
 import io.pbft.client.admin.RegisteredClient;
@@ -15,6 +13,8 @@ import io.pbft.protocol.governance.Descriptor;
 import io.pbft.protocol.governance.EraConfig;
 import io.pbft.protocol.governance.Organization;
 import io.pbft.protocol.wire.Addresses;
+import io.pbft.support.CliException;
+import io.pbft.support.Exit;
 import java.io.PrintWriter;
 import java.nio.file.Path;
 import java.util.ArrayList;

@@ -2,9 +2,7 @@ package io.pbft.cli.governance;
 
 import io.pbft.cli.cluster.ClusterDirOption;
 import io.pbft.cli.cluster.PublicKeyConverter;
-import io.pbft.cli.support.CliException;
 import io.pbft.cli.support.CommandGroup;
-import io.pbft.cli.support.Exit;
 import io.pbft.client.admin.AdminClient;
 import io.pbft.crypto.PublicKey;
 import io.pbft.protocol.ClusterConfig;
@@ -14,6 +12,8 @@ import io.pbft.protocol.Quorum;
 import io.pbft.protocol.governance.Action;
 import io.pbft.protocol.governance.Organization;
 import io.pbft.protocol.governance.Proposal;
+import io.pbft.support.CliException;
+import io.pbft.support.Exit;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;

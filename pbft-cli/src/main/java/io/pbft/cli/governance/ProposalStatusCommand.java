@@ -1,11 +1,11 @@
 package io.pbft.cli.governance;
 
 import io.pbft.cli.cluster.ClusterDirOption;
-import io.pbft.cli.support.Exit;
-import io.pbft.cli.support.Json;
 import io.pbft.client.admin.AdminClient;
 import io.pbft.client.admin.ProposalStatus;
 import io.pbft.protocol.governance.Proposal;
+import io.pbft.support.Exit;
+import io.pbft.support.text.Json;
 import java.io.PrintWriter;
 import java.nio.file.Path;
 import java.util.Locale;

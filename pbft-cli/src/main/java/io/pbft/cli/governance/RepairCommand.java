@@ -2,15 +2,15 @@ package io.pbft.cli.governance;
 
 import io.pbft.cli.cluster.ClusterDirOption;
 import io.pbft.cli.cluster.ClusterDirectory;
-import io.pbft.cli.support.CliException;
 import io.pbft.cli.support.CommandGroup;
-import io.pbft.cli.support.Exit;
 import io.pbft.crypto.Digest;
 import io.pbft.crypto.PublicKey;
 import io.pbft.protocol.ClusterConfig;
 import io.pbft.protocol.repair.Repair;
 import io.pbft.protocol.repair.RepairFile;
 import io.pbft.replica.server.disk.RepairStore;
+import io.pbft.support.CliException;
+import io.pbft.support.Exit;
 import java.io.PrintWriter;
 import java.nio.file.Path;
 import java.util.List;

@@ -1,8 +1,6 @@
 package io.pbft.cli.governance;
 
 import io.pbft.cli.cluster.StatusResult;
-import io.pbft.cli.support.CliException;
-import io.pbft.cli.support.Exit;
 import io.pbft.cli.support.Failures;
 import io.pbft.crypto.Digest;
 import io.pbft.crypto.Ed25519;
@@ -19,6 +17,8 @@ import io.pbft.protocol.repair.RepairFile;
 import io.pbft.replica.core.replicated.RepairRules;
 import io.pbft.replica.server.ReplicaStatus;
 import io.pbft.replica.server.disk.ExecutedBatches.UnfinishedCall;
+import io.pbft.support.CliException;
+import io.pbft.support.Exit;
 import java.io.IOException;
 import java.io.PrintWriter;
 import java.nio.file.Path;

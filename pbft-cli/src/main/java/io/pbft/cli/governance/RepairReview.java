@@ -1,7 +1,6 @@
 package io.pbft.cli.governance;
 
 import io.pbft.cli.cluster.ClusterDirectory;
-import io.pbft.cli.support.CliException;
 import io.pbft.cli.support.InputFile;
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.PublicKey;
@@ -22,6 +21,7 @@ import io.pbft.protocol.service.Service;
 import io.pbft.replica.core.replicated.RepairRules;
 import io.pbft.replica.core.replicated.StoredSettings;
 import io.pbft.replica.core.replicated.SystemEntry;
+import io.pbft.support.CliException;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.PrintWriter;

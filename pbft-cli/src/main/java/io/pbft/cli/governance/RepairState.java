@@ -1,7 +1,6 @@
 package io.pbft.cli.governance;
 
 import io.pbft.cli.cluster.LocalAdminClient;
-import io.pbft.cli.support.CliException;
 import io.pbft.cli.support.Failures;
 import io.pbft.crypto.Digest;
 import io.pbft.protocol.message.Checkpoint;
@@ -9,6 +8,7 @@ import io.pbft.protocol.message.CheckpointCertificate;
 import io.pbft.protocol.repair.KeptState;
 import io.pbft.protocol.repair.RepairFile;
 import io.pbft.replica.server.admin.AdminEndpoint;
+import io.pbft.support.CliException;
 import java.io.IOException;
 import java.io.PrintWriter;
 import java.nio.file.NoSuchFileException;

@@ -1,8 +1,6 @@
 package io.pbft.cli.governance;
 
-import io.pbft.cli.determinism.JarScan;
-import io.pbft.cli.service.ServiceFiles;
-import io.pbft.cli.support.CliException;
+import io.pbft.audit.determinism.JarScan;
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Digest;
 import io.pbft.protocol.ClusterConfig.ReplicaInfo;
@@ -13,6 +11,8 @@ import io.pbft.protocol.governance.EraConfig;
 import io.pbft.protocol.governance.Identities;
 import io.pbft.protocol.governance.Organization;
 import io.pbft.protocol.service.JarVersion;
+import io.pbft.support.CliException;
+import io.pbft.support.jar.ServiceFiles;
 import java.io.PrintWriter;
 import java.nio.file.Path;
 import java.util.ArrayList;

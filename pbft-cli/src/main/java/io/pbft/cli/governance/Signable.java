@@ -1,7 +1,6 @@
 package io.pbft.cli.governance;
 
 import com.fasterxml.jackson.databind.JsonNode;
-import io.pbft.cli.support.CliException;
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Ed25519;
 import io.pbft.crypto.PublicKey;
@@ -21,6 +20,7 @@ import io.pbft.protocol.membership.LayerChecks;
 import io.pbft.protocol.membership.ParameterValues;
 import io.pbft.protocol.service.JarVersion;
 import io.pbft.protocol.wire.Addresses;
+import io.pbft.support.CliException;
 import java.io.PrintWriter;
 import java.nio.file.Path;
 import java.time.Instant;

@@ -1,6 +1,5 @@
 package io.pbft.cli.governance;
 
-import io.pbft.cli.support.CliException;
 import io.pbft.cli.support.Failures;
 import io.pbft.cli.support.InputFile;
 import io.pbft.crypto.Bytes;
@@ -8,6 +7,7 @@ import io.pbft.crypto.Digest;
 import io.pbft.crypto.io.DurableFiles;
 import io.pbft.protocol.ConfigException;
 import io.pbft.protocol.MalformedMessage;
+import io.pbft.support.CliException;
 import java.io.IOException;
 import java.io.InputStream;
 import java.nio.charset.StandardCharsets;

@@ -1,7 +1,7 @@
 package io.pbft.cli.guest;
 
-import io.pbft.cli.support.CliException;
 import io.pbft.crypto.io.DurableFiles;
+import io.pbft.support.CliException;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;

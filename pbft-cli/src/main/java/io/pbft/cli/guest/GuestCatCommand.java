@@ -1,10 +1,10 @@
 package io.pbft.cli.guest;
 
-import io.pbft.cli.support.CliException;
-import io.pbft.cli.support.Exit;
-import io.pbft.cli.text.ArgumentBytes;
-import io.pbft.cli.text.TerminalText;
 import io.pbft.guest.front.GuestClient;
+import io.pbft.support.CliException;
+import io.pbft.support.Exit;
+import io.pbft.support.text.ArgumentBytes;
+import io.pbft.support.text.TerminalText;
 import java.io.PrintWriter;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Parameters;

@@ -1,7 +1,6 @@
 package io.pbft.cli.guest;
 
 import io.pbft.cli.cluster.ClientIdentityOptions;
-import io.pbft.cli.support.CliException;
 import io.pbft.client.ClientConfig;
 import io.pbft.client.NotSentException;
 import io.pbft.client.OperationFailedException;
@@ -9,6 +8,7 @@ import io.pbft.client.OutcomeUnknownException;
 import io.pbft.client.PbftClient;
 import io.pbft.guest.front.GuestClient;
 import io.pbft.guest.wire.GuestLimits;
+import io.pbft.support.CliException;
 import java.io.PrintWriter;
 import java.time.Duration;
 import java.util.concurrent.Callable;

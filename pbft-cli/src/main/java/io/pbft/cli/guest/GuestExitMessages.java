@@ -1,8 +1,8 @@
 package io.pbft.cli.guest;
 
-import io.pbft.cli.text.TerminalText;
 import io.pbft.guest.wire.GuestStatus;
 import io.pbft.guest.wire.GuestStatus.CallCount;
+import io.pbft.support.text.TerminalText;
 import java.util.List;
 import java.util.stream.Collectors;
 

@@ -1,7 +1,5 @@
 package io.pbft.cli.guest;
 
-import io.pbft.cli.support.CliException;
-import io.pbft.cli.support.Exit;
 import io.pbft.cli.support.HostPort;
 import io.pbft.cli.support.RiskOptions;
 import io.pbft.cli.support.ShutdownSignal;
@@ -9,6 +7,8 @@ import io.pbft.crypto.NativeProvider;
 import io.pbft.guest.front.Forwarder;
 import io.pbft.guest.front.GuestClient;
 import io.pbft.protocol.wire.Addresses;
+import io.pbft.support.CliException;
+import io.pbft.support.Exit;
 import java.io.IOException;
 import java.io.PrintWriter;
 import java.net.InetSocketAddress;

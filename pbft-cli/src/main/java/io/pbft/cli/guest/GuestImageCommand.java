@@ -1,8 +1,8 @@
 package io.pbft.cli.guest;
 
-import io.pbft.cli.support.CliException;
-import io.pbft.cli.support.Exit;
 import io.pbft.cli.support.Failures;
+import io.pbft.support.CliException;
+import io.pbft.support.Exit;
 import java.io.IOException;
 import java.io.PrintWriter;
 import java.nio.file.Files;

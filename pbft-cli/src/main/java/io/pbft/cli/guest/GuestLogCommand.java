@@ -1,8 +1,8 @@
 package io.pbft.cli.guest;
 
-import io.pbft.cli.support.Exit;
-import io.pbft.cli.text.ArgumentBytes;
 import io.pbft.guest.front.GuestClient;
+import io.pbft.support.Exit;
+import io.pbft.support.text.ArgumentBytes;
 import java.io.PrintWriter;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Parameters;

@@ -1,7 +1,7 @@
 package io.pbft.cli.guest;
 
-import io.pbft.cli.support.Exit;
 import io.pbft.guest.front.GuestClient;
+import io.pbft.support.Exit;
 import java.io.PrintWriter;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;

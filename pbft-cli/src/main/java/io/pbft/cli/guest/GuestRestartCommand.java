@@ -1,10 +1,10 @@
 package io.pbft.cli.guest;
 
-import io.pbft.cli.support.CliException;
-import io.pbft.cli.support.Exit;
 import io.pbft.guest.front.GuestClient;
 import io.pbft.guest.wire.GuestStatus;
 import io.pbft.guest.wire.LaunchSpec;
+import io.pbft.support.CliException;
+import io.pbft.support.Exit;
 import java.io.PrintWriter;
 import java.util.List;
 import java.util.Optional;

@@ -2,11 +2,11 @@ package io.pbft.cli.guest;
 
 import com.fasterxml.jackson.databind.node.ArrayNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
-import io.pbft.cli.support.Exit;
-import io.pbft.cli.support.Json;
-import io.pbft.cli.text.TerminalText;
 import io.pbft.guest.front.GuestClient;
 import io.pbft.guest.wire.GuestStatus;
+import io.pbft.support.Exit;
+import io.pbft.support.text.Json;
+import io.pbft.support.text.TerminalText;
 import java.io.PrintWriter;
 import java.util.List;
 import java.util.Locale;

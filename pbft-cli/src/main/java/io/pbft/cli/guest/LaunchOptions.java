@@ -1,8 +1,6 @@
 package io.pbft.cli.guest;
 
-import io.pbft.cli.support.CliException;
 import io.pbft.cli.support.InputFile;
-import io.pbft.cli.text.ArgumentBytes;
 import io.pbft.crypto.Digest;
 import io.pbft.guest.front.GuestClient;
 import io.pbft.guest.image.RootFileSystem;
@@ -10,6 +8,8 @@ import io.pbft.guest.image.TarReader;
 import io.pbft.guest.wire.GuestLimits;
 import io.pbft.guest.wire.GuestStatus;
 import io.pbft.guest.wire.LaunchSpec;
+import io.pbft.support.CliException;
+import io.pbft.support.text.ArgumentBytes;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.PrintWriter;

@@ -1,11 +1,11 @@
 package io.pbft.cli.kv;
 
 import com.fasterxml.jackson.databind.node.ObjectNode;
-import io.pbft.cli.support.Exit;
 import io.pbft.cli.support.Failures;
 import io.pbft.crypto.Bytes;
 import io.pbft.protocol.kv.KvOperation;
 import io.pbft.protocol.kv.KvResult;
+import io.pbft.support.Exit;
 import java.io.PrintWriter;
 import java.util.List;
 import java.util.Optional;

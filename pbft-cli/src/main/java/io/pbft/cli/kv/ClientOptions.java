@@ -2,12 +2,12 @@ package io.pbft.cli.kv;
 
 import io.pbft.cli.cluster.ClientIdentityOptions;
 import io.pbft.cli.cluster.ReceiptProofFile;
-import io.pbft.cli.support.CliException;
 import io.pbft.client.ClientConfig;
 import io.pbft.client.PbftException;
 import io.pbft.client.Receipt;
 import io.pbft.crypto.io.DurableFiles;
 import io.pbft.protocol.ClusterConfig;
+import io.pbft.support.CliException;
 import java.io.IOException;
 import java.io.PrintWriter;
 import java.math.BigDecimal;

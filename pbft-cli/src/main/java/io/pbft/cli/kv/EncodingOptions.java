@@ -1,9 +1,9 @@
 package io.pbft.cli.kv;
 
 import com.fasterxml.jackson.databind.node.ObjectNode;
-import io.pbft.cli.support.Json;
 import io.pbft.cli.text.Encoding;
 import io.pbft.crypto.Bytes;
+import io.pbft.support.text.Json;
 import picocli.CommandLine.Option;
 
 /** The encoding of keys and values in arguments and output. */

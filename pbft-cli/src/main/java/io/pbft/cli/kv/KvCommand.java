@@ -1,9 +1,6 @@
 package io.pbft.cli.kv;
 
 import com.fasterxml.jackson.databind.node.ObjectNode;
-import io.pbft.cli.support.CliException;
-import io.pbft.cli.support.Exit;
-import io.pbft.cli.support.Json;
 import io.pbft.client.ClientConfig;
 import io.pbft.client.NotSentException;
 import io.pbft.client.OperationFailedException;
@@ -16,6 +13,9 @@ import io.pbft.client.Reply;
 import io.pbft.crypto.Bytes;
 import io.pbft.protocol.kv.KvOperation;
 import io.pbft.protocol.kv.KvResult;
+import io.pbft.support.CliException;
+import io.pbft.support.Exit;
+import io.pbft.support.text.Json;
 import java.io.PrintWriter;
 import java.time.Duration;
 import java.time.Instant;

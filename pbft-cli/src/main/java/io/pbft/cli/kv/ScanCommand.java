@@ -2,14 +2,14 @@ package io.pbft.cli.kv;
 
 import com.fasterxml.jackson.databind.node.ArrayNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
-import io.pbft.cli.support.Exit;
 import io.pbft.cli.support.ReadModeOption;
 import io.pbft.cli.text.Encoding;
-import io.pbft.cli.text.TerminalText;
 import io.pbft.client.ReadMode;
 import io.pbft.crypto.Bytes;
 import io.pbft.protocol.kv.KvOperation;
 import io.pbft.protocol.kv.KvResult;
+import io.pbft.support.Exit;
+import io.pbft.support.text.TerminalText;
 import java.io.PrintWriter;
 import java.util.Optional;
 import org.jspecify.annotations.Nullable;

@@ -1,12 +1,7 @@
 package io.pbft.cli.kv;
 
 import com.fasterxml.jackson.databind.node.ObjectNode;
-import io.pbft.cli.support.CliException;
-import io.pbft.cli.support.Exit;
-import io.pbft.cli.support.Json;
-import io.pbft.cli.support.ServiceProbe;
 import io.pbft.cli.support.ShutdownSignal;
-import io.pbft.cli.text.TerminalText;
 import io.pbft.client.EventsEndedException;
 import io.pbft.client.Follower;
 import io.pbft.client.PbftClient;
@@ -20,6 +15,11 @@ import io.pbft.protocol.Place;
 import io.pbft.protocol.kv.KvEvent;
 import io.pbft.protocol.service.Format;
 import io.pbft.protocol.service.Service;
+import io.pbft.support.CliException;
+import io.pbft.support.Exit;
+import io.pbft.support.cluster.ServiceProbe;
+import io.pbft.support.text.Json;
+import io.pbft.support.text.TerminalText;
 import java.io.PrintWriter;
 import java.util.List;
 import java.util.Optional;

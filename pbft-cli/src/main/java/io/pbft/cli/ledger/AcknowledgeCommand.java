@@ -2,11 +2,12 @@ package io.pbft.cli.ledger;
 
 import com.fasterxml.jackson.databind.node.ArrayNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
-import io.pbft.cli.support.CliException;
-import io.pbft.cli.support.Exit;
-import io.pbft.cli.support.Json;
-import io.pbft.cli.text.TerminalText;
+import io.pbft.audit.ledger.Conflicts;
 import io.pbft.replica.ledger.LedgerLayout;
+import io.pbft.support.CliException;
+import io.pbft.support.Exit;
+import io.pbft.support.text.Json;
+import io.pbft.support.text.TerminalText;
 import java.io.PrintWriter;
 import java.io.UncheckedIOException;
 import java.nio.file.Files;

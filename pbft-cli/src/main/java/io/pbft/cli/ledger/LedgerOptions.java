@@ -1,8 +1,9 @@
 package io.pbft.cli.ledger;
 
+import io.pbft.audit.ledger.HeadAudit;
+import io.pbft.audit.ledger.LedgerCredentials;
+import io.pbft.audit.ledger.Verdict;
 import io.pbft.cli.cluster.HeadFile;
-import io.pbft.cli.support.CliException;
-import io.pbft.cli.text.TerminalText;
 import io.pbft.crypto.SignatureScheme;
 import io.pbft.protocol.ClusterConfig;
 import io.pbft.protocol.message.CheckpointCertificate;
@@ -11,6 +12,8 @@ import io.pbft.replica.ledger.LedgerException;
 import io.pbft.replica.ledger.LedgerReader;
 import io.pbft.replica.ledger.LedgerSource;
 import io.pbft.replica.ledger.location.LedgerLocation;
+import io.pbft.support.CliException;
+import io.pbft.support.text.TerminalText;
 import java.io.UncheckedIOException;
 import java.nio.file.Path;
 import java.util.Optional;

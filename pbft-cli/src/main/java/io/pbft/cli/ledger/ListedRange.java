@@ -1,7 +1,8 @@
 package io.pbft.cli.ledger;
 
+import io.pbft.audit.history.OperationListing;
+import io.pbft.audit.ledger.HeadAudit;
 import io.pbft.checkpoint.io.Directories;
-import io.pbft.cli.support.CliException;
 import io.pbft.cli.support.ProgressReporter;
 import io.pbft.crypto.Ed25519;
 import io.pbft.crypto.NativeProvider;
@@ -14,6 +15,7 @@ import io.pbft.replica.ledger.LedgerReader;
 import io.pbft.replica.ledger.LedgerScan;
 import io.pbft.replica.ledger.LedgerSource;
 import io.pbft.replica.ledger.replay.LedgerReplay;
+import io.pbft.support.CliException;
 import java.io.IOException;
 import java.io.PrintWriter;
 import java.io.Reader;

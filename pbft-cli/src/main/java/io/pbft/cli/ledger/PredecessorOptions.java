@@ -1,10 +1,8 @@
 package io.pbft.cli.ledger;
 
 import com.fasterxml.jackson.databind.node.ObjectNode;
+import io.pbft.audit.ledger.HeadAudit;
 import io.pbft.cli.backup.BackupCheck;
-import io.pbft.cli.support.CliException;
-import io.pbft.cli.support.Exit;
-import io.pbft.cli.support.Json;
 import io.pbft.crypto.Ed25519;
 import io.pbft.crypto.SignatureScheme;
 import io.pbft.protocol.ClusterConfig;
@@ -18,6 +16,9 @@ import io.pbft.replica.ledger.GenesisCheck;
 import io.pbft.replica.ledger.HeadFrames;
 import io.pbft.replica.ledger.LedgerException;
 import io.pbft.replica.ledger.LedgerReader;
+import io.pbft.support.CliException;
+import io.pbft.support.Exit;
+import io.pbft.support.text.Json;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;

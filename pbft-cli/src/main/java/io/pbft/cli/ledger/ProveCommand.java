@@ -1,15 +1,11 @@
 package io.pbft.cli.ledger;
 
 import com.fasterxml.jackson.databind.ObjectMapper;
+import io.pbft.audit.history.ProvenKey;
 import io.pbft.cli.cluster.HeadFile;
-import io.pbft.cli.history.ProvenKey;
-import io.pbft.cli.support.CliException;
-import io.pbft.cli.support.Exit;
 import io.pbft.cli.support.InputFile;
 import io.pbft.cli.support.NewFile;
 import io.pbft.cli.text.Encoding;
-import io.pbft.cli.text.Literal;
-import io.pbft.cli.text.TerminalText;
 import io.pbft.client.Receipt;
 import io.pbft.crypto.Bytes;
 import io.pbft.protocol.Era;
@@ -22,6 +18,10 @@ import io.pbft.replica.ledger.proof.LedgerProver;
 import io.pbft.replica.ledger.proof.ProofException;
 import io.pbft.replica.ledger.proof.ProofFile;
 import io.pbft.replica.table.RowName;
+import io.pbft.support.CliException;
+import io.pbft.support.Exit;
+import io.pbft.support.text.Literal;
+import io.pbft.support.text.TerminalText;
 import java.io.ByteArrayInputStream;
 import java.io.IOException;
 import java.io.InputStream;

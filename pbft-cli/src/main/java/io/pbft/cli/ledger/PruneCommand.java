@@ -1,16 +1,17 @@
 package io.pbft.cli.ledger;
 
-import io.pbft.cli.support.CliException;
-import io.pbft.cli.support.Exit;
+import io.pbft.audit.ledger.LedgerPruner;
 import io.pbft.cli.support.Failures;
-import io.pbft.cli.support.Json;
 import io.pbft.cli.support.ProgressReporter;
-import io.pbft.cli.text.TerminalText;
 import io.pbft.crypto.Ed25519;
 import io.pbft.protocol.ClusterConfig;
 import io.pbft.protocol.ConfigException;
 import io.pbft.replica.ledger.LedgerLayout;
 import io.pbft.replica.text.PlainText;
+import io.pbft.support.CliException;
+import io.pbft.support.Exit;
+import io.pbft.support.text.Json;
+import io.pbft.support.text.TerminalText;
 import java.io.IOException;
 import java.io.PrintWriter;
 import java.nio.file.Files;

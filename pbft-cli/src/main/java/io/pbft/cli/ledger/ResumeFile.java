@@ -1,7 +1,6 @@
 package io.pbft.cli.ledger;
 
 import io.pbft.cli.cluster.HeadFile;
-import io.pbft.cli.support.CliException;
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.SignatureScheme;
 import io.pbft.protocol.ClusterConfig;
@@ -9,6 +8,7 @@ import io.pbft.protocol.message.CheckpointCertificate;
 import io.pbft.replica.ledger.HeadFrames;
 import io.pbft.replica.ledger.LedgerReader;
 import io.pbft.replica.ledger.files.DiskLedgerFiles;
+import io.pbft.support.CliException;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;

@@ -1,9 +1,10 @@
 package io.pbft.cli.ledger;
 
-import io.pbft.cli.history.OperationDescriber;
-import io.pbft.cli.ledger.OperationListing.Format;
-import io.pbft.cli.support.CliException;
-import io.pbft.cli.support.Exit;
+import io.pbft.audit.history.EraCursor;
+import io.pbft.audit.history.OperationDescriber;
+import io.pbft.audit.history.OperationFilter;
+import io.pbft.audit.history.OperationListing;
+import io.pbft.audit.history.OperationListing.Format;
 import io.pbft.crypto.Ed25519;
 import io.pbft.crypto.SignatureScheme;
 import io.pbft.protocol.ClusterConfig;
@@ -11,6 +12,8 @@ import io.pbft.protocol.ledger.LedgerHead;
 import io.pbft.replica.ledger.LedgerReader;
 import io.pbft.replica.ledger.LedgerScan;
 import io.pbft.replica.ledger.LedgerSource;
+import io.pbft.support.CliException;
+import io.pbft.support.Exit;
 import java.io.PrintWriter;
 import java.nio.file.Path;
 import java.time.DateTimeException;

@@ -1,13 +1,14 @@
 package io.pbft.cli.ledger;
 
+import io.pbft.audit.determinism.JarScan;
+import io.pbft.audit.trial.CandidateJar;
+import io.pbft.audit.trial.ServiceTrial;
+import io.pbft.audit.trial.TrialReport;
 import io.pbft.checkpoint.io.Directories;
 import io.pbft.cli.backup.JournalOptions;
 import io.pbft.cli.backup.JournalPlan;
 import io.pbft.cli.backup.JournalReplay;
-import io.pbft.cli.determinism.JarScan;
 import io.pbft.cli.service.WorkLimitOptions;
-import io.pbft.cli.support.CliException;
-import io.pbft.cli.support.Exit;
 import io.pbft.cli.support.InputFile;
 import io.pbft.cli.support.ProgressReporter;
 import io.pbft.crypto.Ed25519;
@@ -19,6 +20,8 @@ import io.pbft.replica.ledger.replay.ReplayBackup;
 import io.pbft.replica.server.config.ServiceBuild;
 import io.pbft.replica.server.disk.BackupFile;
 import io.pbft.replica.service.MissingJarError;
+import io.pbft.support.CliException;
+import io.pbft.support.Exit;
 import java.io.DataInputStream;
 import java.io.IOException;
 import java.io.InputStream;

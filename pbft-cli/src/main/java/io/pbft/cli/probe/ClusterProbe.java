@@ -9,6 +9,7 @@ import io.pbft.protocol.Sealer;
 import io.pbft.protocol.codec.Codec;
 import io.pbft.protocol.message.client.Request;
 import io.pbft.replica.server.status.ProbeResult;
+import io.pbft.support.cluster.ClientKey;
 import io.pbft.transport.TransportThreads;
 import java.time.Duration;
 import java.util.ArrayList;

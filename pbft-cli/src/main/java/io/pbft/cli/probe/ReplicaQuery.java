@@ -9,6 +9,7 @@ import io.pbft.protocol.NodeId;
 import io.pbft.protocol.proof.EraProofChain;
 import io.pbft.replica.server.status.ProbeResult;
 import io.pbft.replica.server.status.StatusCodec;
+import io.pbft.support.cluster.ClientKey;
 import io.pbft.transport.FrameHandler;
 import io.pbft.transport.InboundConnection;
 import io.pbft.transport.Incident;

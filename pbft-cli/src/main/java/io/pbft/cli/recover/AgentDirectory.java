@@ -1,6 +1,5 @@
 package io.pbft.cli.recover;
 
-import io.pbft.cli.support.CliException;
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Ed25519;
 import io.pbft.crypto.KeyFiles;
@@ -12,6 +11,7 @@ import io.pbft.protocol.proof.EraHistory;
 import io.pbft.replica.server.ReplicaFolder;
 import io.pbft.replica.server.files.DurableFile;
 import io.pbft.replica.server.files.ProofFiles;
+import io.pbft.support.CliException;
 import java.io.IOException;
 import java.nio.channels.FileChannel;
 import java.nio.charset.StandardCharsets;

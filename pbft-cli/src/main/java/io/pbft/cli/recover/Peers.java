@@ -1,6 +1,5 @@
 package io.pbft.cli.recover;
 
-import io.pbft.cli.probe.ClientKey;
 import io.pbft.cli.probe.ClusterProbe;
 import io.pbft.client.ClientConfig;
 import io.pbft.client.PbftClient;
@@ -15,6 +14,7 @@ import io.pbft.protocol.membership.KeyRenewal;
 import io.pbft.protocol.membership.Plan;
 import io.pbft.protocol.membership.RecoveryAgentIds;
 import io.pbft.replica.server.status.ProbeResult;
+import io.pbft.support.cluster.ClientKey;
 import java.time.Duration;
 import java.util.List;
 import java.util.Optional;

@@ -1,7 +1,7 @@
 package io.pbft.cli.recover;
 
-import io.pbft.cli.support.CliException;
 import io.pbft.cli.support.Failures;
+import io.pbft.support.CliException;
 import java.io.IOException;
 import java.io.OutputStream;
 import java.nio.file.Files;

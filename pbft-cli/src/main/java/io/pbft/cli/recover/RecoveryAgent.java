@@ -1,7 +1,6 @@
 package io.pbft.cli.recover;
 
 import io.pbft.checkpoint.StorageFailure;
-import io.pbft.cli.support.CliException;
 import io.pbft.client.discovery.EraDiscovery;
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Ed25519;
@@ -12,6 +11,7 @@ import io.pbft.protocol.membership.AdminResult;
 import io.pbft.protocol.membership.KeyRenewal;
 import io.pbft.protocol.membership.Plan;
 import io.pbft.protocol.membership.RecoveryPolicy;
+import io.pbft.support.CliException;
 import java.io.IOException;
 import java.security.SecureRandom;
 import java.time.Duration;

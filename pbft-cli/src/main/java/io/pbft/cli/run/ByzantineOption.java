@@ -1,9 +1,9 @@
 package io.pbft.cli.run;
 
 import io.pbft.cli.sim.SimArguments;
-import io.pbft.cli.support.CliException;
 import io.pbft.protocol.Quorum;
 import io.pbft.simulator.BehaviourSpec;
+import io.pbft.support.CliException;
 import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;

@@ -2,8 +2,6 @@ package io.pbft.cli.run;
 
 import io.pbft.cli.cluster.ClientIdentityOptions;
 import io.pbft.cli.cluster.TrustOption;
-import io.pbft.cli.support.CliException;
-import io.pbft.cli.support.Exit;
 import io.pbft.cli.support.HostPort;
 import io.pbft.cli.support.ShutdownSignal;
 import io.pbft.client.ClientConfig;
@@ -12,6 +10,8 @@ import io.pbft.etcd.ClusterEtcd;
 import io.pbft.etcd.server.EtcdServer;
 import io.pbft.etcd.server.ListenOptions;
 import io.pbft.protocol.wire.Addresses;
+import io.pbft.support.CliException;
+import io.pbft.support.Exit;
 import java.io.IOException;
 import java.io.PrintWriter;
 import java.net.InetSocketAddress;

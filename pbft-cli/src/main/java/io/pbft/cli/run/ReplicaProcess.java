@@ -1,6 +1,6 @@
 package io.pbft.cli.run;
 
-import io.pbft.cli.support.CliException;
+import io.pbft.support.CliException;
 import java.io.BufferedReader;
 import java.io.IOException;
 import java.io.InputStreamReader;

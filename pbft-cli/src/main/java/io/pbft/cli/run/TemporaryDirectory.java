@@ -1,7 +1,7 @@
 package io.pbft.cli.run;
 
 import io.pbft.checkpoint.io.Directories;
-import io.pbft.cli.support.CliException;
+import io.pbft.support.CliException;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;

@@ -1,7 +1,7 @@
 package io.pbft.cli.run;
 
-import io.pbft.cli.support.CliException;
 import io.pbft.replica.server.ServerOptions;
+import io.pbft.support.CliException;
 import java.util.Optional;
 import picocli.CommandLine.Option;
 

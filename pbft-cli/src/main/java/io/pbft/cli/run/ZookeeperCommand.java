@@ -2,14 +2,14 @@ package io.pbft.cli.run;
 
 import io.pbft.cli.cluster.ClientIdentityOptions;
 import io.pbft.cli.cluster.TrustOption;
-import io.pbft.cli.support.CliException;
-import io.pbft.cli.support.Exit;
 import io.pbft.cli.support.HostPort;
 import io.pbft.cli.support.RiskOptions;
 import io.pbft.cli.support.ShutdownSignal;
 import io.pbft.client.ClientConfig;
 import io.pbft.crypto.NativeProvider;
 import io.pbft.protocol.wire.Addresses;
+import io.pbft.support.CliException;
+import io.pbft.support.Exit;
 import io.pbft.zookeeper.ZookeeperFrontEnd;
 import java.io.IOException;
 import java.io.PrintWriter;

@@ -1,11 +1,11 @@
 package io.pbft.cli.service;
 
-import io.pbft.cli.support.CliException;
-import io.pbft.cli.support.Exit;
 import io.pbft.crypto.Digest;
 import io.pbft.crypto.io.DurableFiles;
 import io.pbft.protocol.service.JarVersion;
 import io.pbft.replica.service.TypedService;
+import io.pbft.support.CliException;
+import io.pbft.support.Exit;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.PrintWriter;

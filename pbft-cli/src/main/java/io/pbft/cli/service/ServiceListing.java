@@ -2,10 +2,10 @@ package io.pbft.cli.service;
 
 import com.fasterxml.jackson.databind.node.ArrayNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
-import io.pbft.cli.support.Json;
 import io.pbft.protocol.Quorum;
 import io.pbft.protocol.membership.ServiceReport;
 import io.pbft.protocol.membership.ServiceReport.Entry;
+import io.pbft.support.text.Json;
 import java.util.List;
 
 /** Formats services for {@code status}, {@code config} and {@code upgrade status}. */

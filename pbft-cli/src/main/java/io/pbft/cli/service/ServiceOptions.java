@@ -1,6 +1,5 @@
 package io.pbft.cli.service;
 
-import io.pbft.cli.support.CliException;
 import io.pbft.protocol.service.JarVersion;
 import io.pbft.replica.StateMachine;
 import io.pbft.replica.kv.KvStateMachine;
@@ -8,6 +7,9 @@ import io.pbft.replica.server.config.JarServices;
 import io.pbft.replica.server.config.ServiceBuild;
 import io.pbft.replica.service.PinnedJar;
 import io.pbft.replica.service.Services;
+import io.pbft.support.CliException;
+import io.pbft.support.jar.ServiceFiles;
+import io.pbft.support.jar.ServiceJar;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.Comparator;

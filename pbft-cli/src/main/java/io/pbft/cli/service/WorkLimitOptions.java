@@ -1,10 +1,10 @@
 package io.pbft.cli.service;
 
-import io.pbft.cli.support.CliException;
 import io.pbft.protocol.membership.Feature;
 import io.pbft.protocol.membership.FeatureLevel;
 import io.pbft.protocol.service.WorkLimits;
 import io.pbft.replica.service.PinnedJar;
+import io.pbft.support.CliException;
 import java.util.Optional;
 import picocli.CommandLine.Option;
 

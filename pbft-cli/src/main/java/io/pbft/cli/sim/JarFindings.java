@@ -1,7 +1,7 @@
 package io.pbft.cli.sim;
 
 import com.fasterxml.jackson.databind.node.ObjectNode;
-import io.pbft.cli.text.TerminalText;
+import io.pbft.support.text.TerminalText;
 import java.io.PrintWriter;
 import java.util.List;
 import java.util.Optional;

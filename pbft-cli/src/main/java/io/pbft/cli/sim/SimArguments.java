@@ -1,9 +1,9 @@
 package io.pbft.cli.sim;
 
-import io.pbft.cli.support.CliException;
-import io.pbft.cli.text.ArgumentBytes;
 import io.pbft.simulator.OptionError;
 import io.pbft.simulator.world.Topology;
+import io.pbft.support.CliException;
+import io.pbft.support.text.ArgumentBytes;
 import java.util.List;
 import java.util.function.Function;
 

@@ -1,13 +1,13 @@
 package io.pbft.cli.sim;
 
 import com.fasterxml.jackson.databind.node.ObjectNode;
-import io.pbft.cli.support.CliException;
-import io.pbft.cli.support.Exit;
-import io.pbft.cli.support.Json;
 import io.pbft.simulator.attack.AttackPlan;
 import io.pbft.simulator.attack.AttackRun;
 import io.pbft.simulator.attack.AttackSearch;
 import io.pbft.simulator.world.Topology;
+import io.pbft.support.CliException;
+import io.pbft.support.Exit;
+import io.pbft.support.text.Json;
 import java.io.PrintWriter;
 import java.util.List;
 import java.util.concurrent.Callable;

@@ -1,11 +1,11 @@
 package io.pbft.cli.sim;
 
-import io.pbft.cli.support.CliException;
-import io.pbft.cli.support.Exit;
-import io.pbft.cli.support.Json;
 import io.pbft.simulator.Campaign;
 import io.pbft.simulator.CampaignOptions;
 import io.pbft.simulator.CampaignResult;
+import io.pbft.support.CliException;
+import io.pbft.support.Exit;
+import io.pbft.support.text.Json;
 import java.io.PrintStream;
 import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;

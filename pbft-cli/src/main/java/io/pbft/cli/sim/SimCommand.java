@@ -1,10 +1,6 @@
 package io.pbft.cli.sim;
 
 import com.fasterxml.jackson.databind.node.ObjectNode;
-import io.pbft.cli.support.CliException;
-import io.pbft.cli.support.Exit;
-import io.pbft.cli.support.Json;
-import io.pbft.cli.text.TerminalText;
 import io.pbft.simulator.OptionWarnings;
 import io.pbft.simulator.Runner;
 import io.pbft.simulator.SimOptions;
@@ -14,6 +10,10 @@ import io.pbft.simulator.minimize.MinimizedRun;
 import io.pbft.simulator.minimize.Minimizer;
 import io.pbft.simulator.report.HtmlReport;
 import io.pbft.simulator.summary.RunSummary;
+import io.pbft.support.CliException;
+import io.pbft.support.Exit;
+import io.pbft.support.text.Json;
+import io.pbft.support.text.TerminalText;
 import java.io.IOException;
 import java.io.PrintWriter;
 import java.nio.file.Files;

@@ -1,12 +1,9 @@
 package io.pbft.cli.sim;
 
-import io.pbft.cli.determinism.JarScan;
-import io.pbft.cli.determinism.JvmComparison;
-import io.pbft.cli.determinism.Workload;
-import io.pbft.cli.service.ServiceFiles;
-import io.pbft.cli.service.ServiceJar;
+import io.pbft.audit.determinism.JarScan;
+import io.pbft.audit.determinism.JvmComparison;
+import io.pbft.audit.determinism.Workload;
 import io.pbft.cli.service.ServiceOptions;
-import io.pbft.cli.support.CliException;
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Digest;
 import io.pbft.protocol.membership.ClusterIds;
@@ -21,6 +18,9 @@ import io.pbft.replica.service.Services;
 import io.pbft.simulator.Runner;
 import io.pbft.simulator.SimOptions;
 import io.pbft.simulator.junit.SimulatedCluster;
+import io.pbft.support.CliException;
+import io.pbft.support.jar.ServiceFiles;
+import io.pbft.support.jar.ServiceJar;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;

@@ -1,9 +1,9 @@
 package io.pbft.cli.sim;
 
-import io.pbft.cli.support.CliException;
-import io.pbft.cli.support.Exit;
 import io.pbft.simulator.model.MergedTraceCheck;
 import io.pbft.simulator.model.TraceFile;
+import io.pbft.support.CliException;
+import io.pbft.support.Exit;
 import java.io.IOException;
 import java.io.PrintWriter;
 import java.nio.file.NoSuchFileException;

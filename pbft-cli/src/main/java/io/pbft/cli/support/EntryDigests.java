@@ -4,6 +4,7 @@ import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Digest;
 import io.pbft.protocol.service.Service;
+import io.pbft.support.text.Json;
 import java.util.Optional;
 
 /** Describes state entries without their values, so that operators can compare the states of replicas line by line. */

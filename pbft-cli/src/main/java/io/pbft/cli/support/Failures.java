@@ -11,6 +11,8 @@ import io.pbft.client.admin.internal.AdminConnection;
 import io.pbft.crypto.KeyFiles.KeyFileException;
 import io.pbft.protocol.ProtocolParameters;
 import io.pbft.simulator.byzantine.AttackException;
+import io.pbft.support.CliException;
+import io.pbft.support.Exit;
 import io.pbft.transport.TransportException;
 import java.io.IOException;
 import java.io.PrintWriter;

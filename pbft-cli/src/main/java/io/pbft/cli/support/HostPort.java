@@ -1,5 +1,6 @@
 package io.pbft.cli.support;
 
+import io.pbft.support.CliException;
 import java.net.InetSocketAddress;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;

@@ -1,6 +1,7 @@
 package io.pbft.cli.support;
 
 import io.pbft.crypto.Bytes;
+import io.pbft.support.CliException;
 import java.io.BufferedInputStream;
 import java.io.FileInputStream;
 import java.io.IOException;

@@ -1,6 +1,7 @@
 package io.pbft.cli.support;
 
 import io.pbft.crypto.io.DurableFiles;
+import io.pbft.support.CliException;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;

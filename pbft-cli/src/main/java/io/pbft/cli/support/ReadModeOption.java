@@ -1,6 +1,7 @@
 package io.pbft.cli.support;
 
 import io.pbft.client.ReadMode;
+import io.pbft.support.CliException;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Option;
 

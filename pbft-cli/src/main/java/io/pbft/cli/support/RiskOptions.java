@@ -1,7 +1,8 @@
 package io.pbft.cli.support;
 
-import io.pbft.cli.text.TerminalText;
 import io.pbft.protocol.wire.Addresses;
+import io.pbft.support.CliException;
+import io.pbft.support.text.TerminalText;
 import java.io.PrintWriter;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;

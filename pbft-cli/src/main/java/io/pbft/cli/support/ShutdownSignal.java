@@ -1,5 +1,6 @@
 package io.pbft.cli.support;
 
+import io.pbft.support.Exit;
 import java.util.concurrent.Callable;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeUnit;

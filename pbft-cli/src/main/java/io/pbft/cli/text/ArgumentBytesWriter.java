@@ -1,5 +1,7 @@
 package io.pbft.cli.text;
 
+import io.pbft.support.text.ArgumentBytes;
+import io.pbft.support.text.TerminalText;
 import java.io.IOException;
 import java.io.OutputStream;
 import java.io.Writer;

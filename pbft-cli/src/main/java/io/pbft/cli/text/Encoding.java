@@ -1,6 +1,7 @@
 package io.pbft.cli.text;
 
 import io.pbft.crypto.Bytes;
+import io.pbft.support.text.ArgumentBytes;
 import java.util.Base64;
 
 /** Encodings for keys and values in arguments and output. */

@@ -1,6 +1,7 @@
 package io.pbft.cli.text;
 
 import io.pbft.crypto.Bytes;
+import io.pbft.support.text.ArgumentBytes;
 import java.io.IOException;
 import java.nio.charset.Charset;
 import java.nio.charset.IllegalCharsetNameException;

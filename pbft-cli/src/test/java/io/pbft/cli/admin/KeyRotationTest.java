@@ -3,7 +3,6 @@ package io.pbft.cli.admin;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import io.pbft.cli.support.CliException;
 import io.pbft.client.admin.internal.RegistrySnapshot;
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Digest;
@@ -15,6 +14,7 @@ import io.pbft.protocol.Rights;
 import io.pbft.protocol.membership.AdminResult;
 import io.pbft.protocol.membership.AdminResult.Verdict;
 import io.pbft.protocol.membership.Registration;
+import io.pbft.support.CliException;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;

@@ -5,7 +5,6 @@ import static org.assertj.core.api.Assertions.assertThatCode;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.pbft.cli.cluster.ClusterDirectory;
-import io.pbft.cli.cluster.KnownEras;
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Digest;
 import io.pbft.crypto.Ed25519;
@@ -22,6 +21,7 @@ import io.pbft.protocol.message.Checkpoint;
 import io.pbft.protocol.message.CheckpointCertificate;
 import io.pbft.protocol.message.Signed;
 import io.pbft.replica.server.disk.BackupFile;
+import io.pbft.support.cluster.KnownEras;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;

@@ -8,7 +8,7 @@ import com.fasterxml.jackson.databind.ObjectMapper;
 import io.pbft.checkpoint.io.DirectoryLock;
 import io.pbft.cli.CommandRun;
 import io.pbft.cli.cluster.ClusterDirectory;
-import io.pbft.cli.support.Exit;
+import io.pbft.support.Exit;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;

@@ -3,9 +3,9 @@ package io.pbft.cli.governance;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import io.pbft.cli.support.CliException;
 import io.pbft.crypto.Bytes;
 import io.pbft.protocol.governance.Proposal;
+import io.pbft.support.CliException;
 import java.io.IOException;
 import java.nio.charset.Charset;
 import java.nio.file.Files;

@@ -3,11 +3,11 @@ package io.pbft.cli.ledger;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.pbft.cli.CommandRun;
-import io.pbft.cli.support.Exit;
 import io.pbft.crypto.Bytes;
 import io.pbft.protocol.wire.WireWriter;
 import io.pbft.replica.ledger.HeadFrames;
 import io.pbft.replica.ledger.files.DiskLedgerFiles;
+import io.pbft.support.Exit;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;

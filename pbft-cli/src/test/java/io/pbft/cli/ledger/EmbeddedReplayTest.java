@@ -6,8 +6,6 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.pbft.cli.CommandRun;
 import io.pbft.cli.Eventually;
-import io.pbft.cli.support.Exit;
-import io.pbft.cli.support.Json;
 import io.pbft.client.ClientConfig;
 import io.pbft.client.PbftClient;
 import io.pbft.client.admin.AdminClient;
@@ -23,6 +21,8 @@ import io.pbft.replica.server.NewCluster;
 import io.pbft.replica.server.Replay;
 import io.pbft.replica.server.ReplicaServer;
 import io.pbft.replica.service.Bundles;
+import io.pbft.support.Exit;
+import io.pbft.support.text.Json;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;

@@ -4,12 +4,12 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import io.pbft.cli.CommandRun;
-import io.pbft.cli.support.Exit;
-import io.pbft.cli.support.Json;
 import io.pbft.crypto.Bytes;
 import io.pbft.protocol.governance.Action;
 import io.pbft.replica.ledger.HeadFrames;
 import io.pbft.replica.ledger.files.DiskLedgerFiles;
+import io.pbft.support.Exit;
+import io.pbft.support.text.Json;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.file.Files;

@@ -3,13 +3,14 @@ package io.pbft.cli.ledger;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
+import io.pbft.audit.ledger.LedgerCredentials;
 import io.pbft.cli.CommandRun;
 import io.pbft.cli.Eventually;
 import io.pbft.cli.PbftProcess;
-import io.pbft.cli.support.Exit;
 import io.pbft.crypto.Bytes;
 import io.pbft.replica.ledger.files.DiskLedgerFiles;
 import io.pbft.replica.server.net.FreePorts;
+import io.pbft.support.Exit;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;

@@ -5,8 +5,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import io.pbft.cli.CommandRun;
-import io.pbft.cli.support.Exit;
-import io.pbft.cli.support.Json;
+import io.pbft.support.Exit;
+import io.pbft.support.text.Json;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 

@@ -5,9 +5,9 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.pbft.cli.ClusterFixture;
 import io.pbft.cli.PbftProcess;
-import io.pbft.cli.support.Exit;
 import io.pbft.replica.server.net.FreePorts;
 import io.pbft.replica.server.status.ProbeResult;
+import io.pbft.support.Exit;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.ArrayList;

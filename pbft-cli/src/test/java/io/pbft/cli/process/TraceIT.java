@@ -3,8 +3,8 @@ package io.pbft.cli.process;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.pbft.cli.PbftProcess;
-import io.pbft.cli.support.Exit;
 import io.pbft.replica.server.net.FreePorts;
+import io.pbft.support.Exit;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;

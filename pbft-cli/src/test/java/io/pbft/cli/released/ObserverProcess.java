@@ -2,7 +2,7 @@ package io.pbft.cli.released;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import io.pbft.cli.Eventually;
-import io.pbft.cli.support.Json;
+import io.pbft.support.text.Json;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.UncheckedIOException;

@@ -6,7 +6,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import io.pbft.cli.Main;
 import io.pbft.cli.cluster.ClusterDirectory;
 import io.pbft.cli.support.CommandRunner;
-import io.pbft.cli.support.Exit;
+import io.pbft.support.Exit;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;

@@ -2,8 +2,8 @@ package io.pbft.cli.service;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.pbft.audit.determinism.JarScan;
 import io.pbft.checkpoint.store.MemoryStateStore;
-import io.pbft.cli.determinism.JarScan;
 import io.pbft.crypto.Bytes;
 import io.pbft.protocol.membership.JarRules;
 import io.pbft.protocol.service.WorkLimits;

@@ -2,7 +2,6 @@ package io.pbft.cli.service;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.pbft.cli.support.Json;
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Digest;
 import io.pbft.protocol.Quorum;
@@ -12,6 +11,7 @@ import io.pbft.protocol.membership.ServiceReport;
 import io.pbft.protocol.membership.ServiceReport.Entry;
 import io.pbft.protocol.service.JarVersion;
 import io.pbft.protocol.service.WorkLimits;
+import io.pbft.support.text.Json;
 import java.util.List;
 import java.util.Map;
 import java.util.stream.Stream;

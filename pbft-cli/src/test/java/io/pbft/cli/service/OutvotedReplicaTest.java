@@ -18,6 +18,7 @@ import io.pbft.replica.Operation;
 import io.pbft.replica.StateMachine;
 import io.pbft.replica.server.NewCluster;
 import io.pbft.replica.server.ReplicaServer;
+import io.pbft.support.jar.ServiceFiles;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;

@@ -18,6 +18,7 @@ import io.pbft.replica.service.PinnedJar;
 import io.pbft.replica.service.PinnedServices;
 import io.pbft.replica.service.ServiceProvider;
 import io.pbft.replica.service.Services;
+import io.pbft.support.jar.ServiceFiles;
 import java.io.IOException;
 import java.io.InputStream;
 import java.lang.ref.WeakReference;

@@ -6,7 +6,7 @@ import io.pbft.cli.CommandRun;
 import io.pbft.cli.Main;
 import io.pbft.cli.run.ReplicaCommand;
 import io.pbft.cli.support.EnvironmentDefaults;
-import io.pbft.cli.support.Exit;
+import io.pbft.support.Exit;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;

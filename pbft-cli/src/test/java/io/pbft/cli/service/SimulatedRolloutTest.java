@@ -3,8 +3,8 @@ package io.pbft.cli.service;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.pbft.cli.CommandRun;
-import io.pbft.cli.support.Exit;
 import io.pbft.crypto.Bytes;
+import io.pbft.support.Exit;
 import java.io.IOException;
 import java.io.InputStream;
 import java.nio.file.FileSystem;

@@ -18,6 +18,7 @@ import io.pbft.replica.server.ReplicaFolder;
 import io.pbft.replica.server.ReplicaServer;
 import io.pbft.replica.server.ServerOptions;
 import io.pbft.replica.server.admin.AdminEndpoint;
+import io.pbft.support.jar.ServiceFiles;
 import java.io.IOException;
 import java.net.URI;
 import java.net.http.HttpClient;

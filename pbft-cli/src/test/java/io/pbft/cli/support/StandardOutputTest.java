@@ -5,6 +5,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.pbft.cli.Main;
 import io.pbft.crypto.Bytes;
+import io.pbft.support.Exit;
+import io.pbft.support.text.Json;
 import java.io.ByteArrayOutputStream;
 import java.io.FileOutputStream;
 import java.io.IOException;

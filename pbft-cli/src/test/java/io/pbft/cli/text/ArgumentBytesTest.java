@@ -3,6 +3,8 @@ package io.pbft.cli.text;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.pbft.crypto.Bytes;
+import io.pbft.support.text.ArgumentBytes;
+import io.pbft.support.text.TerminalText;
 import java.io.ByteArrayOutputStream;
 import java.io.PrintWriter;
 import java.util.Random;

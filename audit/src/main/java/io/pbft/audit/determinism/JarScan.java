@@ -1,0 +1,146 @@
+package io.pbft.audit.determinism;
+
+import io.pbft.replica.limits.AgreedCode;
+import io.pbft.replica.service.PinnedJar;
+import io.pbft.replica.service.ServiceProvider;
+import io.pbft.support.text.TerminalText;
+import java.io.IOException;
+import java.io.InputStream;
+import java.io.PrintWriter;
+import java.io.UncheckedIOException;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Path;
+import java.util.ArrayDeque;
+import java.util.ArrayList;
+import java.util.Deque;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Optional;
+import java.util.Set;
+import java.util.SortedMap;
+import java.util.TreeMap;
+import java.util.jar.JarFile;
+import java.util.regex.Pattern;
+import java.util.zip.ZipEntry;
+import java.util.zip.ZipFile;
+import org.objectweb.asm.ClassReader;
+import org.objectweb.asm.tree.analysis.AnalyzerException;
+
+/**
+ * Searches the bytecode of a jar for likely causes of non-determinism and of failures to load, without running it. It reads only
+ * the classes that the providers refer to, directly or indirectly, because a jar often also contains the service's client.
+ */
+public final class JarScan {
+    private static final int WARNINGS_MAX = 50;
+    private static final int CONSTANT_UTF8 = 1;
+    private static final Pattern CLASS_IN_DESCRIPTOR = Pattern.compile("L([^;<:]+)[;<]");
+
+    /** The packages of pbft and of common libraries, also after the usual relocations. */
+    private static final Pattern LIBRARIES = Pattern.compile("(.*/(shaded?|shadow|relocated|repackaged)/)?("
+            + "io/pbft/(checkpoint|client|crypto|protocol|replica|transport)|com/fasterxml|tools/jackson"
+            + "|com/google/(common|gson|protobuf|thirdparty)|kotlinx?|scala|groovy|clojure|io/vavr"
+            + "|org/(slf4j|bouncycastle|joda|yaml|eclipse/collections|apache/(commons|logging|avro|groovy)"
+            + "|codehaus/groovy)|io/netty|io/micrometer|ch/qos/logback|it/unimi/dsi)/");
+
+    private static final String UNVERSIONED_MIGRATION = "the provider overrides migrate, which has no version and so"
+            + " runs again in every later jar that keeps it. Check that it has not run before, or use"
+            + " TypedService.onMigration";
+
+    private JarScan() {}
+
+    /** Returns a warning for each finding, ordered by class. */
+    public static List<String> warnings(Path file) {
+        SortedMap<String, List<String>> byClass = new TreeMap<>();
+        boolean pinned = PinnedJar.isPinned(file);
+        try (JarFile jar = new JarFile(file.toFile(), false, ZipFile.OPEN_READ, Runtime.Version.parse("17"))) {
+            List<String> general = new ArrayList<>(pinned ? LoadingScan.ofEntries(jar) : List.of());
+            if (pinned && PinnedJar.read(file).hasUnversionedMigration()) {
+                general.add(UNVERSIONED_MIGRATION);
+            }
+            byClass.put("", general);
+            Deque<String> pending = new ArrayDeque<>();
+            new String(read(jar, "META-INF/services/" + ServiceProvider.class.getName()), StandardCharsets.UTF_8)
+                    .lines()
+                    .forEach(line ->
+                            pending.add(line.replaceAll("^\uFEFF|#.*", "").strip()));
+            if (pinned) {
+                byClass.put(
+                        "~",
+                        pending.stream()
+                                .flatMap(provider -> budgetWarning(jar, provider).stream())
+                                .toList());
+            }
+            Set<String> seen = new HashSet<>();
+            while (!pending.isEmpty()) {
+                String name = pending.remove().replace('.', '/');
+                byte[] code = seen.add(name) && !LIBRARIES.matcher(name).lookingAt()
+                        ? read(jar, name + ".class")
+                        : new byte[0];
+                try {
+                    if (code.length > 0) {
+                        pending.addAll(possibleClassNames(code));
+                        List<String> found = new ArrayList<>(pinned ? LoadingScan.ofClass(jar, code) : List.of());
+                        found.addAll(ClassScan.warnings(ClassFiles.parse(code)));
+                        byClass.put(name, found);
+                    }
+                } catch (AnalyzerException | RuntimeException e) {
+                    byClass.put(name, List.of("cannot scan the class " + name.replace('/', '.') + ", because of " + e));
+                }
+            }
+        } catch (IOException e) {
+            return List.of("cannot scan the jar, because of " + e);
+        }
+        List<String> all = byClass.values().stream().flatMap(List::stream).toList();
+        List<String> shown = new ArrayList<>(all.subList(0, Math.min(all.size(), WARNINGS_MAX)));
+        if (all.size() > WARNINGS_MAX) {
+            shown.add("the scan has " + (all.size() - WARNINGS_MAX) + " more findings");
+        }
+        return shown;
+    }
+
+    private static Optional<String> budgetWarning(JarFile jar, String provider) {
+        AgreedCode code = new AgreedCode(provider, name -> {
+            try {
+                byte[] bytes = read(jar, name.replace('.', '/') + ".class");
+                return bytes.length == 0 || PinnedJar.isSupplied(name) ? null : bytes;
+            } catch (IOException e) {
+                throw new UncheckedIOException(e);
+            }
+        });
+        return code.obstacle()
+                .map(reason -> "the batch budget cannot count this jar's computation, because " + reason
+                        + ". If a client can make it compute for long, that client can delay all others."
+                        + " See docs/reference/batch-budget.md#counted-code");
+    }
+
+    /** Prints the warnings, for a command that makes a cluster run the jar. */
+    public static void print(Path file, PrintWriter err) {
+        warnings(file)
+                .forEach(warning ->
+                        err.println(TerminalText.escapeLine("Warning: " + file.getFileName() + ": " + warning)));
+    }
+
+    /** Returns no bytes if the jar has no such entry. */
+    private static byte[] read(ZipFile jar, String name) throws IOException {
+        ZipEntry entry = jar.getEntry(name);
+        try (InputStream in = entry == null ? InputStream.nullInputStream() : jar.getInputStream(entry)) {
+            return in.readAllBytes();
+        }
+    }
+
+    /** Returns the texts of the constant pool, which also cover annotations, generic types and {@code Class.forName}. */
+    private static List<String> possibleClassNames(byte[] code) {
+        ClassReader reader = ClassFiles.reader(code);
+        List<String> names = new ArrayList<>();
+        for (int item = 1; item < reader.getItemCount(); item++) {
+            int offset = reader.getItem(item);
+            if (offset > 0 && code[offset - 1] == CONSTANT_UTF8) {
+                String text = new String(
+                        code, offset + Short.BYTES, reader.readUnsignedShort(offset), StandardCharsets.UTF_8);
+                names.add(text);
+                CLASS_IN_DESCRIPTOR.matcher(text).results().forEach(match -> names.add(match.group(1)));
+            }
+        }
+        return names;
+    }
+}

@@ -1,0 +1,185 @@
+package io.pbft.audit.history;
+
+import io.pbft.crypto.Bytes;
+import io.pbft.crypto.Digest;
+import io.pbft.crypto.PublicKey;
+import io.pbft.protocol.ClusterConfig;
+import io.pbft.protocol.ClusterConfig.ReplicaInfo;
+import io.pbft.protocol.governance.Action;
+import io.pbft.protocol.governance.Proposal;
+import io.pbft.protocol.membership.AdminOperation;
+import io.pbft.protocol.membership.AdminResult;
+import io.pbft.protocol.membership.Change;
+import io.pbft.protocol.membership.ParameterValues;
+import io.pbft.protocol.membership.Plan;
+import io.pbft.protocol.membership.Registration;
+import io.pbft.protocol.service.JarVersion;
+import io.pbft.support.text.Literal;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Optional;
+import java.util.function.Function;
+import java.util.function.Supplier;
+import java.util.stream.Collectors;
+
+/**
+ * Describes administrative operations.
+ *
+ * @param era supplies the configuration under which the operation was ordered, if it is known
+ * @param signerNames names the owner of an approval's key, if it is known
+ */
+record AdminText(Supplier<Optional<ClusterConfig>> era, Function<PublicKey, Optional<String>> signerNames) {
+    static final AdminText WITHOUT_CONTEXT = new AdminText(Optional::empty, key -> Optional.empty());
+
+    /** @throws io.pbft.protocol.MalformedMessage if the bytes are not an administrative operation */
+    DecodedOperation decode(Bytes bytes) {
+        AdminOperation operation = AdminOperation.decode(bytes);
+        return new DecodedOperation(
+                () -> text(operation) + DecodedOperation.digestSuffix(bytes),
+                result -> resultText(AdminResult.decode(result)),
+                List.of(),
+                migratedServices(operation),
+                isRead(operation));
+    }
+
+    private static String resultText(AdminResult result) {
+        if (result instanceof AdminResult.ChangeResult change) {
+            return change.verdict() == AdminResult.Verdict.DONE ? "accepted" : "refused: " + change.verdict();
+        }
+        return RecordText.COMPLETE.of(result);
+    }
+
+    private static boolean isRead(AdminOperation operation) {
+        if (operation instanceof AdminOperation.ActivateService activate) {
+            return activate.change().change().isVersionQuery();
+        }
+        return operation instanceof AdminOperation.ListRegistrations
+                || operation instanceof AdminOperation.ListRegistrationsAt
+                || operation instanceof AdminOperation.ReadChangeProof
+                || operation instanceof AdminOperation.ReadEraStatus
+                || operation instanceof AdminOperation.ListTimers
+                || operation instanceof AdminOperation.ReadSettings
+                || operation instanceof AdminOperation.ListReservations
+                || operation instanceof AdminOperation.ListQuotas;
+    }
+
+    /** Returns the services whose migration the operation may run. */
+    private static List<String> migratedServices(AdminOperation operation) {
+        if (operation instanceof AdminOperation.ActivateService activate && !isRead(operation)) {
+            return List.of(activate.change().change().service());
+        }
+        Action first = operation instanceof AdminOperation.SubmitProposal submit
+                ? submit.approved().proposal().actions().get(0)
+                : operation instanceof AdminOperation.ChangeJar jar
+                        ? jar.change().change().action()
+                        : null;
+        if (first instanceof Action.ChangeJar jar && !jar.next().isRetired()) {
+            return List.of(jar.next().service());
+        }
+        return first instanceof Action.ActivateService activate ? List.of(activate.service()) : List.of();
+    }
+
+    private String text(AdminOperation operation) {
+        if (operation instanceof AdminOperation.ChangeRegistration change) {
+            Registration client = change.change().change().registration();
+            return (client.active() ? "register" : "revoke") + " client " + client.id() + " "
+                    + Literal.of(client.name()) + " with the key " + client.key() + " and "
+                    + RecordText.COMPLETE.of(client.rights())
+                    + approvedBy(change.change().approvals());
+        } else if (operation instanceof AdminOperation.AdoptPlan adopt) {
+            return "adopt " + planText(adopt.plan());
+        } else if (operation instanceof AdminOperation.StagePlanForLearners stage) {
+            return "stage " + planText(stage.plan());
+        } else if (operation instanceof AdminOperation.SubmitProposal submit) {
+            Proposal proposal = submit.approved().proposal();
+            return "proposal " + proposal.digest().toHex()
+                    + approvedBy(submit.approved().approvals()) + ": "
+                    + proposal.actions().stream().map(AdminText::actionText).collect(Collectors.joining("; "));
+        } else if (operation instanceof AdminOperation.ActivateService activate) {
+            return approved(activate.change().change(), activate.change().approvals());
+        } else if (operation instanceof AdminOperation.ChangeJar jar) {
+            return actionText(jar.change().change().action())
+                    + approvedBy(jar.change().approvals());
+        } else if (operation instanceof AdminOperation.ChangeSettings change) {
+            return approved(change.change().change(), change.change().approvals());
+        } else if (operation instanceof AdminOperation.ChangeQuota change) {
+            return approved(change.change().change(), change.change().approvals());
+        } else if (operation instanceof AdminOperation.CancelTimers cancel) {
+            return approved(
+                    cancel.cancellation().cancellation(), cancel.cancellation().approvals());
+        }
+        return RecordText.COMPLETE.of(operation);
+    }
+
+    private static String actionText(Action action) {
+        if (action instanceof Action.SetParameter parameter) {
+            return "set the parameter " + parameter.name() + " to " + parameter.value();
+        }
+        if (!(action instanceof Action.ChangeJar change)) {
+            return RecordText.COMPLETE.of(action);
+        }
+        JarVersion next = change.next();
+        String version = "version " + next.version() + " of the service " + Literal.of(next.service());
+        if (next.isRetired()) {
+            return "retire " + version + " with the jar " + change.replaced().toHex();
+        }
+        return "activate " + version + " with the jar " + next.digest().toHex()
+                + change.limits()
+                        .map(limits -> " and limits of " + limits.describe())
+                        .orElse("")
+                + (change.confirmsOutcomes() ? "" : ", without confirmed outcomes")
+                + (change.replaced().equals(Digest.ZERO)
+                        ? ""
+                        : ", in place of the jar " + change.replaced().toHex());
+    }
+
+    private String approved(Record change, List<Change.Approval> approvals) {
+        return RecordText.COMPLETE.of(change) + approvedBy(approvals);
+    }
+
+    private String approvedBy(List<Change.Approval> approvals) {
+        return approvals.stream()
+                .map(Change.Approval::signerKey)
+                .map(key -> signerNames.apply(key).orElseGet(() -> "the key " + key))
+                .sorted()
+                .collect(Collectors.joining(", ", " approved by [", "]"));
+    }
+
+    /** A plan contains the whole configuration, so it is shown as a change if it follows the known era. */
+    private String planText(Plan.Approved approved) {
+        Plan plan = approved.plan();
+        return "the plan for era " + plan.era() + approvedBy(approved.approvals()) + ": "
+                + era.get()
+                        .filter(current -> current.era().number() + 1 == plan.era())
+                        .map(current -> changes(current, plan))
+                        .orElseGet(() -> RecordText.COMPLETE.of(plan));
+    }
+
+    private static String changes(ClusterConfig current, Plan plan) {
+        List<String> changes = new ArrayList<>();
+        int[] before = ParameterValues.toArray(current.parameters());
+        int[] after = ParameterValues.toArray(plan.parameters());
+        for (int i = 0; i < after.length; i++) {
+            addIfChanged(changes, "the parameter " + ParameterValues.names().get(i), before[i], after[i]);
+        }
+        for (ReplicaInfo replica : plan.replicas()) {
+            current.replica(replica.id())
+                    .ifPresentOrElse(
+                            old -> addIfChanged(changes, "replica " + replica.id(), old, replica),
+                            () -> changes.add("add " + RecordText.COMPLETE.of(replica)));
+        }
+        current.replicas().stream()
+                .filter(replica -> !plan.members().has(replica.id()))
+                .forEach(replica -> changes.add("remove replica " + replica.id()));
+        addIfChanged(changes, "the recovery policy", current.era().recovery(), plan.recovery());
+        addIfChanged(changes, "the charter", current.charter(), plan.charter());
+        return changes.isEmpty() ? "keep the configuration" : String.join("; ", changes);
+    }
+
+    private static void addIfChanged(List<String> changes, String subject, Object before, Object after) {
+        if (!before.equals(after)) {
+            changes.add("change " + subject + " from " + RecordText.COMPLETE.of(before) + " to "
+                    + RecordText.COMPLETE.of(after));
+        }
+    }
+}

@@ -1,0 +1,2 @@
+/** The observer, which follows a cluster without voting and serves its ledger over HTTP. */
+package io.pbft.audit.observer;

@@ -1,0 +1,76 @@
+package io.pbft.audit.trial;
+
+import io.pbft.cli.run.BuiltInServices;
+import io.pbft.cli.service.WorkLimitOptions;
+import io.pbft.protocol.ClusterConfig;
+import io.pbft.protocol.service.JarVersion;
+import io.pbft.protocol.service.WorkLimits;
+import io.pbft.replica.StateMachine;
+import io.pbft.replica.server.config.ServiceBuild;
+import io.pbft.replica.service.PinnedJar;
+import io.pbft.replica.service.ServiceProvider;
+import io.pbft.support.jar.ServiceFiles;
+import io.pbft.support.jar.ServiceJar;
+import java.nio.file.Path;
+import java.util.Collections;
+import java.util.List;
+import java.util.Optional;
+import java.util.stream.Stream;
+
+/**
+ * The jar that {@code pbft service try} examines, which is either pinned or has {@code Releases}.
+ *
+ * @param limits the limits that its activation names
+ * @param builds the services in the jar
+ * @param locations this jar and the values of {@code --service}
+ * @param installed the jars of a replica that has installed this jar
+ */
+record CandidateJar(
+        Path file,
+        Optional<PinnedJar> pinned,
+        Optional<WorkLimits> limits,
+        List<ServiceBuild> builds,
+        List<Path> locations,
+        ServiceFiles installed) {
+    static CandidateJar read(Path file, List<Path> currentJars, WorkLimitOptions limits) {
+        ServiceFiles current = ServiceFiles.of(currentJars);
+        List<Path> locations =
+                Stream.concat(currentJars.stream(), Stream.of(file)).toList();
+        if (PinnedJar.isPinned(file)) {
+            PinnedJar jar = ServiceFiles.readPinned(file);
+            current.store().add(jar);
+            JarVersion version = jar.version();
+            ServiceBuild build =
+                    new ServiceBuild(version.service(), version.digest().toHex(), List.of(version.version()));
+            return new CandidateJar(file, Optional.of(jar), limits.forJar(jar), List.of(build), locations, current);
+        }
+        // A jar with Releases replaces its predecessor on the replicas, so its own copies of the old versions must run.
+        List<ServiceBuild> builds = ServiceJar.load(file).builds();
+        Stream<Path> others = current.releasesJars().stream()
+                .filter(other -> Collections.disjoint(
+                        names(builds), names(ServiceJar.load(other).builds())));
+        List<Path> releases = Stream.concat(others, Stream.of(file)).toList();
+        return new CandidateJar(
+                file,
+                Optional.empty(),
+                Optional.empty(),
+                builds,
+                locations,
+                new ServiceFiles(current.store(), current.pinnedFiles(), releases));
+    }
+
+    /** Returns the state machine of a replica, with every jar in a new class loader. */
+    StateMachine newMachine(ClusterConfig cluster) {
+        return installed.forReplay(BuiltInServices.of(cluster));
+    }
+
+    ServiceProvider newProvider(String service) {
+        return pinned.map(PinnedJar::newProvider)
+                .orElseGet(() ->
+                        ServiceJar.load(file).providers().get(names(builds).indexOf(service)));
+    }
+
+    private static List<String> names(List<ServiceBuild> builds) {
+        return builds.stream().map(ServiceBuild::name).toList();
+    }
+}

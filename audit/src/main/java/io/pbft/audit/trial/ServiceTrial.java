@@ -1,0 +1,427 @@
+package io.pbft.audit.trial;
+
+import com.fasterxml.jackson.databind.node.ObjectNode;
+import io.pbft.audit.determinism.JvmComparison;
+import io.pbft.audit.determinism.StateCopy;
+import io.pbft.audit.determinism.Workload;
+import io.pbft.checkpoint.State;
+import io.pbft.checkpoint.StorageFailure;
+import io.pbft.checkpoint.durable.LmdbStateStore;
+import io.pbft.crypto.Bytes;
+import io.pbft.crypto.Digest;
+import io.pbft.protocol.ClusterConfig;
+import io.pbft.protocol.ClusterSettings;
+import io.pbft.protocol.service.Format;
+import io.pbft.protocol.service.JarVersion;
+import io.pbft.protocol.service.Service;
+import io.pbft.protocol.service.WorkLimits;
+import io.pbft.replica.StateMachine;
+import io.pbft.replica.VersionedService;
+import io.pbft.replica.core.Input;
+import io.pbft.replica.driver.ActivationTrial;
+import io.pbft.replica.limits.LimitExceededException;
+import io.pbft.replica.limits.NewApi;
+import io.pbft.replica.limits.WorkMeter;
+import io.pbft.replica.limits.WorkMeter.Usage;
+import io.pbft.replica.server.config.ServiceBuild;
+import io.pbft.replica.service.Activation;
+import io.pbft.replica.service.MissingJarError;
+import io.pbft.replica.service.ServiceProvider;
+import io.pbft.replica.table.TableProgress;
+import io.pbft.support.text.Literal;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Objects;
+import java.util.Optional;
+import java.util.Random;
+import java.util.SplittableRandom;
+import java.util.stream.LongStream;
+import java.util.stream.Stream;
+
+/** Activates one service of a jar twice on the same stored state, compares it between JVMs, and reports the findings. */
+final class ServiceTrial {
+    private static final int SAMPLE_QUERIES = 100;
+
+    private final CandidateJar jar;
+    private final ServiceBuild build;
+    private final ClusterConfig cluster;
+    private final Path directory;
+    private final TrialReport report;
+    private final ObjectNode json;
+    private final int version;
+
+    /** The version of a jar with {@code Releases} that is active in the stored state. */
+    private int activeRelease;
+
+    /** A sample query's result, of which only the digest is retained. */
+    private record Answer(Bytes query, Digest result, Optional<Exception> failure) {}
+
+    /** One activation, which is empty if the version needs none, and the answers to the sample queries after it. */
+    private record Run(
+            Optional<ActivationTrial.Call> activation,
+            MigrationChanges changes,
+            ClusterSettings settings,
+            List<String> organizations,
+            List<Answer> answers) {
+        List<Object> replicatedEffects() {
+            return List.of(
+                    activation.map(call -> call.result().content()),
+                    changes.digest(),
+                    answers.stream().map(Answer::result).toList());
+        }
+
+        Duration pause() {
+            return activation.map(ActivationTrial.Call::duration).orElse(Duration.ZERO);
+        }
+    }
+
+    ServiceTrial(CandidateJar jar, ServiceBuild build, ClusterConfig cluster, Path directory, TrialReport report) {
+        this.jar = jar;
+        this.build = build;
+        this.cluster = cluster;
+        this.directory = directory;
+        this.report = report;
+        this.version = build.versions().get(build.versions().size() - 1);
+        this.json = report.json()
+                .withArray("services")
+                .addObject()
+                .put("name", build.name())
+                .put("version", version);
+    }
+
+    void run(long pauseMillisMax) throws IOException, InterruptedException {
+        report.line("service", build.name() + ", version " + version);
+        Stream.of(NewApi.LEVEL_6, NewApi.LEVEL_5, NewApi.LEVEL_4)
+                .flatMap(api -> jar.pinned().flatMap(pinned -> pinned.firstUseOfNewApi(api)).stream()
+                        .map(use -> "feature level " + api.level() + ", for " + use))
+                .findFirst()
+                .ifPresent(need -> report.line("  needs", need));
+        try {
+            Run first = activateAndQuery();
+            if (reportMigration(first)) {
+                Run second = activateAndQuery();
+                // In the second run the service's code is as cold as on a replica, and the code of pbft is warm.
+                reportPause(second.pause(), pauseMillisMax);
+                boolean compared = reportDeterminism(first.replicatedEffects().equals(second.replicatedEffects()))
+                        && compareJvms(first);
+                reportQueries(jar.pinned().isPresent() ? finishUpgrade(first, compared) : first.answers());
+            }
+        } catch (MissingJarError | StorageFailure notTheJar) {
+            throw notTheJar;
+        } catch (IncompatibleJarException e) {
+            fault("INCOMPATIBLE", String.valueOf(e.getMessage()));
+        } catch (OutOfMemoryError e) {
+            fault(
+                    "HALTS",
+                    "the jar exhausted the heap of " + (Runtime.getRuntime().maxMemory() >> 20)
+                            + " MiB. A replica keeps all writes of a migration in memory,"
+                            + " so convert the data in smaller steps");
+        } catch (RuntimeException | Error e) {
+            fault("HALTS", "the jar's code threw " + e);
+        }
+    }
+
+    private LmdbStateStore openState() {
+        return LmdbStateStore.open(directory, Runnable::run, failure -> {
+            throw failure;
+        });
+    }
+
+    private Run activateAndQuery() {
+        try (LmdbStateStore store = openState()) {
+            StateMachine machine = jar.newMachine(cluster);
+            ActivationTrial trial = new ActivationTrial(cluster, store, machine);
+            Optional<ActivationTrial.Call> activation = jar.pinned()
+                    .map(pinned -> trial.activate(pinned.version(), jar.limits()))
+                    .or(() -> activateRelease(trial, machine, store));
+            List<Input.Event> events =
+                    activation.map(call -> call.result().events()).orElse(List.of());
+            MigrationChanges changes = new MigrationChanges(store, events);
+            List<Answer> answers =
+                    activation.flatMap(ActivationTrial.Call::failure).isEmpty() ? answerQueries(trial) : List.of();
+            return new Run(activation, changes, trial.settings(), trial.organizations(), answers);
+        }
+    }
+
+    private List<Answer> answerQueries(ActivationTrial trial) {
+        List<Answer> answers = new ArrayList<>();
+        for (Bytes query : sampleQueries(trial.organizations())) {
+            ActivationTrial.Call call = trial.query(query);
+            answers.add(new Answer(query, Digest.of(call.result().content()), call.failure()));
+        }
+        return answers;
+    }
+
+    private Optional<ActivationTrial.Call> activateRelease(
+            ActivationTrial trial, StateMachine machine, LmdbStateStore store) {
+        Optional<JarVersion> moved = trial.activeJar(build.name());
+        if (moved.isPresent()) {
+            throw new IncompatibleJarException(
+                    "the service has moved to pinned jars, so replicas would never run this jar");
+        }
+        Bytes prefix = Service.prefix(build.name());
+        boolean isNew = store.state().scan(prefix, prefix, 1).isEmpty();
+        int active = isNew
+                ? build.versions().get(0)
+                : VersionedService.find(machine, build.name()).activeVersion(store.state());
+        if (!build.versions().contains(active)) {
+            throw new IncompatibleJarException(
+                    "version " + active + " is active, but the jar has only " + build.versions());
+        }
+        activeRelease = active;
+        return active == version ? Optional.empty() : Optional.of(trial.activate(build.name(), active, version));
+    }
+
+    private static final class IncompatibleJarException extends RuntimeException {
+        private static final long serialVersionUID = 1L;
+
+        IncompatibleJarException(String message) {
+            super(message);
+        }
+    }
+
+    private List<Bytes> sampleQueries(List<String> organizations) {
+        Random random = new Random(0);
+        List<Bytes> queries;
+        try {
+            ServiceProvider provider = jar.newProvider(build.name());
+            queries = LongStream.range(0, SAMPLE_QUERIES)
+                    .mapToObj(number -> provider.sampleQuery(number, random, organizations))
+                    .flatMap(Optional::stream)
+                    .toList();
+        } catch (RuntimeException | LinkageError e) {
+            throw new IncompatibleJarException("the provider's sampleQuery threw " + e);
+        }
+        if (!queries.stream().allMatch(query -> query.startsWith(Service.prefix(build.name())))) {
+            throw new IncompatibleJarException("a sample query is not addressed to the service. Use Service.named");
+        }
+        return queries;
+    }
+
+    private boolean reportMigration(Run run) {
+        Optional<Exception> failure = run.activation().flatMap(ActivationTrial.Call::failure);
+        String outcome = run.activation().isEmpty() ? "unnecessary" : failure.isPresent() ? "failed" : "succeeded";
+        json.put("activation", outcome);
+        report.line("  activation", outcome);
+        if (failure.isPresent()) {
+            fault("ACTIVATION", "the activation fails with " + describe(failure.get()));
+            return false;
+        }
+        run.changes().addTo(report, json.putObject("changes"));
+        if (jar.pinned().isEmpty()) {
+            reportSize(run, run.settings());
+        }
+        return true;
+    }
+
+    private void reportSize(Run run, ClusterSettings after) {
+        long growth = run.changes().growthBytes()
+                + after.stateBytes()
+                - run.settings().stateBytes();
+        if (after.limitBytes() > 0 && after.stateBytes() > after.limitBytes() && growth > 0) {
+            fault(
+                    "SIZE_LIMIT",
+                    "the state grows to " + after.stateBytes() + " bytes, beyond its limit of " + after.limitBytes()
+                            + ", so later writes would fail. Raise the limit first");
+        }
+    }
+
+    private void reportPause(Duration pause, long millisMax) {
+        long millis = pause.plusMillis(1).minusNanos(1).toMillis();
+        json.put("pauseMillis", millis).put("pauseMillisMax", millisMax);
+        report.line("  pause", millis + " ms on this machine (limit: " + millisMax + " ms)");
+        if (millis > millisMax) {
+            fault(
+                    "PAUSE",
+                    "the activation blocks all operations for " + millis + " ms, which exceeds the limit."
+                            + " Convert the data in smaller steps, or accept the pause with --max-pause");
+        }
+    }
+
+    private boolean reportDeterminism(boolean same) {
+        json.put("deterministic", same);
+        report.line("  second run", same ? "same changes and results" : "differs");
+        if (!same) {
+            fault(
+                    "NONDETERMINISTIC",
+                    "two runs produced different changes, events or results, so replicas would"
+                            + " diverge. Look for clocks, random numbers and the iteration order of hash tables");
+        }
+        return same;
+    }
+
+    /** Returns whether both JVMs executed all samples with the same effects. */
+    private boolean compareJvms(Run run) throws InterruptedException {
+        Workload workload = new Workload(
+                cluster.clusterId(),
+                run.organizations(),
+                cluster.era().genesisJars(),
+                jar.locations(),
+                jar.installed().releasesJars());
+        workload.startFrom(directory);
+        if (jar.pinned().isPresent()) {
+            workload.activate(jar.pinned().get().version(), jar.limits());
+        } else if (run.activation().isPresent()) {
+            workload.activate(build.name(), activeRelease, version);
+        }
+        workload.addSamples(jar.newProvider(build.name()), version, 0, Workload.SAMPLES);
+        JvmComparison comparison = JvmComparison.run(
+                workload,
+                Objects.requireNonNull(directory.getParent()),
+                JvmComparison.STEP_TIMEOUT.plus(run.pause().multipliedBy(10)));
+        comparison.warnings().forEach(warning -> report.warn(build.name() + ": " + warning));
+        json.put("deterministic", comparison.difference().isEmpty());
+        String agreement = comparison.warnings().isEmpty() ? "same changes and results" : "not fully compared";
+        report.line("  other JVMs", comparison.difference().isPresent() ? "differ" : agreement);
+        comparison.difference().ifPresent(difference -> fault("NONDETERMINISTIC", difference));
+        comparison.handlerFaults().forEach(message -> fault("HANDLER", message));
+        comparison.handlerWarnings().forEach(warning -> report.warn(build.name() + ": " + warning));
+        return comparison.difference().isEmpty() && comparison.warnings().isEmpty();
+    }
+
+    /** Activates a pinned jar once more, and returns the answers to the queries after its background work. */
+    private List<Answer> finishUpgrade(Run first, boolean compared) throws IOException {
+        try (StateCopy copy = new StateCopy(directory)) {
+            ActivationTrial trial = new ActivationTrial(cluster, copy.store(), jar.newMachine(cluster));
+            Usage migration = trial.activate(jar.pinned().orElseThrow().version(), jar.limits())
+                    .usage();
+            trial.finishBuilds(build.name(), copy::afterBatch)
+                    .ifPresent(reason -> fault("DATA", "the background work on the tables fails with " + reason));
+            reportData(copy.store().state());
+            reportSize(first, trial.settings());
+            List<Answer> answers = answerQueries(trial);
+            // This JVM cannot interrupt a sample, so it runs only samples that ended in the other JVMs.
+            if (compared) {
+                reportWork(trial, copy, migration);
+            }
+            return answers;
+        }
+    }
+
+    private void reportData(State state) {
+        List<TableProgress> tables = TableProgress.read(state, build.name());
+        tables.stream()
+                .filter(table -> table.failedRows() > 0)
+                .forEach(table -> fault(
+                        "DATA",
+                        "at least " + table.failedRows() + " of the rows of the table " + table.table()
+                                + " cannot be read, converted or indexed. Correct the jar or the rows. The first is "
+                                + table.firstFailure()));
+        try {
+            // This runs without work limits, so it must not meet a row that has exceeded them.
+            if (tables.isEmpty()) {
+                long count = Activation.decodeAll(jar.newProvider(build.name()), state);
+                json.put("rowsAndTimers", count);
+                report.line("  data", count + " rows and timers read");
+            }
+        } catch (StorageFailure notTheJar) {
+            throw notTheJar;
+        } catch (RuntimeException e) {
+            fault("DATA", describe(e));
+        }
+    }
+
+    /** Runs the samples and their timers once more, and reports how close they come to the limits. */
+    private void reportWork(ActivationTrial trial, StateCopy copy, Usage migration) {
+        WorkLimits limits = trial.limits(build.name()).orElse(null);
+        if (limits == null) {
+            report.line("  work", "unlimited, because the cluster lacks feature level 4");
+            return;
+        }
+        ServiceProvider provider = jar.newProvider(build.name());
+        SplittableRandom random = new SplittableRandom(0);
+        List<ActivationTrial.Call> calls = new ArrayList<>();
+        Usage timers = Usage.NONE;
+        for (long number = 0; number < Workload.SAMPLES; number++) {
+            if (number == Workload.SAMPLES_BEFORE_DEADLINES) {
+                timers = WorkMeter.measure(() -> trial.passDeadlines(build.name(), copy::afterBatch));
+            }
+            provider.sampleOperation(number, random, trial.organizations())
+                    .map(trial::apply)
+                    .ifPresent(calls::add);
+            provider.sampleQuery(number, random, trial.organizations())
+                    .map(trial::query)
+                    .ifPresent(calls::add);
+            if (calls.stream().anyMatch(call -> call.failure().orElse(null) instanceof LimitExceededException)) {
+                fault(
+                        "WORK_LIMIT",
+                        "sample " + number + " exceeds a limit. Correct the jar, or raise --max-steps or --max-depth");
+                break;
+            }
+        }
+        Usage samples = calls.stream().map(ActivationTrial.Call::usage).reduce(timers, Usage::max);
+        reportUsage("migration", migration, limits.steps() * WorkMeter.MIGRATION_FACTOR, limits.depth());
+        reportUsage("samples", samples, limits.steps(), limits.depth());
+    }
+
+    private void reportUsage(String name, Usage usage, long stepsMax, int depthMax) {
+        json.withObjectProperty("work")
+                .putObject(name)
+                .put("steps", usage.steps())
+                .put("stepsMax", stepsMax)
+                .put("depth", usage.depth())
+                .put("depthMax", depthMax);
+        report.line(
+                "  " + name,
+                usage.steps() + " of " + stepsMax + " steps, and a depth of " + usage.depth() + " of " + depthMax);
+    }
+
+    /** A sample may name a key that does not exist, so a rejection is a fault only if the active version answers it. */
+    private void reportQueries(List<Answer> answers) {
+        List<Answer> failed =
+                answers.stream().filter(answer -> answer.failure().isPresent()).toList();
+        ObjectNode queries =
+                json.putObject("queries").put("sent", answers.size()).put("failed", failed.size());
+        report.line(
+                "  queries",
+                answers.isEmpty()
+                        ? "not checked, because the provider has no sampleQuery"
+                        : answers.size() - failed.size() + " of " + answers.size() + " samples answered");
+        if (failed.isEmpty()) {
+            return;
+        }
+        String first = describe(failed.get(0).failure().orElseThrow());
+        queries.put("firstFailure", first);
+        report.line("", "first failure: " + first);
+        try (LmdbStateStore store = openState()) {
+            ActivationTrial before = new ActivationTrial(cluster, store, jar.newMachine(cluster));
+            failed.stream()
+                    .filter(answer -> isDefect(answer.failure().orElseThrow())
+                            || before.query(answer.query()).failure().isEmpty())
+                    .findFirst()
+                    .ifPresent(answer -> fault(
+                            "QUERY",
+                            "after the activation, the query "
+                                    + Literal.of(Service.withoutPrefix(answer.query())) + " fails with "
+                                    + describe(answer.failure().orElseThrow())));
+        }
+    }
+
+    /** Returns whether the service crashed or could not decode a value, as opposed to rejecting a query on purpose. */
+    private static boolean isDefect(Exception failure) {
+        StackTraceElement[] stack = failure.getStackTrace();
+        return failure.getCause() instanceof Error
+                || (stack.length > 0 && stack[0].getClassName().startsWith(Format.class.getPackageName()))
+                || (failure.getClass().getName().startsWith("java")
+                        && failure.getClass() != IllegalArgumentException.class
+                        && failure.getClass() != IllegalStateException.class);
+    }
+
+    private static String describe(Exception failure) {
+        if (failure instanceof LimitExceededException) {
+            // The message has the remedy, and the cause has the location.
+            return failure
+                    + (failure.getCause() == null
+                            ? ""
+                            : " (" + failure.getCause().getMessage() + ")");
+        }
+        return String.valueOf(failure.getCause() instanceof Error error ? error : failure);
+    }
+
+    private void fault(String code, String message) {
+        report.fault(code, build.name() + ": " + message);
+    }
+}

@@ -1,2 +1,0 @@
-/** Searches a service's jar for non-determinism before a cluster runs it. */
-package io.pbft.cli.determinism;

@@ -1,2 +1,0 @@
-/** Describes operations, results and keys for people who audit a ledger, a receipt or a proof. */
-package io.pbft.cli.history;

@@ -1,0 +1,232 @@
+package io.pbft.cli.ledger;
+
+import io.pbft.audit.observer.Observer;
+import io.pbft.audit.observer.ObserverEndpoint;
+import io.pbft.audit.observer.ReplayProgress;
+import io.pbft.audit.observer.VoterSources;
+import io.pbft.checkpoint.io.DirectoryLock;
+import io.pbft.cli.support.Failures;
+import io.pbft.cli.support.HostPort;
+import io.pbft.cli.support.RiskOptions;
+import io.pbft.cli.support.ShutdownSignal;
+import io.pbft.crypto.Bytes;
+import io.pbft.crypto.Ed25519;
+import io.pbft.crypto.KeyFiles;
+import io.pbft.crypto.NativeProvider;
+import io.pbft.crypto.io.DurableFiles;
+import io.pbft.protocol.Administrators;
+import io.pbft.protocol.ClusterConfig;
+import io.pbft.protocol.wire.Addresses;
+import io.pbft.replica.ledger.HeadFrames;
+import io.pbft.replica.ledger.LedgerDirectory;
+import io.pbft.replica.ledger.LedgerLayout;
+import io.pbft.replica.ledger.LedgerReader;
+import io.pbft.replica.ledger.LedgerSource;
+import io.pbft.replica.ledger.files.DiskLedgerFiles;
+import io.pbft.replica.ledger.files.LedgerFiles;
+import io.pbft.replica.ledger.replay.LedgerReplay;
+import io.pbft.replica.server.disk.BackupFile;
+import io.pbft.support.CliException;
+import io.pbft.support.Exit;
+import java.io.IOException;
+import java.net.InetSocketAddress;
+import java.nio.channels.UnresolvedAddressException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.attribute.PosixFilePermission;
+import java.nio.file.attribute.PosixFilePermissions;
+import java.util.List;
+import java.util.Optional;
+import java.util.Set;
+import java.util.concurrent.Callable;
+import java.util.concurrent.CompletableFuture;
+import java.util.stream.Stream;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
+import picocli.CommandLine.Option;
+
+/** {@code pbft observer}: follows a cluster until it is stopped. */
+@Command(
+        name = "observer",
+        description = {
+            "Follow a cluster without voting, keep its ledger, and serve reads and proofs.",
+            "The observer copies from the replicas with --client, from other observers with --from, or from both."
+                    + " Its HTTP server has no authentication and reveals every operation."
+        },
+        footer = {
+            "Examples:",
+            "  pbft observer --data observer --strict --genesis genesis.json \\",
+            "      --client 5 --key my-cluster/client-5/key.pem",
+            "  pbft observer --data mirror --strict --genesis genesis.json \\",
+            "      --from http://127.0.0.1:8080 --http 127.0.0.1:8081"
+        })
+public final class ObserverCommand implements Callable<Integer> {
+    private static final Logger LOG = LoggerFactory.getLogger(ObserverCommand.class);
+    private static final int DEFAULT_PORT = 8080;
+
+    @Option(
+            names = "--data",
+            paramLabel = "DIR",
+            required = true,
+            description = "The directory for the observer's ledger and state. It is created if necessary.")
+    private Path data;
+
+    @Option(
+            names = "--genesis",
+            paramLabel = "FILE",
+            required = true,
+            description = "The cluster's genesis or first cluster.json, from a source that you trust.")
+    private Path genesisFile;
+
+    @Option(names = "--client", paramLabel = "J", description = "The ID that 'pbft client add --observer' printed.")
+    private Optional<Integer> client = Optional.empty();
+
+    @Option(names = "--key", paramLabel = "FILE", description = "The private key of that client.")
+    private Optional<Path> keyFile = Optional.empty();
+
+    @Option(
+            names = "--config",
+            paramLabel = "FILE",
+            description = "A recent cluster.json. Needed only if all replicas have moved to new addresses.")
+    private Optional<Path> configFile = Optional.empty();
+
+    @Option(
+            names = "--from",
+            paramLabel = "DIR|URL",
+            description = "Copy from this observer or copy of the ledger. Repeat it for several sources.")
+    private List<String> locations = List.of();
+
+    @Option(
+            names = "--http",
+            paramLabel = "HOST:PORT",
+            description = "Serve the page, the files and the proofs at this address (default: 127.0.0.1:8080).")
+    private String http = "127.0.0.1:" + DEFAULT_PORT;
+
+    @Mixin
+    private ReplayOptions replayOptions;
+
+    @Mixin
+    private RiskOptions risks;
+
+    @Mixin
+    private PredecessorOptions predecessor;
+
+    @Override
+    @SuppressWarnings("try")
+    public Integer call() throws Exception {
+        if (client.isPresent() != keyFile.isPresent() || (client.isEmpty() && locations.isEmpty())) {
+            throw CliException.usage("specify a source: --client together with --key, or --from");
+        }
+        client.ifPresent(id -> CliException.checkRange("--client", id, 0, Administrators.FIRST_ID - 1));
+        NativeProvider.register();
+        // The JDK's server writes headers and body separately, which would delay each small response by 40 ms.
+        System.setProperty("sun.net.httpserver.nodelay", "true");
+        InetSocketAddress address = HostPort.parse("--http", http, DEFAULT_PORT);
+        risks.confirmListening(address, "read every operation");
+        ClusterConfig genesis = ClusterConfig.read(genesisFile, new Ed25519());
+        ClusterConfig peers =
+                configFile.map(file -> ClusterConfig.read(file, new Ed25519())).orElse(genesis);
+        if (genesis.era().number() != 0 || !peers.clusterId().equals(genesis.clusterId())) {
+            throw CliException.usage("--genesis must describe era 0, and --config must belong to the same cluster");
+        }
+        predecessor.check(genesis).lines().forEach(LOG::info);
+        Optional<Bytes> privateKey = keyFile.map(KeyFiles::readPrivate);
+        List<LedgerSource> otherCopies =
+                locations.stream().map(LedgerOptions::open).toList();
+        LedgerFiles files = DiskLedgerFiles.unreadableForOthers(data.resolve("ledger"));
+        try (DirectoryLock lock = DirectoryLock.acquire(createDataDirectory(), "the observer's directory");
+                LedgerDirectory directory = openLedger(files)) {
+            directory.putGenesis(Bytes.utf8(genesis.toJson()));
+            requireSameGenesis(genesis);
+            LedgerReplay replay = openReplay(directory, genesis);
+            replay.waitForMissingJars();
+            Optional<VoterSources> voters = privateKey.map(key -> new VoterSources(peers, client.orElseThrow(), key));
+            Stream.of("ledger", "replay").map(data::resolve).forEach(ObserverCommand::closeToOthers);
+            return serve(new Observer(genesis, data, directory, replay, otherCopies, voters), address, files);
+        }
+    }
+
+    /** A new observer cannot verify its backup yet, but it serves a state only if a head certifies it. */
+    private LedgerReplay openReplay(LedgerDirectory ledger, ClusterConfig genesis) {
+        Path directory = data.resolve("replay");
+        long knownEra = ledger.head().map(HeadFrames::era).orElse(0L);
+        return replayOptions.open(ledger.source(), genesis, directory, backup -> {
+            Runnable verify = () -> {
+                if (backup.cluster().era().number() > knownEra) {
+                    throw new BackupFile.InvalidBackupException("the observer has not copied its era yet. Run the"
+                            + " observer without --backup until it has, and retry");
+                }
+                ReplayOptions.requireCertified(backup, ledger.source(), genesis);
+            };
+            new ReplayProgress(directory).beforeBackup(backup.checkpoint().seq(), verify);
+        });
+    }
+
+    private LedgerDirectory openLedger(LedgerFiles files) {
+        DiskLedgerFiles.evictRecentFiles(data.resolve("ledger"));
+        return new LedgerDirectory(files);
+    }
+
+    private Path createDataDirectory() {
+        try {
+            if (!Files.isDirectory(data)) {
+                DurableFiles.createDirectories(data.toAbsolutePath().resolveSibling("."));
+                DurableFiles.createPrivateDirectory(data);
+            }
+        } catch (IOException e) {
+            throw CliException.usage("--data: cannot create " + data + ". Specify a writable directory", e);
+        }
+        return data;
+    }
+
+    /** Protects the files of release 0.4.0 too. The group keeps its access, so that a web server can publish the copy. */
+    private static void closeToOthers(Path path) {
+        try {
+            Set<PosixFilePermission> permissions = Files.getPosixFilePermissions(path);
+            if (permissions.removeAll(PosixFilePermissions.fromString("------rwx"))) {
+                Files.setPosixFilePermissions(path, permissions);
+            }
+        } catch (IOException e) {
+            // A mounted volume may belong to a different user.
+            LOG.warn("Cannot remove the permissions of other users from {}: {}", path, Failures.describeFileError(e));
+        }
+    }
+
+    private void requireSameGenesis(ClusterConfig genesis) {
+        Path stored = data.resolve("ledger").resolve(LedgerLayout.GENESIS);
+        if (!ClusterConfig.read(stored, new Ed25519()).equals(genesis)) {
+            throw CliException.usage(
+                    "--genesis differs from " + stored + ". Pass that genesis, or use a new directory as --data");
+        }
+    }
+
+    private static int serve(Observer observer, InetSocketAddress address, LedgerFiles files) throws Exception {
+        CompletableFuture<Void> ended = observer.start();
+        return ShutdownSignal.runWithStopHook(
+                () -> {
+                    try (observer;
+                            ObserverEndpoint endpoint = listen(address, observer, files)) {
+                        LOG.info(
+                                "The observer serves on http://{}",
+                                Addresses.format(address.getHostString(), endpoint.port()));
+                        LedgerReader.await(ended);
+                        return Exit.OK;
+                    }
+                },
+                () -> ended.complete(null));
+    }
+
+    private static ObserverEndpoint listen(InetSocketAddress address, Observer observer, LedgerFiles files) {
+        try {
+            return new ObserverEndpoint(
+                    new InetSocketAddress(address.getHostString(), address.getPort()), observer, files);
+        } catch (IOException | UnresolvedAddressException e) {
+            throw CliException.usage(
+                    "--http: cannot listen on " + Addresses.format(address) + ": " + e.getMessage()
+                            + ". Use an address of this machine and a free port",
+                    e);
+        }
+    }
+}

@@ -1,0 +1,186 @@
+package io.pbft.gateway;
+
+import com.sun.management.UnixOperatingSystemMXBean;
+import io.netty.bootstrap.ServerBootstrap;
+import io.netty.channel.ChannelFuture;
+import io.netty.channel.ChannelInitializer;
+import io.netty.channel.ChannelOption;
+import io.netty.channel.EventLoopGroup;
+import io.netty.channel.FixedRecvByteBufAllocator;
+import io.netty.channel.MultiThreadIoEventLoopGroup;
+import io.netty.channel.group.ChannelGroup;
+import io.netty.channel.group.DefaultChannelGroup;
+import io.netty.channel.nio.NioIoHandler;
+import io.netty.channel.socket.SocketChannel;
+import io.netty.channel.socket.nio.NioServerSocketChannel;
+import io.netty.handler.codec.http.HttpDecoderConfig;
+import io.netty.handler.codec.http.HttpServerCodec;
+import io.netty.handler.ssl.SslHandler;
+import io.pbft.client.ClientConfig;
+import io.pbft.protocol.Predecessor;
+import io.pbft.support.cluster.KnownEras;
+import java.io.IOException;
+import java.lang.management.ManagementFactory;
+import java.net.InetSocketAddress;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ExecutorService;
+import java.util.concurrent.Executors;
+import java.util.concurrent.ThreadFactory;
+import java.util.concurrent.TimeUnit;
+import javax.net.ssl.SSLContext;
+
+/** Starts and stops the parts of an HTTP gateway. */
+final class Gateway implements AutoCloseable {
+    private static final int CONNECTIONS_MAX = connectionsMax();
+    private static final int WORKERS = Math.max(2, Runtime.getRuntime().availableProcessors());
+
+    /** A connection can buffer the headers and body of a request, and the pipelined requests of one read. */
+    private static final int HEAP_BYTES_PER_CONNECTION = 512 << 10;
+
+    private static final int READ_BYTES_MAX = 8 << 10;
+
+    /** The index needs about 140 bytes for a key, so it fills just over a quarter of the heap. */
+    private static final int HEAP_BYTES_PER_KEY = 512;
+
+    private static final int HEADER_BYTES_MAX = 32 << 10;
+    private static final Duration CLOSE_TIMEOUT = Duration.ofSeconds(1);
+
+    /**
+     * The files and limits of a gateway.
+     *
+     * @param configFile the {@code cluster.json}, next to which the configurations of earlier eras may be stored
+     * @param data a directory that the caller has locked
+     * @param requestTimeout the limit for a whole HTTP request, for each write to an event stream, and for an idle connection
+     */
+    record Settings(
+            Path configFile,
+            Path data,
+            Duration keyRetention,
+            Optional<KeyInheritance.Choice> earlierKeys,
+            Duration requestTimeout) {}
+
+    /** Each stream can block one thread while it delivers events. The remaining threads complete the client's futures. */
+    private final ExecutorService callbacks =
+            Executors.newFixedThreadPool(Routes.STREAMS_MAX + 2, threads("gateway-callbacks"));
+
+    /** These threads compute TLS handshakes and serve the monitoring routes. */
+    private final ExecutorService workers = Executors.newFixedThreadPool(WORKERS, threads("gateway-worker"));
+
+    /** With a single thread, a stream's slot is free before its reader's next request is routed. */
+    private final EventLoopGroup loop;
+
+    private final ChannelGroup connections;
+    private final KeyedOperations operations;
+    private final EraProofs eras;
+    private final Routes routes;
+    private final int port;
+
+    /** @throws IOException if the address cannot be bound */
+    Gateway(ClientConfig cluster, Access access, Settings settings) throws IOException {
+        ClientConfig config = cluster.withCallbacks(callbacks)
+                .withOutstandingMax(Math.max(cluster.outstandingMax(), CONNECTIONS_MAX), cluster.outstandingBytesMax())
+                .withWhenFull(ClientConfig.WhenFull.FAIL_FAST)
+                .withCloseTimeout(CLOSE_TIMEOUT);
+        int keysMax = (int) Math.min(Integer.MAX_VALUE, Runtime.getRuntime().maxMemory() / HEAP_BYTES_PER_KEY);
+        // Only the configuration of era 0 names the predecessor.
+        Optional<Predecessor> predecessor =
+                KnownEras.loadBeside(settings.configFile(), config.cluster()).configs().stream()
+                        .flatMap(known -> known.era().predecessor().stream())
+                        .findFirst();
+        operations = new KeyedOperations(
+                config,
+                new KeyInheritance(predecessor, settings.earlierKeys()),
+                settings.data(),
+                settings.keyRetention(),
+                keysMax,
+                System::currentTimeMillis);
+        eras = new EraProofs(config, operations.client(), settings.configFile(), settings.data());
+        Monitoring monitoring = new Monitoring(operations);
+        routes = new Routes(access, operations, eras, monitoring, workers, config.deadline());
+        loop = new MultiThreadIoEventLoopGroup(1, threads("gateway-net"), NioIoHandler.newFactory());
+        connections = new DefaultChannelGroup(loop.next());
+        monitoring.addGauge("connections", connections::size, "Open HTTP connections");
+        ChannelFuture bound = new ServerBootstrap()
+                .group(loop)
+                .channel(NioServerSocketChannel.class)
+                .childOption(ChannelOption.ALLOW_HALF_CLOSURE, true)
+                .childOption(ChannelOption.RECVBUF_ALLOCATOR, new FixedRecvByteBufAllocator(READ_BYTES_MAX))
+                .childHandler(new ChannelInitializer<SocketChannel>() {
+                    @Override
+                    protected void initChannel(SocketChannel channel) {
+                        accept(channel, access, settings.requestTimeout());
+                    }
+                })
+                .bind(access.address())
+                .awaitUninterruptibly();
+        if (!bound.isSuccess()) {
+            close();
+            throw new IOException(bound.cause().getMessage(), bound.cause());
+        }
+        port = ((InetSocketAddress) bound.channel().localAddress()).getPort();
+    }
+
+    /** Reserves file descriptors, because the gateway stops if it cannot create a file for its keys. */
+    private static int connectionsMax() {
+        long byHeap = Math.max(1_024, Math.min(16_384, Runtime.getRuntime().maxMemory() / HEAP_BYTES_PER_CONNECTION));
+        return ManagementFactory.getOperatingSystemMXBean() instanceof UnixOperatingSystemMXBean unix
+                ? (int) Math.min(byHeap, unix.getMaxFileDescriptorCount() / 4 * 3)
+                : (int) byHeap;
+    }
+
+    private void accept(SocketChannel channel, Access access, Duration timeout) {
+        if (connections.size() >= CONNECTIONS_MAX) {
+            var unused = channel.close();
+            return;
+        }
+        connections.add(channel);
+        access.tls().map(SSLContext::createSSLEngine).ifPresent(engine -> {
+            engine.setUseClientMode(false);
+            channel.pipeline().addLast(new SslHandler(engine, workers));
+        });
+        HttpDecoderConfig limits = new HttpDecoderConfig()
+                .setMaxInitialLineLength(HEADER_BYTES_MAX)
+                .setMaxHeaderSize(HEADER_BYTES_MAX);
+        // Connection limits the pipelined requests by pausing its reads.
+        HttpServerCodec codec = new HttpServerCodec(limits, Integer.MAX_VALUE);
+        channel.pipeline().addLast(codec, new Connection(channel, routes::accept, timeout));
+    }
+
+    static ThreadFactory threads(String name) {
+        return task -> {
+            Thread thread = new Thread(task, name);
+            thread.setDaemon(true);
+            return thread;
+        };
+    }
+
+    int port() {
+        return port;
+    }
+
+    boolean isIdle() {
+        return routes.idle().isDone();
+    }
+
+    /** Returns a future that fails if the gateway can no longer store keys, or its client has stopped. */
+    CompletableFuture<Void> failure() {
+        return operations.failure();
+    }
+
+    /** Closes the client first, so that waiting requests still receive an answer. */
+    @Override
+    public void close() {
+        operations.close();
+        routes.idle()
+                .completeOnTimeout(null, CLOSE_TIMEOUT.toMillis(), TimeUnit.MILLISECONDS)
+                .join();
+        loop.shutdownGracefully(0, CLOSE_TIMEOUT.toMillis(), TimeUnit.MILLISECONDS)
+                .awaitUninterruptibly();
+        workers.shutdown();
+        eras.close();
+        callbacks.shutdown();
+    }
+}
