@@ -42,6 +42,9 @@
     <module>services/zookeeper</module>
     <module>services/etcd</module>
     <module>services/guest</module>
+    <module>support</module>
+    <module>services/gateway</module>
+    <module>audit</module>
     <module>integrations/pbft-micrometer</module>
     <module>integrations/pbft-spring-boot-starter</module>
     <module>pbft-cli</module>
@@ -190,6 +193,9 @@
       <dependency><groupId>io.pbft</groupId><artifactId>pbft-etcd</artifactId><version>${project.version}</version></dependency>
       <dependency><groupId>io.pbft</groupId><artifactId>pbft-guest</artifactId><version>${project.version}</version></dependency>
       <dependency><groupId>io.pbft</groupId><artifactId>pbft-micrometer</artifactId><version>${project.version}</version></dependency>
+      <dependency><groupId>io.pbft</groupId><artifactId>pbft-support</artifactId><version>${project.version}</version></dependency>
+      <dependency><groupId>io.pbft</groupId><artifactId>pbft-gateway</artifactId><version>${project.version}</version></dependency>
+      <dependency><groupId>io.pbft</groupId><artifactId>pbft-audit</artifactId><version>${project.version}</version></dependency>
       <dependency><groupId>io.pbft</groupId><artifactId>pbft-cli</artifactId><version>${project.version}</version></dependency>
       <dependency><groupId>org.bouncycastle</groupId><artifactId>bcprov-jdk18on</artifactId><version>${bouncycastle.version}</version></dependency>
       <dependency><groupId>org.bouncycastle</groupId><artifactId>bcpkix-jdk18on</artifactId><version>${bouncycastle.version}</version></dependency>

@@ -25,17 +25,14 @@
     <dependency><groupId>io.pbft</groupId><artifactId>pbft-zookeeper</artifactId></dependency>
     <dependency><groupId>io.pbft</groupId><artifactId>pbft-etcd</artifactId></dependency>
     <dependency><groupId>io.pbft</groupId><artifactId>pbft-guest</artifactId></dependency>
+    <dependency><groupId>io.pbft</groupId><artifactId>pbft-support</artifactId></dependency>
+    <dependency><groupId>io.pbft</groupId><artifactId>pbft-gateway</artifactId></dependency>
+    <dependency><groupId>io.pbft</groupId><artifactId>pbft-audit</artifactId></dependency>
     <!-- The projects of "pbft service new" build and test against pbft.jar alone. -->
     <dependency><groupId>io.pbft</groupId><artifactId>pbft-testing</artifactId><scope>runtime</scope></dependency>
-    <dependency><groupId>io.netty</groupId><artifactId>netty-codec-http</artifactId></dependency>
-    <dependency><groupId>io.netty</groupId><artifactId>netty-handler</artifactId></dependency>
-    <dependency><groupId>io.micrometer</groupId><artifactId>micrometer-registry-prometheus</artifactId></dependency>
     <dependency><groupId>info.picocli</groupId><artifactId>picocli</artifactId></dependency>
     <dependency><groupId>com.fasterxml.jackson.core</groupId><artifactId>jackson-databind</artifactId></dependency>
     <dependency><groupId>org.hdrhistogram</groupId><artifactId>HdrHistogram</artifactId></dependency>
-    <dependency><groupId>org.ow2.asm</groupId><artifactId>asm</artifactId></dependency>
-    <dependency><groupId>org.ow2.asm</groupId><artifactId>asm-analysis</artifactId></dependency>
-    <dependency><groupId>org.ow2.asm</groupId><artifactId>asm-tree</artifactId></dependency>
     <dependency><groupId>ch.qos.logback</groupId><artifactId>logback-classic</artifactId></dependency>
   </dependencies>
 

@@ -17,10 +17,13 @@ module io.pbft.checkpoint {
 
     exports io.pbft.checkpoint;
     exports io.pbft.checkpoint.durable to
+            io.pbft.audit,
             io.pbft.cli,
             io.pbft.replica;
     exports io.pbft.checkpoint.io to
+            io.pbft.audit,
             io.pbft.cli,
+            io.pbft.gateway,
             io.pbft.replica;
     exports io.pbft.checkpoint.journal;
     exports io.pbft.checkpoint.store;

@@ -7,8 +7,10 @@ module io.pbft.crypto {
 
     exports io.pbft.crypto;
     exports io.pbft.crypto.io to
+            io.pbft.audit,
             io.pbft.checkpoint,
             io.pbft.cli,
+            io.pbft.gateway,
             io.pbft.protocol,
             io.pbft.replica;
 }

@@ -51,19 +51,25 @@ module io.pbft.replica {
             io.pbft.cli,
             io.pbft.simulator;
     exports io.pbft.replica.ledger to
+            io.pbft.audit,
             io.pbft.cli,
             io.pbft.simulator;
     exports io.pbft.replica.ledger.files to
+            io.pbft.audit,
             io.pbft.cli,
             io.pbft.simulator;
     exports io.pbft.replica.ledger.location to
+            io.pbft.audit,
             io.pbft.cli;
     exports io.pbft.replica.ledger.proof to
+            io.pbft.audit,
             io.pbft.cli,
             io.pbft.simulator;
     exports io.pbft.replica.ledger.replay to
+            io.pbft.audit,
             io.pbft.cli;
     exports io.pbft.replica.limits to
+            io.pbft.audit,
             io.pbft.cli,
             io.pbft.etcd,
             io.pbft.simulator,
@@ -73,15 +79,20 @@ module io.pbft.replica {
             io.pbft.cli,
             io.pbft.simulator;
     exports io.pbft.replica.schema to
+            io.pbft.audit,
             io.pbft.cli,
             io.pbft.protocol,
             io.pbft.simulator,
             io.pbft.testing;
     exports io.pbft.replica.server.admin to
+            io.pbft.audit,
             io.pbft.benchmarks,
-            io.pbft.cli;
+            io.pbft.cli,
+            io.pbft.gateway;
     exports io.pbft.replica.server.config to
-            io.pbft.cli;
+            io.pbft.audit,
+            io.pbft.cli,
+            io.pbft.support;
     exports io.pbft.replica.server.disk to
             io.pbft.cli,
             io.pbft.simulator;
@@ -98,6 +109,7 @@ module io.pbft.replica {
     exports io.pbft.replica.text to
             io.pbft.cli;
     exports io.pbft.replica.timer to
+            io.pbft.audit,
             io.pbft.cli,
             io.pbft.simulator,
             io.pbft.testing;

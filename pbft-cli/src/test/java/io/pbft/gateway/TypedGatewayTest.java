@@ -148,7 +148,7 @@ class TypedGatewayTest {
     void generatedTypeScriptClientCompilesAndCallsTheGateway(@TempDir Path dir) throws Exception {
         assumeThat(shell(TOOLS + "/swagger-typescript-api --version").exit()).isZero();
         Files.writeString(dir.resolve("agenda.json"), run("service", "openapi", TestJars.pinned(dir, Agenda.class)));
-        Files.copy(Path.of("src/test/resources/io/pbft/cli/gateway/agenda.ts"), dir.resolve("main.ts"));
+        Files.copy(Path.of("src/test/resources/io/pbft/gateway/agenda.ts"), dir.resolve("main.ts"));
         PbftProcess.Result result = shell("cd " + dir + " && " + TOOLS
                 + "/swagger-typescript-api generate --silent --path agenda.json --output . --generate-union-enums && "
                 + TOOLS + "/tsc --strict --noPropertyAccessFromIndexSignature --skipLibCheck --target es2022"

@@ -8,7 +8,7 @@ import io.pbft.replica.ledger.LedgerReader;
  * Finds the eras of ascending sequence numbers. Every configuration that it returns is verified. The search is not, so a
  * dishonest copy can make it return a different era, which can only leave names and changes unexplained.
  */
-final class EraCursor {
+public final class EraCursor {
     private final LedgerReader reader;
     private final SignatureScheme scheme;
     private final ClusterConfig newest;
@@ -17,14 +17,14 @@ final class EraCursor {
     /** The last sequence number of the current era, or 0 before the first search. */
     private long lastSeq;
 
-    EraCursor(LedgerReader reader, SignatureScheme scheme, ClusterConfig genesis, ClusterConfig newest) {
+    public EraCursor(LedgerReader reader, SignatureScheme scheme, ClusterConfig genesis, ClusterConfig newest) {
         this.reader = reader;
         this.scheme = scheme;
         this.current = genesis;
         this.newest = newest;
     }
 
-    ClusterConfig at(long seq) {
+    public ClusterConfig at(long seq) {
         if (seq > newest.era().base().seq()) {
             return newest;
         } else if (seq <= lastSeq) {

@@ -8,8 +8,9 @@ import io.pbft.support.text.ArgumentBytes;
 import java.util.Optional;
 
 /** The clients and keys that {@code pbft ledger show} lists. */
-record OperationFilter(Optional<Integer> client, Optional<Bytes> key, Optional<Bytes> prefix, Optional<RowName> rows) {
-    static OperationFilter of(
+public record OperationFilter(
+        Optional<Integer> client, Optional<Bytes> key, Optional<Bytes> prefix, Optional<RowName> rows) {
+    public static OperationFilter of(
             Optional<Integer> client, Optional<String> key, Optional<String> prefix, Optional<String> table) {
         try {
             return new OperationFilter(

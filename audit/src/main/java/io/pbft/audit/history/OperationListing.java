@@ -3,7 +3,6 @@ package io.pbft.audit.history;
 import com.fasterxml.jackson.databind.node.ArrayNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.pbft.audit.legacy.ReleasedOperationText;
-import io.pbft.cli.support.Failures;
 import io.pbft.protocol.Administrators;
 import io.pbft.protocol.Outcome;
 import io.pbft.protocol.ReplyLeaf;
@@ -13,6 +12,7 @@ import io.pbft.replica.ledger.LedgerBody;
 import io.pbft.replica.ledger.replay.ExecutedOperation;
 import io.pbft.support.text.Json;
 import io.pbft.support.text.Literal;
+import io.pbft.support.text.Phrases;
 import java.io.PrintWriter;
 import java.time.Instant;
 import java.util.ArrayList;
@@ -22,8 +22,8 @@ import java.util.Optional;
 import java.util.TreeMap;
 
 /** Prints the operations that {@code pbft ledger show} selects, and keeps track of the facts that the output omits. */
-final class OperationListing {
-    enum Format {
+public final class OperationListing {
+    public enum Format {
         TEXT,
         TEXT_WITH_HOUSEKEEPING,
         /** Always includes housekeeping, because scripts of release 0.4.0 expect every operation. */
@@ -49,7 +49,7 @@ final class OperationListing {
     private boolean lacksReasons;
     private boolean lacksOrganizations;
 
-    OperationListing(OperationDescriber describer, OperationFilter filter, Format format, boolean hasCharter) {
+    public OperationListing(OperationDescriber describer, OperationFilter filter, Format format, boolean hasCharter) {
         this.describer = describer;
         this.filter = filter;
         this.format = format;
@@ -57,7 +57,7 @@ final class OperationListing {
     }
 
     /** Prints the next operation of the ledger, if it is selected. */
-    void add(PrintWriter out, long entry, LedgerBody.Operation operation, Optional<ExecutedOperation> replayed) {
+    public void add(PrintWriter out, long entry, LedgerBody.Operation operation, Optional<ExecutedOperation> replayed) {
         if (filter.selectsClient(operation.leaf().client())) {
             select(operation, replayed).ifPresent(line -> {
                 if (format == Format.JSON) {
@@ -71,7 +71,7 @@ final class OperationListing {
     }
 
     /** Prints an entry without results. A repair passes every filter, because it may affect any client or key. */
-    void add(PrintWriter out, IndexRecord record, LedgerBody body) {
+    public void add(PrintWriter out, IndexRecord record, LedgerBody body) {
         body.operations(record).forEach(operation -> add(out, record.index(), operation, Optional.empty()));
         body.repair().ifPresent(approved -> {
             ObjectNode document = RepairText.toJson(record, approved);
@@ -170,15 +170,15 @@ final class OperationListing {
     }
 
     /** Returns a sentence for each kind of omission so far. */
-    List<String> notes(boolean replayed) {
+    public List<String> notes(boolean replayed) {
         List<String> notes = new ArrayList<>();
         if (hidden > 0) {
-            notes.add("The list omits " + Failures.pluralize(hidden, "housekeeping operation")
+            notes.add("The list omits " + Phrases.pluralize(hidden, "housekeeping operation")
                     + ". Add --all to see them.");
         }
         int withoutReplay = notes.size();
         opaque.forEach((service, count) -> notes.add((filter.restrictsKeys() ? "The list may be incomplete. " : "")
-                + "The results and the changed keys of " + Failures.pluralize(count, "operation") + " of the "
+                + "The results and the changed keys of " + Phrases.pluralize(count, "operation") + " of the "
                 + describeService(service) + " are unknown."));
         if (lacksReasons) {
             notes.add("The reasons why operations failed are unknown.");

@@ -96,7 +96,7 @@ public final class Conflicts {
         return HeadFrames.decode(files.readOrEmpty(conflict.name() + THEIRS, 0, HeadFrames.BYTES_MAX));
     }
 
-    void acknowledge(Conflict conflict, String note) {
+    public void acknowledge(Conflict conflict, String note) {
         files.replace(conflict.name() + ACKNOWLEDGED, Bytes.utf8(note + "\n"));
     }
 }

@@ -21,7 +21,7 @@ import java.util.function.Consumer;
  * Compares the tree that {@link LedgerVerifier} rebuilds with every signed root: the stored heads, the era boundaries
  * and the newest head. The heads locate a forgery whose hashes were all recomputed.
  */
-final class HeadAudit {
+public final class HeadAudit {
     /** The name of the auditor's head in a problem. */
     static final String KNOWN_HEAD = "--head";
 
@@ -67,7 +67,7 @@ final class HeadAudit {
      *
      * @throws LedgerException if it does not
      */
-    static void checkExtends(
+    public static void checkExtends(
             LedgerReader reader,
             ClusterConfig genesis,
             SignatureScheme scheme,
@@ -76,7 +76,7 @@ final class HeadAudit {
         checkExtends(reader, genesis, scheme, newest, known, KNOWN_HEAD);
     }
 
-    static void checkExtends(
+    public static void checkExtends(
             LedgerReader reader,
             ClusterConfig genesis,
             SignatureScheme scheme,

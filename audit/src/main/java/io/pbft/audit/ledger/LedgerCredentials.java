@@ -1,8 +1,8 @@
 package io.pbft.audit.ledger;
 
-import io.pbft.cli.support.Failures;
 import io.pbft.replica.ledger.location.HttpCredential;
 import io.pbft.support.CliException;
+import io.pbft.support.text.Phrases;
 import java.io.File;
 import java.io.FileInputStream;
 import java.io.IOException;
@@ -25,8 +25,8 @@ import org.slf4j.LoggerFactory;
  * Supplies the current credential for one copy of the ledger. Each line belongs to one URL, because a command may read the
  * copies of several organizations. No message quotes a line, which may contain a secret. Thread-safe.
  */
-final class LedgerCredentials implements Supplier<HttpCredential> {
-    static final String FILE_VARIABLE = "PBFT_LEDGER_CREDENTIALS_FILE";
+public final class LedgerCredentials implements Supplier<HttpCredential> {
+    public static final String FILE_VARIABLE = "PBFT_LEDGER_CREDENTIALS_FILE";
     static final String TEXT_VARIABLE = "PBFT_LEDGER_CREDENTIALS";
 
     private static final int FILE_BYTES_MAX = 1 << 20;
@@ -41,7 +41,7 @@ final class LedgerCredentials implements Supplier<HttpCredential> {
     private HttpCredential current;
     private boolean hasWarned;
 
-    LedgerCredentials(Map<String, String> environment, URI url) {
+    public LedgerCredentials(Map<String, String> environment, URI url) {
         this.file = environment.getOrDefault(FILE_VARIABLE, "");
         this.variable = environment.getOrDefault(TEXT_VARIABLE, "");
         this.wanted = normalize(url);
@@ -90,7 +90,7 @@ final class LedgerCredentials implements Supplier<HttpCredential> {
         } catch (IOException e) {
             // The variable may hold a secret by mistake, and the exception repeats its value.
             throw CliException.usage("cannot read the file that " + FILE_VARIABLE + " names: "
-                    + Failures.describeFileError(e)
+                    + Phrases.describeFileError(e)
                             .replace(new File(file).getPath(), "")
                             .strip());
         }

@@ -30,14 +30,14 @@ import java.util.concurrent.atomic.AtomicLong;
  * pruned} before it looks for gaps. That file is written before the other copies are checked for the last time, so two
  * copies that prune at once and name each other cannot both succeed.
  */
-final class LedgerPruner {
+public final class LedgerPruner {
     private static final String SET_ASIDE = ".pruning";
 
     /** The number of entries that are now pruned, and the bytes that this run freed. */
-    record Result(long prunedEntries, long freedBytes) {}
+    public record Result(long prunedEntries, long freedBytes) {}
 
     /** Reports that nothing more was deleted, because another copy cannot be relied on. */
-    static final class Refused extends Exception {
+    public static final class Refused extends Exception {
         private static final long serialVersionUID = 1;
 
         Refused(String message) {
@@ -49,7 +49,7 @@ final class LedgerPruner {
     private final LedgerFiles files;
     private final List<LedgerReader> copies;
 
-    LedgerPruner(Path dir, List<LedgerSource> copies) {
+    public LedgerPruner(Path dir, List<LedgerSource> copies) {
         if (copies.isEmpty()) {
             throw new IllegalArgumentException("pruning needs at least one other copy");
         }
@@ -63,7 +63,7 @@ final class LedgerPruner {
      *
      * @throws LedgerException if the directory itself is not a valid ledger
      */
-    Result prune(long beforeSeq, LedgerVerifier.Progress progress) throws IOException, Refused {
+    public Result prune(long beforeSeq, LedgerVerifier.Progress progress) throws IOException, Refused {
         Path lockFile = dir.resolve("prune.lock");
         try (UninterruptibleFile lock =
                 UninterruptibleFile.open(lockFile, StandardOpenOption.CREATE, StandardOpenOption.WRITE)) {

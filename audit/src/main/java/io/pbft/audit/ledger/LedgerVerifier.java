@@ -45,9 +45,9 @@ import org.jspecify.annotations.Nullable;
  * Audits a copy against a genesis, in bounded memory. It rebuilds the tree entry by entry, so that it can report the
  * place of each fault, and checks the bodies on all CPUs. It does not execute operations. Blocking, and for one use only.
  */
-final class LedgerVerifier {
+public final class LedgerVerifier {
     /** The number of problems after which the audit stops. */
-    static final int PROBLEMS_MAX = 100;
+    public static final int PROBLEMS_MAX = 100;
 
     /** A restored cluster starts far above this sequence number, which null requests alone never reach. */
     private static final long FIRST_SEQ_MAX = 1L << 32;
@@ -62,11 +62,11 @@ final class LedgerVerifier {
      * @param era a verified configuration that is not later than {@code audited}, which spares the transitions before it
      * @param firstEntry the entry before which the auditor wants nothing checked
      */
-    record Start(Optional<CheckpointCertificate> audited, Optional<ClusterConfig> era, long firstEntry) {
+    public record Start(Optional<CheckpointCertificate> audited, Optional<ClusterConfig> era, long firstEntry) {
         static final Start BEGINNING = new Start(Optional.empty(), Optional.empty(), 0);
 
         /** Returns the first entry that the audit must check. */
-        long entry() {
+        public long entry() {
             return Math.max(
                     firstEntry,
                     audited.map(head -> HeadFrames.tree(head).size()).orElse(0L));
@@ -82,7 +82,7 @@ final class LedgerVerifier {
      * @param operations the number of operations in the bodies that were read
      * @param uncheckedRequests the number of requests whose signing key is neither in their batch nor in the genesis
      */
-    record Report(
+    public record Report(
             Optional<LedgerReader.VerifiedHead> head,
             Optional<LedgerEntry> lastEntry,
             EntryRanges checked,
@@ -91,14 +91,14 @@ final class LedgerVerifier {
             long uncheckedRequests,
             List<LedgerException.Problem> problems) {
         /** Returns the other entries under the copy's head. */
-        EntryRanges unchecked() {
+        public EntryRanges unchecked() {
             return checked.missingBelow(head.map(newest -> newest.tree().size()).orElse(0L));
         }
     }
 
     /** Receives the number of entries and bytes verified so far, and the total number of entries. */
     @FunctionalInterface
-    interface Progress {
+    public interface Progress {
         void onProgress(long entries, long total, long bytes);
     }
 
@@ -130,14 +130,14 @@ final class LedgerVerifier {
     /** The last head that omitted an entry. Only the first omission of each head is reported. */
     private long omittingSeq;
 
-    LedgerVerifier(LedgerSource source, ClusterConfig genesis, SignatureScheme scheme) {
+    public LedgerVerifier(LedgerSource source, ClusterConfig genesis, SignatureScheme scheme) {
         this.reader = new LedgerReader(source);
         this.genesis = genesis;
         this.scheme = scheme;
     }
 
     /** Verifies the whole copy, and that it extends {@code knownHead}. */
-    Report verify(Optional<CheckpointCertificate> knownHead, Progress progress) {
+    public Report verify(Optional<CheckpointCertificate> knownHead, Progress progress) {
         return verify(Start.BEGINNING, knownHead, progress, head -> {});
     }
 
@@ -146,7 +146,7 @@ final class LedgerVerifier {
      *
      * @param onAudited receives heads from which a later audit can continue after an interruption
      */
-    Report verify(
+    public Report verify(
             Start start,
             Optional<CheckpointCertificate> knownHead,
             Progress progress,

@@ -9,7 +9,7 @@ import java.util.List;
 import java.util.Locale;
 
 /** The conclusion of an audit. A forger can choose among the failing verdicts, so only {@link #VALID} passes. */
-enum Verdict {
+public enum Verdict {
     VALID,
     /** Data contradicts a signature or a certified hash. A corrupt disk has the same effect. */
     FORGED,
@@ -17,7 +17,7 @@ enum Verdict {
     MISMATCH,
     UNVERIFIABLE;
 
-    static Verdict of(List<Problem> problems) {
+    public static Verdict of(List<Problem> problems) {
         if (problems.stream().anyMatch(problem -> problem.cause() == Cause.ALTERED)) {
             return FORGED;
         }
@@ -25,11 +25,11 @@ enum Verdict {
     }
 
     /** Starts the JSON document of a command. */
-    ObjectNode document() {
+    public ObjectNode document() {
         return Json.object().put("valid", this == VALID).put("verdict", code(this));
     }
 
-    static void putProblems(ObjectNode document, List<Problem> problems) {
+    public static void putProblems(ObjectNode document, List<Problem> problems) {
         ArrayNode items = document.putArray("problems");
         for (Problem problem : problems) {
             ObjectNode item = items.addObject().put("cause", code(problem.cause()));
@@ -47,7 +47,7 @@ enum Verdict {
         return constant.name().toLowerCase(Locale.ROOT).replace('_', '-');
     }
 
-    static String advice(Cause cause) {
+    public static String advice(Cause cause) {
         return switch (cause) {
             case ALTERED -> "Keep this copy as evidence, and compare it with a different one, using pbft ledger blame.";
             case MISSING ->

@@ -1,6 +1,5 @@
 package io.pbft.audit.legacy;
 
-import io.pbft.cli.support.Failures;
 import io.pbft.crypto.Bytes;
 import io.pbft.protocol.Administrators;
 import io.pbft.protocol.MalformedMessage;
@@ -15,6 +14,7 @@ import io.pbft.protocol.service.Traced;
 import io.pbft.replica.ledger.LedgerBody;
 import io.pbft.support.text.Json;
 import io.pbft.support.text.KvText;
+import io.pbft.support.text.Phrases;
 import java.util.List;
 import java.util.Optional;
 import java.util.stream.Collectors;
@@ -53,7 +53,7 @@ public final class ReleasedOperationText {
         return text.startsWith("0x") ? Json.quote(operation) : text;
     }
 
-    static boolean isChange(AdminOperation operation) {
+    public static boolean isChange(AdminOperation operation) {
         return changeText(operation).isPresent() || operation instanceof AdminOperation.ChangeJar;
     }
 
@@ -70,7 +70,7 @@ public final class ReleasedOperationText {
         } else if (operation instanceof AdminOperation.SubmitProposal submitted) {
             return Optional.of("proposal "
                     + submitted.approved().proposal().digest().toHex() + " with "
-                    + Failures.pluralize(submitted.approved().approvals().size(), "approval") + ": "
+                    + Phrases.pluralize(submitted.approved().approvals().size(), "approval") + ": "
                     + submitted.approved().proposal().actions());
         } else if (operation instanceof AdminOperation.ActivateService activated) {
             return Optional.of(activated.change().change().toString());
@@ -95,7 +95,7 @@ public final class ReleasedOperationText {
         return '"' + name.replace("\"", "\"\"") + '"';
     }
 
-    static Optional<AdminOperation> administrative(LedgerBody.Operation operation) {
+    public static Optional<AdminOperation> administrative(LedgerBody.Operation operation) {
         try {
             return operation.leaf().client() < Administrators.FIRST_ID
                             || operation.leaf().client() == FiredTimer.CLIENT

@@ -41,7 +41,7 @@ import org.slf4j.LoggerFactory;
  * Copies the ledger on one thread and replays it on another, so that a slow or failed replay never delays archiving.
  * Thread-safe.
  */
-final class Observer implements AutoCloseable {
+public final class Observer implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(Observer.class);
     private static final long POLL_MILLIS = 250;
 
@@ -76,7 +76,7 @@ final class Observer implements AutoCloseable {
      * @param data the observer's directory, which contains the ledger and the replay's state
      * @param directory the ledger, which must have a genesis
      */
-    Observer(
+    public Observer(
             ClusterConfig genesis,
             Path data,
             LedgerDirectory directory,
@@ -162,7 +162,7 @@ final class Observer implements AutoCloseable {
     }
 
     /** Starts both threads. The result fails if the copy cannot be written. Completing it stops the observer. */
-    CompletableFuture<Void> start() {
+    public CompletableFuture<Void> start() {
         copyThread.start();
         replayThread.start();
         return ended;

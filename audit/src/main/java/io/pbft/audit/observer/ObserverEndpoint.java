@@ -44,7 +44,7 @@ import org.slf4j.LoggerFactory;
  * the routes. Request threads never use a file that the observer has open, because aborting a request interrupts its
  * thread, which would close that channel. Thread-safe.
  */
-final class ObserverEndpoint implements AutoCloseable {
+public final class ObserverEndpoint implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(ObserverEndpoint.class);
 
     /** One reader of the ledger has up to 80 requests in flight. */
@@ -108,7 +108,7 @@ final class ObserverEndpoint implements AutoCloseable {
             DISK_THREADS, DISK_THREADS, 0, TimeUnit.SECONDS, new ArrayBlockingQueue<>(4 * CONCURRENT_REQUESTS_MAX));
     private final Semaphore largeLookups = new Semaphore(LARGE_LOOKUPS_MAX);
 
-    ObserverEndpoint(InetSocketAddress address, Observer observer, LedgerFiles files) throws IOException {
+    public ObserverEndpoint(InetSocketAddress address, Observer observer, LedgerFiles files) throws IOException {
         this.observer = observer;
         this.files = files;
         this.lookups = new Lookups(observer, this::read);
@@ -118,7 +118,7 @@ final class ObserverEndpoint implements AutoCloseable {
         server.start();
     }
 
-    int port() {
+    public int port() {
         return server.getAddress().getPort();
     }
 

@@ -25,7 +25,7 @@ import java.util.TreeMap;
  * The connections through which an observer reads the ledgers of the replicas. The configuration only selects the
  * peers, because the copier verifies everything that they send. One thread calls this class, except for {@link #expire}.
  */
-final class VoterSources implements AutoCloseable {
+public final class VoterSources implements AutoCloseable {
     private final NodeId self;
     private final Bytes privateKey;
     private final Administrators trustedAdministrators;
@@ -33,7 +33,7 @@ final class VoterSources implements AutoCloseable {
     private Transport transport;
     private volatile Map<NodeId, RemoteLedgerSource> sources = Map.of();
 
-    VoterSources(ClusterConfig cluster, int client, Bytes privateKey) {
+    public VoterSources(ClusterConfig cluster, int client, Bytes privateKey) {
         this.self = NodeId.client(client);
         this.privateKey = privateKey;
         this.trustedAdministrators = cluster.administrators();

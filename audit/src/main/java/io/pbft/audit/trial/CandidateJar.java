@@ -1,7 +1,5 @@
 package io.pbft.audit.trial;
 
-import io.pbft.cli.run.BuiltInServices;
-import io.pbft.cli.service.WorkLimitOptions;
 import io.pbft.protocol.ClusterConfig;
 import io.pbft.protocol.service.JarVersion;
 import io.pbft.protocol.service.WorkLimits;
@@ -9,12 +7,14 @@ import io.pbft.replica.StateMachine;
 import io.pbft.replica.server.config.ServiceBuild;
 import io.pbft.replica.service.PinnedJar;
 import io.pbft.replica.service.ServiceProvider;
+import io.pbft.replica.service.Services;
 import io.pbft.support.jar.ServiceFiles;
 import io.pbft.support.jar.ServiceJar;
 import java.nio.file.Path;
 import java.util.Collections;
 import java.util.List;
 import java.util.Optional;
+import java.util.function.Function;
 import java.util.stream.Stream;
 
 /**
@@ -24,15 +24,21 @@ import java.util.stream.Stream;
  * @param builds the services in the jar
  * @param locations this jar and the values of {@code --service}
  * @param installed the jars of a replica that has installed this jar
+ * @param builtIn the services that the replicas of a cluster host without a jar
  */
-record CandidateJar(
+public record CandidateJar(
         Path file,
         Optional<PinnedJar> pinned,
         Optional<WorkLimits> limits,
         List<ServiceBuild> builds,
         List<Path> locations,
-        ServiceFiles installed) {
-    static CandidateJar read(Path file, List<Path> currentJars, WorkLimitOptions limits) {
+        ServiceFiles installed,
+        Function<ClusterConfig, Services> builtIn) {
+    public static CandidateJar read(
+            Path file,
+            List<Path> currentJars,
+            Function<PinnedJar, Optional<WorkLimits>> limits,
+            Function<ClusterConfig, Services> builtIn) {
         ServiceFiles current = ServiceFiles.of(currentJars);
         List<Path> locations =
                 Stream.concat(currentJars.stream(), Stream.of(file)).toList();
@@ -42,7 +48,8 @@ record CandidateJar(
             JarVersion version = jar.version();
             ServiceBuild build =
                     new ServiceBuild(version.service(), version.digest().toHex(), List.of(version.version()));
-            return new CandidateJar(file, Optional.of(jar), limits.forJar(jar), List.of(build), locations, current);
+            return new CandidateJar(
+                    file, Optional.of(jar), limits.apply(jar), List.of(build), locations, current, builtIn);
         }
         // A jar with Releases replaces its predecessor on the replicas, so its own copies of the old versions must run.
         List<ServiceBuild> builds = ServiceJar.load(file).builds();
@@ -56,12 +63,13 @@ record CandidateJar(
                 Optional.empty(),
                 builds,
                 locations,
-                new ServiceFiles(current.store(), current.pinnedFiles(), releases));
+                new ServiceFiles(current.store(), current.pinnedFiles(), releases),
+                builtIn);
     }
 
     /** Returns the state machine of a replica, with every jar in a new class loader. */
-    StateMachine newMachine(ClusterConfig cluster) {
-        return installed.forReplay(BuiltInServices.of(cluster));
+    public StateMachine newMachine(ClusterConfig cluster) {
+        return installed.forReplay(builtIn.apply(cluster));
     }
 
     ServiceProvider newProvider(String service) {

@@ -42,7 +42,7 @@ import java.util.stream.LongStream;
 import java.util.stream.Stream;
 
 /** Activates one service of a jar twice on the same stored state, compares it between JVMs, and reports the findings. */
-final class ServiceTrial {
+public final class ServiceTrial {
     private static final int SAMPLE_QUERIES = 100;
 
     private final CandidateJar jar;
@@ -78,7 +78,8 @@ final class ServiceTrial {
         }
     }
 
-    ServiceTrial(CandidateJar jar, ServiceBuild build, ClusterConfig cluster, Path directory, TrialReport report) {
+    public ServiceTrial(
+            CandidateJar jar, ServiceBuild build, ClusterConfig cluster, Path directory, TrialReport report) {
         this.jar = jar;
         this.build = build;
         this.cluster = cluster;
@@ -92,7 +93,7 @@ final class ServiceTrial {
                 .put("version", version);
     }
 
-    void run(long pauseMillisMax) throws IOException, InterruptedException {
+    public void run(long pauseMillisMax) throws IOException, InterruptedException {
         report.line("service", build.name() + ", version " + version);
         Stream.of(NewApi.LEVEL_6, NewApi.LEVEL_5, NewApi.LEVEL_4)
                 .flatMap(api -> jar.pinned().flatMap(pinned -> pinned.firstUseOfNewApi(api)).stream()

@@ -9,34 +9,34 @@ import java.util.ArrayList;
 import java.util.List;
 
 /** Collects the findings of {@code pbft service try}, both as lines and as JSON. */
-final class TrialReport {
+public final class TrialReport {
     private final ObjectNode document = Json.object();
     private final ArrayNode faults = document.putArray("faults");
     private final ArrayNode warnings = document.putArray("warnings");
     private final List<String> lines = new ArrayList<>();
 
-    ObjectNode json() {
+    public ObjectNode json() {
         return document;
     }
 
-    void line(String label, String text) {
+    public void line(String label, String text) {
         lines.add(String.format("%-15s%s", label, text));
     }
 
     /** @param code identifies the check in JSON, and must not change after a release */
-    void fault(String code, String message) {
+    public void fault(String code, String message) {
         faults.addObject().put("code", code).put("message", message);
     }
 
-    void warn(String message) {
+    public void warn(String message) {
         warnings.add(message);
     }
 
-    boolean hasFaults() {
+    public boolean hasFaults() {
         return !faults.isEmpty();
     }
 
-    void print(PrintWriter out, boolean asJson) {
+    public void print(PrintWriter out, boolean asJson) {
         if (asJson) {
             Json.print(out, document.put("passed", !hasFaults()));
             return;

@@ -11,7 +11,6 @@ import io.pbft.cli.governance.OrganizationDirectory;
 import io.pbft.cli.governance.ReservationReview;
 import io.pbft.cli.service.JarRisks;
 import io.pbft.cli.service.ServiceListing;
-import io.pbft.cli.support.Failures;
 import io.pbft.client.admin.internal.GrantQueries;
 import io.pbft.client.admin.internal.JarChanges;
 import io.pbft.client.admin.internal.PendingPlan;
@@ -40,6 +39,7 @@ import io.pbft.protocol.membership.ServiceReport;
 import io.pbft.support.CliException;
 import io.pbft.support.Exit;
 import io.pbft.support.text.Json;
+import io.pbft.support.text.Phrases;
 import java.io.PrintWriter;
 import java.time.Instant;
 import java.time.temporal.ChronoUnit;
@@ -151,8 +151,8 @@ public final class ConfigCommand implements Callable<Integer> {
     private static String heading(RegistrySnapshot snapshot, ClusterConfig active, boolean showsCharter) {
         return "configuration " + snapshot.configurationNumber() + "; a change needs "
                 + (showsCharter
-                        ? Failures.pluralize(active.charter().threshold(), "approval") + " of organizations"
-                        : Failures.pluralize(snapshot.requiredSignatures(), "signature")
+                        ? Phrases.pluralize(active.charter().threshold(), "approval") + " of organizations"
+                        : Phrases.pluralize(snapshot.requiredSignatures(), "signature")
                                 + (active.charter().exists() ? "" : " of administrators"));
     }
 

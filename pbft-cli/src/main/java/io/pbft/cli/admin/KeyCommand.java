@@ -9,7 +9,6 @@ import io.pbft.cli.cluster.UnassignedKeyStore;
 import io.pbft.cli.governance.OrganizationDirectory;
 import io.pbft.cli.governance.SignedKey;
 import io.pbft.cli.support.CommandGroup;
-import io.pbft.cli.support.Failures;
 import io.pbft.client.ClientConfig;
 import io.pbft.client.admin.internal.PollingBackoff;
 import io.pbft.crypto.Digest;
@@ -22,6 +21,7 @@ import io.pbft.replica.server.ReplicaFolder;
 import io.pbft.support.CliException;
 import io.pbft.support.Exit;
 import io.pbft.support.text.Json;
+import io.pbft.support.text.Phrases;
 import java.io.IOException;
 import java.io.PrintWriter;
 import java.nio.file.Files;
@@ -132,7 +132,7 @@ public final class KeyCommand extends CommandGroup {
                 return keys.generate();
             } catch (IOException e) {
                 throw CliException.usage(
-                        "cannot create " + keys.directory() + ": " + Failures.describeFileError(e)
+                        "cannot create " + keys.directory() + ": " + Phrases.describeFileError(e)
                                 + "; --dir must name a writable directory",
                         e);
             }
@@ -222,7 +222,7 @@ public final class KeyCommand extends CommandGroup {
                     keys.install(key, node);
                 } catch (IOException e) {
                     throw CliException.usage(
-                            "cannot install the key in " + node + ": " + Failures.describeFileError(e), e);
+                            "cannot install the key in " + node + ": " + Phrases.describeFileError(e), e);
                 }
             });
             print(nodes.keySet().stream()

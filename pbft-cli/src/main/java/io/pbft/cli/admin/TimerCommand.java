@@ -4,7 +4,6 @@ import com.fasterxml.jackson.databind.node.ArrayNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.pbft.cli.governance.ProposeOptions;
 import io.pbft.cli.support.CommandGroup;
-import io.pbft.cli.support.Failures;
 import io.pbft.client.admin.internal.AdminConnection;
 import io.pbft.client.admin.internal.TimerChanges;
 import io.pbft.crypto.Bytes;
@@ -14,6 +13,7 @@ import io.pbft.protocol.service.Timer;
 import io.pbft.support.CliException;
 import io.pbft.support.Exit;
 import io.pbft.support.text.Json;
+import io.pbft.support.text.Phrases;
 import io.pbft.support.text.TerminalText;
 import java.io.PrintWriter;
 import java.time.Instant;
@@ -175,7 +175,7 @@ public final class TimerCommand extends CommandGroup {
                                 .put("timers", count)
                                 .put("changed", count > 0 && !options.dryRun()));
             } else {
-                out.println((options.dryRun() ? "Would cancel " : "Cancelled ") + Failures.pluralize(count, "timer")
+                out.println((options.dryRun() ? "Would cancel " : "Cancelled ") + Phrases.pluralize(count, "timer")
                         + " of client " + client + ".");
             }
         }

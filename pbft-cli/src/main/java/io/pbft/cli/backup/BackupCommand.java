@@ -4,7 +4,6 @@ import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.pbft.checkpoint.durable.StateSnapshot;
 import io.pbft.cli.cluster.ClusterDirOption;
 import io.pbft.cli.cluster.ClusterDirectory;
-import io.pbft.cli.support.Failures;
 import io.pbft.cli.support.ProgressReporter;
 import io.pbft.cli.support.RiskOptions;
 import io.pbft.cli.support.StandardOutput;
@@ -16,6 +15,7 @@ import io.pbft.replica.server.disk.BackupFile;
 import io.pbft.support.CliException;
 import io.pbft.support.Exit;
 import io.pbft.support.text.Json;
+import io.pbft.support.text.Phrases;
 import java.io.BufferedOutputStream;
 import java.io.IOException;
 import java.io.OutputStream;
@@ -157,7 +157,7 @@ public final class BackupCommand implements Callable<Integer> {
             return written[0];
         } catch (IOException e) {
             throw CliException.usage(
-                    "cannot write " + file + ": " + Failures.describeFileError(e)
+                    "cannot write " + file + ": " + Phrases.describeFileError(e)
                             + ". Check the directory's permissions and free space",
                     e);
         }

@@ -13,6 +13,7 @@ import io.pbft.crypto.Bytes;
 import io.pbft.crypto.NativeProvider;
 import io.pbft.support.CliException;
 import io.pbft.support.Exit;
+import io.pbft.support.text.Phrases;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -79,7 +80,7 @@ public final class ImportCommand implements Callable<Integer> {
         } catch (IOException e) {
             throw input.readError(e);
         }
-        spec.commandLine().getOut().println("imported " + Failures.pluralize(importedCount, "key"));
+        spec.commandLine().getOut().println("imported " + Phrases.pluralize(importedCount, "key"));
         return Exit.OK;
     }
 
@@ -135,6 +136,6 @@ public final class ImportCommand implements Callable<Integer> {
     }
 
     private String describeProgress() {
-        return "Imported " + Failures.pluralize(importedCount, "key") + " before it.";
+        return "Imported " + Phrases.pluralize(importedCount, "key") + " before it.";
     }
 }

@@ -4,11 +4,11 @@ import io.pbft.checkpoint.tree.StateEntry;
 import io.pbft.cli.cluster.ClusterDirOption;
 import io.pbft.cli.cluster.ClusterDirectory;
 import io.pbft.cli.cluster.LayoutOptions;
-import io.pbft.cli.support.Failures;
 import io.pbft.protocol.BuiltInService;
 import io.pbft.protocol.ClusterConfig;
 import io.pbft.support.CliException;
 import io.pbft.support.Exit;
+import io.pbft.support.text.Phrases;
 import io.pbft.zookeeper.snapshot.ImportException;
 import io.pbft.zookeeper.snapshot.ImportedTree;
 import io.pbft.zookeeper.snapshot.ZookeeperData;
@@ -86,10 +86,10 @@ public final class ImportZookeeperCommand implements Callable<Integer> {
         directory.create(planned, cluster -> writeInitialState(tree, directory, cluster));
 
         PrintWriter out = spec.commandLine().getOut();
-        out.println("Read " + tree.snapshot() + " and " + Failures.pluralize(tree.transactionCount(), "transaction")
+        out.println("Read " + tree.snapshot() + " and " + Phrases.pluralize(tree.transactionCount(), "transaction")
                 + ", up to zxid 0x" + Long.toHexString(tree.lastZxid()) + ".");
-        out.println("Imported " + Failures.pluralize(tree.nodeCount(), "node") + " and dropped "
-                + Failures.pluralize(tree.droppedEphemerals(), "ephemeral node") + ".");
+        out.println("Imported " + Phrases.pluralize(tree.nodeCount(), "node") + " and dropped "
+                + Phrases.pluralize(tree.droppedEphemerals(), "ephemeral node") + ".");
         out.println("Start the new cluster with: pbft up --dir " + directory.path());
         out.flush();
         return Exit.OK;
@@ -104,7 +104,7 @@ public final class ImportZookeeperCommand implements Callable<Integer> {
             throw CliException.failed("Cannot import ZooKeeper's data. " + e.getMessage());
         } catch (IOException e) {
             String file = e instanceof FileSystemException failed ? failed.getFile() : source.toString();
-            throw CliException.usage("Cannot read " + file + ": " + Failures.describeFileError(e), e);
+            throw CliException.usage("Cannot read " + file + ": " + Phrases.describeFileError(e), e);
         } catch (OutOfMemoryError e) {
             throw CliException.usage(
                     "Cannot import ZooKeeper's data, because the tree does not fit into memory. Use at least the heap"
@@ -124,7 +124,7 @@ public final class ImportZookeeperCommand implements Callable<Integer> {
             var unused = replicas.finish(0);
         } catch (IOException e) {
             throw CliException.usage(
-                    "Cannot write to " + directory.path() + ": " + Failures.describeFileError(e)
+                    "Cannot write to " + directory.path() + ": " + Phrases.describeFileError(e)
                             + ". The disk needs space for one copy of the tree per replica. Delete the incomplete"
                             + " cluster and retry.",
                     e);

@@ -7,7 +7,6 @@ import io.pbft.checkpoint.io.Directories;
 import io.pbft.checkpoint.store.StateStore;
 import io.pbft.checkpoint.tree.StateEntry;
 import io.pbft.cli.run.BuiltInServices;
-import io.pbft.cli.support.Failures;
 import io.pbft.crypto.Digest;
 import io.pbft.protocol.governance.RecoveredBatches;
 import io.pbft.protocol.ledger.LedgerEntry;
@@ -24,6 +23,7 @@ import io.pbft.replica.service.MissingJarError;
 import io.pbft.support.CliException;
 import io.pbft.support.jar.ServiceFiles;
 import io.pbft.support.jar.ServiceJar;
+import io.pbft.support.text.Phrases;
 import java.io.IOException;
 import java.io.PrintWriter;
 import java.nio.file.Files;
@@ -313,7 +313,7 @@ public final class JournalReplay {
                 .filter(failure -> !(failure.cause() instanceof Rejection))
                 .toList();
         if (!unexpected.isEmpty()) {
-            warnings.add(Failures.pluralize(unexpected.size(), "operation") + " of the journal failed, the first at"
+            warnings.add(Phrases.pluralize(unexpected.size(), "operation") + " of the journal failed, the first at"
                     + " sequence number " + unexpected.get(0).seq() + " with "
                     + printable(unexpected.get(0).cause())
                     + ". If the replicas had a different result, --replay-service lacks some of their code.");

@@ -6,7 +6,6 @@ import io.pbft.cli.cluster.ClusterDirOption;
 import io.pbft.cli.cluster.ClusterDirectory;
 import io.pbft.cli.cluster.InitCommand;
 import io.pbft.cli.cluster.LayoutOptions;
-import io.pbft.cli.support.Failures;
 import io.pbft.cli.support.InputFile;
 import io.pbft.cli.support.RiskOptions;
 import io.pbft.protocol.ClusterConfig;
@@ -22,6 +21,7 @@ import io.pbft.support.CliException;
 import io.pbft.support.Exit;
 import io.pbft.support.cluster.KnownEras;
 import io.pbft.support.text.Json;
+import io.pbft.support.text.Phrases;
 import java.io.BufferedInputStream;
 import java.io.IOException;
 import java.io.InputStream;
@@ -219,7 +219,7 @@ public final class RestoreCommand implements Callable<Integer> {
             }
             throw CliException.usage(
                     "cannot copy the piped backup to a temporary file in " + directory + ": "
-                            + Failures.describeFileError(e)
+                            + Phrases.describeFileError(e)
                             + ". The directory must be writable and have free space for the backup",
                     e);
         }
@@ -258,7 +258,7 @@ public final class RestoreCommand implements Callable<Integer> {
             return new RestoreResult(backup, replicas.finish(backup.journal().lastSeq()), etcdRevision);
         } catch (IOException e) {
             throw CliException.usage(
-                    "cannot write to " + clusterDir.path() + ": " + Failures.describeFileError(e)
+                    "cannot write to " + clusterDir.path() + ": " + Phrases.describeFileError(e)
                             + ". The disk needs space for one copy of the state per replica. Delete the"
                             + " incomplete cluster and retry",
                     e);

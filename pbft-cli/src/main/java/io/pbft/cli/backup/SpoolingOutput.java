@@ -1,7 +1,7 @@
 package io.pbft.cli.backup;
 
-import io.pbft.cli.support.Failures;
 import io.pbft.support.CliException;
+import io.pbft.support.text.Phrases;
 import java.io.File;
 import java.io.IOException;
 import java.io.InterruptedIOException;
@@ -105,7 +105,7 @@ final class SpoolingOutput extends OutputStream {
                     StandardOpenOption.WRITE,
                     StandardOpenOption.DELETE_ON_CLOSE);
         } catch (IOException e) {
-            throw spoolError(Failures.describeFileError(e));
+            throw spoolError(Phrases.describeFileError(e));
         }
     }
 
@@ -116,7 +116,7 @@ final class SpoolingOutput extends OutputStream {
         try {
             Channels.newOutputStream(file).write(bytes);
         } catch (IOException e) {
-            throw spoolError(Failures.describeFileError(e));
+            throw spoolError(Phrases.describeFileError(e));
         }
     }
 

@@ -2,7 +2,6 @@ package io.pbft.cli.backup;
 
 import io.pbft.checkpoint.StateView;
 import io.pbft.checkpoint.io.Directories;
-import io.pbft.cli.support.Failures;
 import io.pbft.cli.support.InputFile;
 import io.pbft.crypto.Digest;
 import io.pbft.crypto.NativeProvider;
@@ -18,6 +17,7 @@ import io.pbft.replica.server.ReplicaFolder;
 import io.pbft.replica.server.disk.BackupFile;
 import io.pbft.support.CliException;
 import io.pbft.support.cluster.KnownEras;
+import io.pbft.support.text.Phrases;
 import java.io.DataInputStream;
 import java.io.IOException;
 import java.io.PrintWriter;
@@ -119,7 +119,7 @@ public record SuccessorState(
             throw CliException.failed("cannot use the backup " + backup + ": " + e.getMessage());
         } catch (IOException e) {
             throw CliException.usage(
-                    "cannot copy the state from " + backup + " to " + parent + ": " + Failures.describeFileError(e), e);
+                    "cannot copy the state from " + backup + " to " + parent + ": " + Phrases.describeFileError(e), e);
         }
     }
 

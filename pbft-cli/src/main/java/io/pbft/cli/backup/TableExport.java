@@ -2,10 +2,10 @@ package io.pbft.cli.backup;
 
 import io.pbft.audit.history.DecodedOperation;
 import io.pbft.checkpoint.tree.StateEntry;
-import io.pbft.cli.support.Failures;
 import io.pbft.cli.support.NewFile;
 import io.pbft.protocol.service.Service;
 import io.pbft.support.CliException;
+import io.pbft.support.text.Phrases;
 import java.io.IOException;
 import java.io.OutputStream;
 import java.io.PrintWriter;
@@ -61,7 +61,7 @@ final class TableExport {
             }
         });
         long rowCount = rowsByVersion.values().stream().findFirst().orElse(0L);
-        err.println("Wrote " + Failures.pluralize(rowCount, "row") + " to " + file + ".");
+        err.println("Wrote " + Phrases.pluralize(rowCount, "row") + " to " + file + ".");
     }
 
     private void visit(StateEntry entry, OutputStream out) {
@@ -87,7 +87,7 @@ final class TableExport {
             try {
                 out.write((row + "\n").getBytes(StandardCharsets.UTF_8));
             } catch (IOException e) {
-                throw CliException.usage("cannot write " + file + ": " + Failures.describeFileError(e), e);
+                throw CliException.usage("cannot write " + file + ": " + Phrases.describeFileError(e), e);
             }
         }
     }

@@ -4,7 +4,6 @@ import io.pbft.cli.cluster.ClusterDirOption;
 import io.pbft.cli.cluster.ClusterDirectory;
 import io.pbft.cli.load.KeySpace;
 import io.pbft.cli.load.LoadGenerator;
-import io.pbft.cli.support.Failures;
 import io.pbft.cli.support.ReadModeOption;
 import io.pbft.client.ClientConfig;
 import io.pbft.crypto.NativeProvider;
@@ -14,6 +13,7 @@ import io.pbft.protocol.kv.KvOperation;
 import io.pbft.support.CliException;
 import io.pbft.support.Exit;
 import io.pbft.support.text.Json;
+import io.pbft.support.text.Phrases;
 import java.io.PrintWriter;
 import java.util.ArrayList;
 import java.util.List;
@@ -177,7 +177,7 @@ public final class BenchCommand implements Callable<Integer> {
                 keySpace(),
                 !noLoad);
         PrintWriter err = spec.commandLine().getErr();
-        err.println(Failures.pluralize(clientCount, "client")
+        err.println(Phrases.pluralize(clientCount, "client")
                 + (rate > 0
                         ? ", " + Numbers.format(rate, 0) + " operations/s"
                         : " with " + inFlightPerClient + " outstanding each")

@@ -1,7 +1,6 @@
 package io.pbft.cli.cluster;
 
 import io.pbft.cli.probe.ClusterProbe;
-import io.pbft.cli.support.Failures;
 import io.pbft.client.ClientConfig;
 import io.pbft.client.NotAuthorisedException;
 import io.pbft.protocol.ClusterConfig;
@@ -9,6 +8,7 @@ import io.pbft.protocol.NodeId;
 import io.pbft.replica.server.status.ProbeResult;
 import io.pbft.support.CliException;
 import io.pbft.support.cluster.ClientKey;
+import io.pbft.support.text.Phrases;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
@@ -43,7 +43,7 @@ public final class ClientIdentityOptions {
         int client = chosenClient.orElseGet(() -> defaultClient(directory, cluster));
         if (!cluster.has(NodeId.client(client)) && !cluster.charter().exists()) {
             throw CliException.usage("--client: there is no client " + client + " in " + directory.configFile()
-                    + ", which lists " + Failures.pluralize(cluster.clients().size(), "client") + " (IDs start at 0)");
+                    + ", which lists " + Phrases.pluralize(cluster.clients().size(), "client") + " (IDs start at 0)");
         }
         Path key = directory.clientDirectory(client).resolve("key.pem");
         try {

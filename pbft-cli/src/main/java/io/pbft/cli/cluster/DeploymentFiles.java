@@ -1,11 +1,11 @@
 package io.pbft.cli.cluster;
 
 import io.pbft.cli.container.Deployment;
-import io.pbft.cli.support.Failures;
 import io.pbft.crypto.io.DurableFiles;
 import io.pbft.protocol.ClusterConfig;
 import io.pbft.replica.server.files.DurableFile;
 import io.pbft.support.CliException;
+import io.pbft.support.text.Phrases;
 import java.io.IOException;
 import java.net.InetSocketAddress;
 import java.nio.charset.StandardCharsets;
@@ -39,7 +39,7 @@ final class DeploymentFiles {
                 }
             } catch (IOException e) {
                 throw CliException.usage(
-                        "cannot write " + directory + ": " + Failures.describeFileError(e)
+                        "cannot write " + directory + ": " + Phrases.describeFileError(e)
                                 + ". Delete the incomplete cluster and retry",
                         e);
             }

@@ -3,7 +3,6 @@ package io.pbft.cli.cluster;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.pbft.cli.container.ContainerOptions;
 import io.pbft.cli.container.Deployment;
-import io.pbft.cli.support.Failures;
 import io.pbft.cli.support.RiskOptions;
 import io.pbft.crypto.PublicKey;
 import io.pbft.protocol.ClusterConfig;
@@ -11,6 +10,7 @@ import io.pbft.protocol.Quorum;
 import io.pbft.support.CliException;
 import io.pbft.support.Exit;
 import io.pbft.support.text.Json;
+import io.pbft.support.text.Phrases;
 import java.net.InetSocketAddress;
 import java.util.ArrayList;
 import java.util.List;
@@ -154,6 +154,6 @@ public final class InitCommand implements Callable<Integer> {
 
     /** Returns a phrase such as "4 replicas, of which 1 may be faulty,". */
     public static String describeQuorum(Quorum quorum) {
-        return Failures.pluralize(quorum.replicas(), "replica") + ", of which " + quorum.faulty() + " may be faulty,";
+        return Phrases.pluralize(quorum.replicas(), "replica") + ", of which " + quorum.faulty() + " may be faulty,";
     }
 }

@@ -1,8 +1,8 @@
 package io.pbft.cli.cluster;
 
-import io.pbft.cli.support.Failures;
 import io.pbft.crypto.PublicKey;
 import io.pbft.crypto.PublicKeyFormats;
+import io.pbft.support.text.Phrases;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -23,7 +23,7 @@ public final class PublicKeyConverter implements ITypeConverter<PublicKey> {
         } catch (IllegalArgumentException e) {
             throw new TypeConversionException("not a valid Ed25519 public key: " + e.getMessage());
         } catch (IOException e) {
-            throw new TypeConversionException("cannot read " + text + ": " + Failures.describeFileError(e));
+            throw new TypeConversionException("cannot read " + text + ": " + Phrases.describeFileError(e));
         }
         throw new TypeConversionException(
                 "expected the 64 hexadecimal digits that 'pbft key generate' prints, Base64, or an existing PEM"

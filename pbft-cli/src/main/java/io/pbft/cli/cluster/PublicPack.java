@@ -2,13 +2,13 @@ package io.pbft.cli.cluster;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
-import io.pbft.cli.support.Failures;
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.PublicKey;
 import io.pbft.crypto.io.DurableFiles;
 import io.pbft.protocol.ClusterConfig;
 import io.pbft.support.CliException;
 import io.pbft.support.text.Json;
+import io.pbft.support.text.Phrases;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
@@ -32,7 +32,7 @@ public final class PublicPack {
             DurableFiles.createDirectories(file.resolveSibling(""));
             DurableFiles.overwrite(file, pack.toString().getBytes(StandardCharsets.UTF_8));
         } catch (IOException e) {
-            throw CliException.usage("cannot write " + file + ": " + Failures.describeFileError(e), e);
+            throw CliException.usage("cannot write " + file + ": " + Phrases.describeFileError(e), e);
         }
     }
 

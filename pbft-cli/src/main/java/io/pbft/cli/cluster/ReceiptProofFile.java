@@ -1,6 +1,5 @@
 package io.pbft.cli.cluster;
 
-import io.pbft.cli.support.Failures;
 import io.pbft.cli.support.InputFile;
 import io.pbft.client.ClientConfig;
 import io.pbft.crypto.Bytes;
@@ -12,6 +11,7 @@ import io.pbft.protocol.proof.EraProofChain;
 import io.pbft.support.cluster.ClientKey;
 import io.pbft.support.cluster.EraHistoryQuery;
 import io.pbft.support.cluster.KnownEras;
+import io.pbft.support.text.Phrases;
 import java.io.BufferedInputStream;
 import java.io.DataInputStream;
 import java.io.EOFException;
@@ -65,7 +65,7 @@ public final class ReceiptProofFile {
                         + " before you rely on the receipt");
             }
         } catch (IOException e) {
-            err.println(warning + "cannot write " + pathFor(receipt) + ": " + Failures.describeFileError(e));
+            err.println(warning + "cannot write " + pathFor(receipt) + ": " + Phrases.describeFileError(e));
         }
     }
 

@@ -3,7 +3,6 @@ package io.pbft.cli.cluster;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import com.fasterxml.jackson.databind.node.ObjectNode;
-import io.pbft.cli.support.Failures;
 import io.pbft.crypto.Ed25519;
 import io.pbft.crypto.KeyFiles;
 import io.pbft.crypto.io.DurableFiles;
@@ -12,6 +11,7 @@ import io.pbft.protocol.wire.Addresses;
 import io.pbft.replica.server.ReplicaFolder;
 import io.pbft.replica.server.disk.RejoinMarker;
 import io.pbft.support.CliException;
+import io.pbft.support.text.Phrases;
 import java.io.IOException;
 import java.net.InetSocketAddress;
 import java.nio.charset.StandardCharsets;
@@ -167,7 +167,7 @@ public final class ReplicaPack {
             return id;
         } catch (IOException e) {
             throw CliException.usage(
-                    "cannot unpack " + file + " into " + directory.path() + ": " + Failures.describeFileError(e), e);
+                    "cannot unpack " + file + " into " + directory.path() + ": " + Phrases.describeFileError(e), e);
         }
     }
 

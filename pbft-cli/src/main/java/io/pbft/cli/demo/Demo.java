@@ -3,7 +3,6 @@ package io.pbft.cli.demo;
 import com.google.errorprone.annotations.FormatMethod;
 import io.pbft.cli.cluster.StatusResult;
 import io.pbft.cli.run.ReplicaProcess;
-import io.pbft.cli.support.Failures;
 import io.pbft.client.ClientConfig;
 import io.pbft.client.Receipt;
 import io.pbft.crypto.Bytes;
@@ -12,6 +11,7 @@ import io.pbft.protocol.ClusterConfig;
 import io.pbft.replica.server.ReplicaStatus;
 import io.pbft.support.CliException;
 import io.pbft.support.Exit;
+import io.pbft.support.text.Phrases;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -165,7 +165,7 @@ final class Demo {
                 seen -> load.completedCount());
         printProgress(
                 "the backups stored %s of equivocation; replica %d is now the primary, in view %d",
-                Failures.pluralize(observed.evidence().size(), "proof"), observed.primary(), observed.view());
+                Phrases.pluralize(observed.evidence().size(), "proof"), observed.primary(), observed.view());
         printProgress("clients received and outvoted %,d forged replies", observed.outvotedReplies());
         return observed;
     }

@@ -7,7 +7,6 @@ import io.pbft.cli.cluster.ClusterDirectory;
 import io.pbft.cli.cluster.StatusCollector;
 import io.pbft.cli.cluster.StatusResult;
 import io.pbft.cli.service.ServiceListing;
-import io.pbft.cli.support.Failures;
 import io.pbft.protocol.ClusterConfig;
 import io.pbft.protocol.Quorum;
 import io.pbft.protocol.membership.ServiceCondition;
@@ -22,6 +21,7 @@ import io.pbft.replica.text.PlainText;
 import io.pbft.support.CliException;
 import io.pbft.support.Exit;
 import io.pbft.support.text.Json;
+import io.pbft.support.text.Phrases;
 import java.io.PrintWriter;
 import java.util.Collections;
 import java.util.List;
@@ -301,7 +301,7 @@ public final class StatusCommand implements Callable<Integer> {
                 out.println("         lacks " + ledger.describeGaps());
             }
             if (status.disk().damaged() > 0) {
-                out.println("         found " + Failures.pluralize(status.disk().damaged(), "record")
+                out.println("         found " + Phrases.pluralize(status.disk().damaged(), "record")
                         + " corrupt in the state, " + status.disk().repaired() + " refetched");
             }
             status.disk().journal().forEach(damage -> out.println("         corrupt journal: " + damage));

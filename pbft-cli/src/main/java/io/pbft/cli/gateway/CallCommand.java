@@ -85,7 +85,12 @@ public final class CallCommand implements Callable<Integer> {
         PrintWriter err = spec.commandLine().getErr();
         Encoding output = encoding.orElse(Encoding.TEXT);
         ObjectNode document = answer.toJson(output == Encoding.TEXT ? Payloads.Style.JSON : Payloads.Style.HEX);
-        int exitCode = answer.kind().exitCode;
+        int exitCode = switch (answer.kind()) {
+            case EXECUTED -> Exit.OK;
+            case FAILED -> Exit.NEGATIVE_RESULT;
+            case REJECTED -> Exit.NOT_EXECUTED;
+            case TIMED_OUT, LOST -> Exit.UNREACHABLE;
+        };
         if (answer.receipt().isPresent()) {
             try {
                 options.saveReceipt(answer.receipt(), config, err);

@@ -4,7 +4,6 @@ import io.pbft.checkpoint.StorageFailure;
 import io.pbft.checkpoint.io.DirectoryLock;
 import io.pbft.cli.cluster.ClientIdentityOptions;
 import io.pbft.cli.kv.ClientOptions;
-import io.pbft.cli.support.Failures;
 import io.pbft.cli.support.HostPort;
 import io.pbft.cli.support.InputFile;
 import io.pbft.cli.support.ShutdownSignal;
@@ -21,6 +20,7 @@ import io.pbft.gateway.KeyInheritance;
 import io.pbft.protocol.wire.Addresses;
 import io.pbft.support.CliException;
 import io.pbft.support.Exit;
+import io.pbft.support.text.Phrases;
 import java.io.IOException;
 import java.io.InputStream;
 import java.math.BigDecimal;
@@ -176,7 +176,7 @@ public final class GatewayCommand implements Callable<Integer> {
             return DirectoryLock.acquire(directory, "the gateway's directory");
         } catch (IOException e) {
             throw CliException.usage(
-                    "cannot create " + directory + ": " + Failures.describeFileError(e)
+                    "cannot create " + directory + ": " + Phrases.describeFileError(e)
                             + ". Check its permissions, or name a writable directory with --data and move any existing"
                             + " idempotency keys there",
                     e);

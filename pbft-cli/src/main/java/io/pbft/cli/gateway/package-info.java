@@ -1,2 +1,2 @@
-/** Access to any service without its code: {@code pbft call}, and the HTTP gateway with its log of idempotency keys. */
+/** The commands that access a service without its code: {@code call}, {@code gateway} and {@code service openapi}. */
 package io.pbft.cli.gateway;

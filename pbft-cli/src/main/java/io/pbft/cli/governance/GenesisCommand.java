@@ -7,7 +7,6 @@ import io.pbft.cli.cluster.ClusterDirOption;
 import io.pbft.cli.cluster.ClusterDirectory;
 import io.pbft.cli.cluster.UnassignedKeyStore;
 import io.pbft.cli.support.CommandGroup;
-import io.pbft.cli.support.Failures;
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Ed25519;
 import io.pbft.crypto.io.DurableFiles;
@@ -25,6 +24,7 @@ import io.pbft.support.CliException;
 import io.pbft.support.Exit;
 import io.pbft.support.jar.ServiceFiles;
 import io.pbft.support.text.Json;
+import io.pbft.support.text.Phrases;
 import java.io.IOException;
 import java.io.PrintWriter;
 import java.nio.file.Files;
@@ -265,7 +265,7 @@ public final class GenesisCommand extends CommandGroup {
                     DurableFiles.createDirectories(directory.path());
                 } catch (IOException e) {
                     throw CliException.usage(
-                            "cannot create " + directory.path() + ": " + Failures.describeFileError(e), e);
+                            "cannot create " + directory.path() + ": " + Phrases.describeFileError(e), e);
                 }
                 directory.replaceConfig(genesis);
             } else if (!directory.readNewestConfig().clusterId().equals(genesis.clusterId())) {

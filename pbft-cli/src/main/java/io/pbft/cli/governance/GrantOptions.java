@@ -2,7 +2,6 @@ package io.pbft.cli.governance;
 
 import io.pbft.cli.cluster.ClusterDirectory;
 import io.pbft.cli.cluster.UnassignedKeyStore;
-import io.pbft.cli.support.Failures;
 import io.pbft.client.admin.AdminClient;
 import io.pbft.crypto.PublicKey;
 import io.pbft.protocol.governance.Action;
@@ -12,6 +11,7 @@ import io.pbft.protocol.governance.Proposal;
 import io.pbft.support.CliException;
 import io.pbft.support.Exit;
 import io.pbft.support.text.Json;
+import io.pbft.support.text.Phrases;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -87,7 +87,7 @@ public final class GrantOptions {
             }
             return Exit.OK;
         } catch (IOException e) {
-            throw CliException.usage("cannot store the client's key: " + Failures.describeFileError(e), e);
+            throw CliException.usage("cannot store the client's key: " + Phrases.describeFileError(e), e);
         }
     }
 

@@ -3,12 +3,12 @@ package io.pbft.cli.governance;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.ArrayNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
-import io.pbft.cli.support.Failures;
 import io.pbft.crypto.Bytes;
 import io.pbft.protocol.Rights;
 import io.pbft.protocol.governance.Grant;
 import io.pbft.protocol.governance.GrantStatus;
 import io.pbft.support.text.Json;
+import io.pbft.support.text.Phrases;
 import java.io.PrintWriter;
 import java.util.ArrayList;
 import java.util.List;
@@ -49,7 +49,7 @@ public final class GrantReport {
         describe("Grant of ", status.grant(), text);
         text.value(
                 "in use",
-                "clients " + status.clients() + ", " + Failures.pluralize(status.changes(), "change")
+                "clients " + status.clients() + ", " + Phrases.pluralize(status.changes(), "change")
                         + status.quotaClient()
                                 .map(id -> ", and the quota of client-" + id)
                                 .orElse(""));

@@ -4,7 +4,6 @@ import io.pbft.cli.cluster.ClusterDirOption;
 import io.pbft.cli.cluster.ClusterDirectory;
 import io.pbft.cli.cluster.PublicKeyConverter;
 import io.pbft.cli.cluster.UnassignedKeyStore;
-import io.pbft.cli.support.Failures;
 import io.pbft.cli.support.HostPort;
 import io.pbft.client.ClientConfig;
 import io.pbft.crypto.PublicKey;
@@ -16,6 +15,7 @@ import io.pbft.protocol.membership.Change.Approval;
 import io.pbft.protocol.wire.Addresses;
 import io.pbft.support.CliException;
 import io.pbft.support.Exit;
+import io.pbft.support.text.Phrases;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
@@ -105,7 +105,7 @@ final class OrgCreateCommand implements Callable<Integer> {
             throw CliException.usage(String.valueOf(e.getMessage()), e);
         } catch (IOException e) {
             throw CliException.usage(
-                    "cannot create the keys in " + own.directory().path() + ": " + Failures.describeFileError(e), e);
+                    "cannot create the keys in " + own.directory().path() + ": " + Phrases.describeFileError(e), e);
         }
         Signable signable = Signable.of(descriptor, Optional.empty());
         boolean external = approvalKey.isPresent() && !signer.hasAgent();

@@ -3,7 +3,6 @@ package io.pbft.cli.governance;
 import com.fasterxml.jackson.databind.JsonNode;
 import io.pbft.cli.service.JarRisks;
 import io.pbft.cli.service.WorkLimitOptions;
-import io.pbft.cli.support.Failures;
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Digest;
 import io.pbft.crypto.PublicKey;
@@ -24,6 +23,7 @@ import io.pbft.protocol.membership.ParameterValues;
 import io.pbft.protocol.membership.RecoveryPolicy;
 import io.pbft.protocol.service.WorkLimits;
 import io.pbft.protocol.wire.Addresses;
+import io.pbft.support.text.Phrases;
 import java.time.Instant;
 import java.time.temporal.ChronoUnit;
 import java.util.ArrayList;
@@ -70,7 +70,7 @@ final class ProposalReview {
                 "needs",
                 proposal.grantUse()
                         .map(use -> "the approval of " + use.organization())
-                        .orElse(Failures.pluralize(before.charter().threshold(), "approval") + " from "
+                        .orElse(Phrases.pluralize(before.charter().threshold(), "approval") + " from "
                                 + ReviewText.names(before.charter())));
         proposal.actions().forEach(review::describe);
         proposal.actions().forEach(new AccessReview(cluster, lastConfig, text)::describe);

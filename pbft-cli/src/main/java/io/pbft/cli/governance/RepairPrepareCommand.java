@@ -1,7 +1,6 @@
 package io.pbft.cli.governance;
 
 import io.pbft.cli.cluster.StatusResult;
-import io.pbft.cli.support.Failures;
 import io.pbft.crypto.Digest;
 import io.pbft.crypto.Ed25519;
 import io.pbft.crypto.io.DurableFiles;
@@ -19,6 +18,7 @@ import io.pbft.replica.server.ReplicaStatus;
 import io.pbft.replica.server.disk.ExecutedBatches.UnfinishedCall;
 import io.pbft.support.CliException;
 import io.pbft.support.Exit;
+import io.pbft.support.text.Phrases;
 import java.io.IOException;
 import java.io.PrintWriter;
 import java.nio.file.Path;
@@ -140,7 +140,7 @@ final class RepairPrepareCommand implements Callable<Integer> {
             try {
                 DurableFiles.replace(output, file.encode().toByteArray(), DurableFiles.OWNER_ONLY);
             } catch (IOException e) {
-                throw CliException.usage("cannot write " + output + ": " + Failures.describeFileError(e), e);
+                throw CliException.usage("cannot write " + output + ": " + Phrases.describeFileError(e), e);
             }
         } else {
             TextBlock.writeNew(output, file.encode().toByteArray(), DurableFiles.OWNER_ONLY);

@@ -1,7 +1,6 @@
 package io.pbft.cli.governance;
 
 import io.pbft.cli.cluster.LocalAdminClient;
-import io.pbft.cli.support.Failures;
 import io.pbft.crypto.Digest;
 import io.pbft.protocol.message.Checkpoint;
 import io.pbft.protocol.message.CheckpointCertificate;
@@ -9,6 +8,7 @@ import io.pbft.protocol.repair.KeptState;
 import io.pbft.protocol.repair.RepairFile;
 import io.pbft.replica.server.admin.AdminEndpoint;
 import io.pbft.support.CliException;
+import io.pbft.support.text.Phrases;
 import java.io.IOException;
 import java.io.PrintWriter;
 import java.nio.file.NoSuchFileException;
@@ -101,7 +101,7 @@ record RepairState(CheckpointCertificate base, KeptState state, List<RepairFile.
             return true;
         } catch (IOException e) {
             // Another replica may have the state. The command rejects a state that lacks batches.
-            String cause = e instanceof NoSuchFileException ? "it is not running" : Failures.describeFileError(e);
+            String cause = e instanceof NoSuchFileException ? "it is not running" : Phrases.describeFileError(e);
             problems.add("cannot request a checkpoint from replica " + replica.id() + ": " + cause);
             return false;
         }

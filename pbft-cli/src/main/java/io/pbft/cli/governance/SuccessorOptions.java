@@ -3,7 +3,6 @@ package io.pbft.cli.governance;
 import io.pbft.cli.backup.JournalCoverage;
 import io.pbft.cli.backup.JournalOptions;
 import io.pbft.cli.backup.SuccessorState;
-import io.pbft.cli.support.Failures;
 import io.pbft.protocol.ClusterConfig;
 import io.pbft.protocol.governance.Descriptor;
 import io.pbft.protocol.governance.EraConfig;
@@ -13,6 +12,7 @@ import io.pbft.protocol.membership.ParameterValues;
 import io.pbft.replica.core.replicated.StoredSettings;
 import io.pbft.support.CliException;
 import io.pbft.support.cluster.KnownEras;
+import io.pbft.support.text.Phrases;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.time.Instant;
@@ -102,7 +102,7 @@ final class SuccessorOptions {
         text.value(
                 "agreed time",
                 taken + ", "
-                        + Failures.pluralize(
+                        + Phrases.pluralize(
                                 Duration.between(taken, Instant.now()).toHours(), "hour") + " ago");
         text.value("its charter", old.charter().threshold() + " of " + ReviewText.names(old.charter()));
         StoredSettings.jarsIn(state.inheritance().entries().getOrDefault(StoredSettings.KEY, Optional.empty()))

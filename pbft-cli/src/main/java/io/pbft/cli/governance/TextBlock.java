@@ -1,6 +1,5 @@
 package io.pbft.cli.governance;
 
-import io.pbft.cli.support.Failures;
 import io.pbft.cli.support.InputFile;
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Digest;
@@ -8,6 +7,7 @@ import io.pbft.crypto.io.DurableFiles;
 import io.pbft.protocol.ConfigException;
 import io.pbft.protocol.MalformedMessage;
 import io.pbft.support.CliException;
+import io.pbft.support.text.Phrases;
 import java.io.IOException;
 import java.io.InputStream;
 import java.nio.charset.StandardCharsets;
@@ -175,7 +175,7 @@ record TextBlock(Kind kind, Bytes content) {
         } catch (FileAlreadyExistsException e) {
             throw CliException.usage(file + " already exists; choose a different file name", e);
         } catch (IOException e) {
-            throw CliException.usage("cannot write " + file + ": " + Failures.describeFileError(e), e);
+            throw CliException.usage("cannot write " + file + ": " + Phrases.describeFileError(e), e);
         }
     }
 

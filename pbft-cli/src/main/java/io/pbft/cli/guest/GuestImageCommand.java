@@ -1,8 +1,8 @@
 package io.pbft.cli.guest;
 
-import io.pbft.cli.support.Failures;
 import io.pbft.support.CliException;
 import io.pbft.support.Exit;
+import io.pbft.support.text.Phrases;
 import java.io.IOException;
 import java.io.PrintWriter;
 import java.nio.file.Files;
@@ -89,12 +89,12 @@ final class GuestImageCommand implements Callable<Integer> {
             int count = image.download(mirror, suite, keyring, packages);
             image.write(additions, file);
             PrintWriter out = spec.commandLine().getOut();
-            out.println("Wrote " + file + " with " + Failures.pluralize(count, "package") + " ("
+            out.println("Wrote " + file + " with " + Phrases.pluralize(count, "package") + " ("
                     + (Files.size(file) >> 20) + " MiB).");
             out.flush();
             return Exit.OK;
         } catch (IOException e) {
-            throw CliException.failed("Cannot build the image: " + Failures.describeFileError(e));
+            throw CliException.failed("Cannot build the image: " + Phrases.describeFileError(e));
         }
     }
 

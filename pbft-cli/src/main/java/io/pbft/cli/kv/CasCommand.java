@@ -1,11 +1,11 @@
 package io.pbft.cli.kv;
 
 import com.fasterxml.jackson.databind.node.ObjectNode;
-import io.pbft.cli.support.Failures;
 import io.pbft.crypto.Bytes;
 import io.pbft.protocol.kv.KvOperation;
 import io.pbft.protocol.kv.KvResult;
 import io.pbft.support.Exit;
+import io.pbft.support.text.Phrases;
 import java.io.PrintWriter;
 import java.util.List;
 import java.util.Optional;
@@ -42,7 +42,7 @@ public final class CasCommand extends KvCommand {
             throw new ParameterException(
                     spec().commandLine(),
                     "expected " + (requireAbsent ? "KEY NEW after --absent" : "KEY OLD NEW") + ", found "
-                            + Failures.pluralize(keyAndValues.size(), "argument"));
+                            + Phrases.pluralize(keyAndValues.size(), "argument"));
         }
         Optional<Bytes> old = requireAbsent
                 ? Optional.empty()

@@ -5,7 +5,6 @@ import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.pbft.audit.ledger.LedgerVerifier;
 import io.pbft.audit.ledger.Verdict;
 import io.pbft.cli.cluster.HeadFile;
-import io.pbft.cli.support.Failures;
 import io.pbft.cli.support.ProgressReporter;
 import io.pbft.crypto.Ed25519;
 import io.pbft.crypto.SignatureScheme;
@@ -19,6 +18,7 @@ import io.pbft.replica.ledger.LedgerReader;
 import io.pbft.support.CliException;
 import io.pbft.support.Exit;
 import io.pbft.support.text.Json;
+import io.pbft.support.text.Phrases;
 import io.pbft.support.text.TerminalText;
 import java.io.PrintWriter;
 import java.nio.file.Files;
@@ -174,7 +174,7 @@ final class LedgerVerifyCommand implements Callable<Integer> {
                     + " late or the cluster was restored. It has no record of earlier operations.");
         }
         if (report.uncheckedRequests() > 0) {
-            lines.add("The signatures of " + Failures.pluralize(report.uncheckedRequests(), "request")
+            lines.add("The signatures of " + Phrases.pluralize(report.uncheckedRequests(), "request")
                     + " were not checked, because the genesis does not list their clients.");
         }
         return lines;
@@ -210,7 +210,7 @@ final class LedgerVerifyCommand implements Callable<Integer> {
         LedgerReader.VerifiedHead head = report.head().orElseThrow();
         long entries = report.checked().count();
         lines.add((report.unchecked().isEmpty() ? "The ledger" : "The checked part of the ledger") + " is valid: "
-                + Failures.pluralize(report.operations(), "operation") + " in " + entries
+                + Phrases.pluralize(report.operations(), "operation") + " in " + entries
                 + (entries == 1 ? " entry." : " entries."));
         lines.add("It reaches sequence number " + head.certificate().seq() + " in era "
                 + head.config().era().number() + ", with the ledger root "

@@ -5,7 +5,6 @@ import io.pbft.audit.observer.ObserverEndpoint;
 import io.pbft.audit.observer.ReplayProgress;
 import io.pbft.audit.observer.VoterSources;
 import io.pbft.checkpoint.io.DirectoryLock;
-import io.pbft.cli.support.Failures;
 import io.pbft.cli.support.HostPort;
 import io.pbft.cli.support.RiskOptions;
 import io.pbft.cli.support.ShutdownSignal;
@@ -28,6 +27,7 @@ import io.pbft.replica.ledger.replay.LedgerReplay;
 import io.pbft.replica.server.disk.BackupFile;
 import io.pbft.support.CliException;
 import io.pbft.support.Exit;
+import io.pbft.support.text.Phrases;
 import java.io.IOException;
 import java.net.InetSocketAddress;
 import java.nio.channels.UnresolvedAddressException;
@@ -190,7 +190,7 @@ public final class ObserverCommand implements Callable<Integer> {
             }
         } catch (IOException e) {
             // A mounted volume may belong to a different user.
-            LOG.warn("Cannot remove the permissions of other users from {}: {}", path, Failures.describeFileError(e));
+            LOG.warn("Cannot remove the permissions of other users from {}: {}", path, Phrases.describeFileError(e));
         }
     }
 

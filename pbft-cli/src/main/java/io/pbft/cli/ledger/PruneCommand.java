@@ -1,7 +1,6 @@
 package io.pbft.cli.ledger;
 
 import io.pbft.audit.ledger.LedgerPruner;
-import io.pbft.cli.support.Failures;
 import io.pbft.cli.support.ProgressReporter;
 import io.pbft.crypto.Ed25519;
 import io.pbft.protocol.ClusterConfig;
@@ -11,6 +10,7 @@ import io.pbft.replica.text.PlainText;
 import io.pbft.support.CliException;
 import io.pbft.support.Exit;
 import io.pbft.support.text.Json;
+import io.pbft.support.text.Phrases;
 import io.pbft.support.text.TerminalText;
 import java.io.IOException;
 import java.io.PrintWriter;
@@ -73,7 +73,7 @@ final class PruneCommand implements Callable<Integer> {
             throw CliException.failed("cannot prune, because " + TerminalText.escapeLine("" + e.getMessage())
                     + ". Name a complete, separate copy with --copy");
         } catch (IOException e) {
-            throw CliException.usage("cannot prune " + dir + ": " + Failures.describeFileError(e), e);
+            throw CliException.usage("cannot prune " + dir + ": " + Phrases.describeFileError(e), e);
         }
         PrintWriter out = spec.commandLine().getOut();
         if (json) {

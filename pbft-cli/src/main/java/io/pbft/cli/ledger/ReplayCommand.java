@@ -6,7 +6,6 @@ import io.pbft.audit.history.RepairText;
 import io.pbft.audit.ledger.HeadAudit;
 import io.pbft.audit.ledger.Verdict;
 import io.pbft.checkpoint.io.Directories;
-import io.pbft.cli.support.Failures;
 import io.pbft.cli.support.ProgressReporter;
 import io.pbft.crypto.Ed25519;
 import io.pbft.crypto.NativeProvider;
@@ -25,6 +24,7 @@ import io.pbft.replica.ledger.replay.LedgerReplay;
 import io.pbft.support.CliException;
 import io.pbft.support.Exit;
 import io.pbft.support.text.Json;
+import io.pbft.support.text.Phrases;
 import java.io.PrintWriter;
 import java.nio.file.Path;
 import java.util.Iterator;
@@ -154,7 +154,7 @@ final class ReplayCommand implements Callable<Integer> {
                     PrintWriter err = spec.commandLine().getErr();
                     repairs.forEach((record, repair) -> err.println(RepairText.line(record, repair)));
                     throw CliException.failed("cannot reproduce "
-                            + Failures.pluralize(unreproduced.size(), "range") + " of the history. The replay found no"
+                            + Phrases.pluralize(unreproduced.size(), "range") + " of the history. The replay found no"
                             + " other difference up to sequence number " + head.seq());
                 }
             } catch (LedgerReplay.ReplayException e) {

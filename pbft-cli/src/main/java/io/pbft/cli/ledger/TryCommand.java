@@ -8,6 +8,7 @@ import io.pbft.checkpoint.io.Directories;
 import io.pbft.cli.backup.JournalOptions;
 import io.pbft.cli.backup.JournalPlan;
 import io.pbft.cli.backup.JournalReplay;
+import io.pbft.cli.run.BuiltInServices;
 import io.pbft.cli.service.WorkLimitOptions;
 import io.pbft.cli.support.InputFile;
 import io.pbft.cli.support.ProgressReporter;
@@ -111,7 +112,7 @@ public final class TryCommand implements Callable<Integer> {
         }
         pauseMillisMax.ifPresent(millis -> CliException.checkRange("--max-pause", millis, 0, Integer.MAX_VALUE));
         NativeProvider.register();
-        CandidateJar jar = CandidateJar.read(jarFile, currentJars, limits);
+        CandidateJar jar = CandidateJar.read(jarFile, currentJars, limits::forJar, BuiltInServices::of);
         String kind = jar.pinned().isPresent() ? "pinned" : "releases";
         String digest = jar.builds().get(0).digest();
         report.json().put("kind", kind).put("sha256", digest).putArray("services");

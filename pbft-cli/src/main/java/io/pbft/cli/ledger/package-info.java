@@ -1,2 +1,2 @@
-/** The commands that audit, read and prune a ledger, and that create proofs from it. */
+/** The commands that audit, read, follow and prune a ledger, and that create proofs from it. */
 package io.pbft.cli.ledger;

@@ -1,4 +1,2 @@
-/**
- * Queries the status and era history of replicas over authenticated connections, from any machine with a client key.
- */
+/** Queries the status of replicas over authenticated connections, from any machine with a client key. */
 package io.pbft.cli.probe;

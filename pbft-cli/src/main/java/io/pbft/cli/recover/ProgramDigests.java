@@ -1,7 +1,7 @@
 package io.pbft.cli.recover;
 
-import io.pbft.cli.support.Failures;
 import io.pbft.support.CliException;
+import io.pbft.support.text.Phrases;
 import java.io.IOException;
 import java.io.OutputStream;
 import java.nio.file.Files;
@@ -32,7 +32,7 @@ final class ProgramDigests {
             lines = Files.readString(file).replaceFirst("^\uFEFF", "").lines().toList();
         } catch (IOException e) {
             throw CliException.usage(
-                    "cannot read " + file + " as UTF-8 text: " + Failures.describeFileError(e) + advice, e);
+                    "cannot read " + file + " as UTF-8 text: " + Phrases.describeFileError(e) + advice, e);
         }
         for (int i = 0; i < lines.size(); i++) {
             Matcher line = LINE.matcher(lines.get(i));
@@ -65,7 +65,7 @@ final class ProgramDigests {
             return HexFormat.of().formatHex(in.getMessageDigest().digest());
         } catch (IOException e) {
             throw CliException.failed(
-                    "cannot read " + program + ", which " + file + " lists: " + Failures.describeFileError(e));
+                    "cannot read " + program + ", which " + file + " lists: " + Phrases.describeFileError(e));
         } catch (NoSuchAlgorithmException e) {
             throw new IllegalStateException("every Java platform has SHA-256", e);
         }

@@ -5,7 +5,6 @@ import io.pbft.cli.admin.RecoveryPolicyCommand;
 import io.pbft.cli.cluster.ClusterDirOption;
 import io.pbft.cli.cluster.ClusterDirectory;
 import io.pbft.cli.support.CommandGroup;
-import io.pbft.cli.support.Failures;
 import io.pbft.cli.support.LogSetup;
 import io.pbft.crypto.KeyFiles;
 import io.pbft.crypto.PublicKey;
@@ -16,6 +15,7 @@ import io.pbft.replica.server.files.DirectoryMarkers;
 import io.pbft.support.CliException;
 import io.pbft.support.Exit;
 import io.pbft.support.text.Json;
+import io.pbft.support.text.Phrases;
 import java.io.IOException;
 import java.nio.channels.FileChannel;
 import java.nio.file.Files;
@@ -113,7 +113,7 @@ public final class RecoverCommand extends CommandGroup {
                 key = agentOptions.agentDirectory().create(cluster, replica);
             } catch (IOException e) {
                 throw CliException.usage(
-                        "cannot create " + agentOptions.agentDir + ": " + Failures.describeFileError(e), e);
+                        "cannot create " + agentOptions.agentDir + ": " + Phrases.describeFileError(e), e);
             }
             if (json) {
                 Json.print(spec.commandLine().getOut(), Json.object().put("publicKey", key.toString()));

@@ -6,7 +6,6 @@ import io.pbft.cli.cluster.LayoutOptions;
 import io.pbft.cli.cluster.StatusResult;
 import io.pbft.cli.service.ServiceOptions;
 import io.pbft.cli.support.CommandRunner;
-import io.pbft.cli.support.Failures;
 import io.pbft.cli.support.ShutdownSignal;
 import io.pbft.client.admin.AdminClient;
 import io.pbft.protocol.ClusterConfig;
@@ -20,6 +19,7 @@ import io.pbft.replica.server.files.DurableFile;
 import io.pbft.replica.server.net.FreePorts;
 import io.pbft.support.CliException;
 import io.pbft.support.Exit;
+import io.pbft.support.text.Phrases;
 import java.io.IOException;
 import java.io.PrintWriter;
 import java.net.InetSocketAddress;
@@ -252,7 +252,7 @@ public final class UpCommand implements Callable<Integer> {
                         .found(names, layout.get().withLedger(ledger), services.firstVersionFiles());
             } catch (IOException e) {
                 throw CliException.usage(
-                        "cannot found a cluster in " + local.path() + ": " + Failures.describeFileError(e), e);
+                        "cannot found a cluster in " + local.path() + ": " + Phrases.describeFileError(e), e);
             }
         }
         requireOptionMatches(
@@ -350,7 +350,7 @@ public final class UpCommand implements Callable<Integer> {
             }
             ReplicaProcess exited = next.exitedReplica();
             if (exited == null) {
-                printMessage("stopping " + Failures.pluralize(running.size(), "replica"));
+                printMessage("stopping " + Phrases.pluralize(running.size(), "replica"));
                 return Exit.OK;
             }
             int code = exited.exitCode().join();
@@ -426,7 +426,7 @@ public final class UpCommand implements Callable<Integer> {
                         + " runs only after its activation as a new version, or in a new --dir.";
             }
         }
-        printMessage(Failures.pluralize(running.size(), "replica") + " are up. " + advice
+        printMessage(Phrases.pluralize(running.size(), "replica") + " are up. " + advice
                 + statusPage(directory, running, faulty));
         return true;
     }

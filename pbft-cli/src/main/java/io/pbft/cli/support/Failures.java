@@ -14,11 +14,7 @@ import io.pbft.simulator.byzantine.AttackException;
 import io.pbft.support.CliException;
 import io.pbft.support.Exit;
 import io.pbft.transport.TransportException;
-import java.io.IOException;
 import java.io.PrintWriter;
-import java.nio.file.AccessDeniedException;
-import java.nio.file.NoSuchFileException;
-import java.util.Locale;
 import java.util.function.BooleanSupplier;
 import picocli.CommandLine;
 import picocli.CommandLine.IExecutionExceptionHandler;
@@ -116,21 +112,5 @@ public final class Failures implements IExecutionExceptionHandler, IParameterExc
                 || error instanceof KeyFileException
                 || error instanceof TransportException
                 || error instanceof StorageFailure);
-    }
-
-    /** Returns a readable reason for a file error. */
-    public static String describeFileError(IOException error) {
-        if (error instanceof NoSuchFileException) {
-            return "there is no such file";
-        }
-        if (error instanceof AccessDeniedException) {
-            return "permission denied";
-        }
-        return error.getMessage() == null ? error.toString() : error.getMessage();
-    }
-
-    /** Formats a count with its noun, such as "1 replica" or "2 replicas". */
-    public static String pluralize(long number, String noun) {
-        return String.format(Locale.ROOT, "%d %s%s", number, noun, number == 1 ? "" : "s");
     }
 }

@@ -2,6 +2,7 @@ package io.pbft.cli.support;
 
 import io.pbft.crypto.Bytes;
 import io.pbft.support.CliException;
+import io.pbft.support.text.Phrases;
 import java.io.BufferedInputStream;
 import java.io.FileInputStream;
 import java.io.IOException;
@@ -42,7 +43,7 @@ public record InputFile(Path path) {
     }
 
     public CliException readError(IOException cause) {
-        return CliException.usage("cannot read " + this + ": " + Failures.describeFileError(cause), cause);
+        return CliException.usage("cannot read " + this + ": " + Phrases.describeFileError(cause), cause);
     }
 
     @Override

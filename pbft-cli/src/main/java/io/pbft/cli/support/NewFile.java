@@ -2,6 +2,7 @@ package io.pbft.cli.support;
 
 import io.pbft.crypto.io.DurableFiles;
 import io.pbft.support.CliException;
+import io.pbft.support.text.Phrases;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -22,7 +23,7 @@ public final class NewFile {
                 DurableFiles.create(file, content);
             }
         } catch (IOException e) {
-            throw CliException.usage("cannot write " + file + ": " + Failures.describeFileError(e), e);
+            throw CliException.usage("cannot write " + file + ": " + Phrases.describeFileError(e), e);
         }
     }
 }

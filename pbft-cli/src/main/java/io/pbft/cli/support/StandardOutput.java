@@ -1,6 +1,7 @@
 package io.pbft.cli.support;
 
 import io.pbft.cli.text.ArgumentBytesWriter;
+import io.pbft.support.text.Phrases;
 import java.io.BufferedOutputStream;
 import java.io.FileDescriptor;
 import java.io.FileOutputStream;
@@ -75,7 +76,7 @@ public final class StandardOutput extends PrintWriter {
     }
 
     public static String writeErrorMessage(IOException failure) {
-        return "cannot write to standard output: " + Failures.describeFileError(failure) + ". The output is incomplete";
+        return "cannot write to standard output: " + Phrases.describeFileError(failure) + ". The output is incomplete";
     }
 
     /** Rejects all writes after the first failure, so that the output is truncated but never has a gap. */

@@ -1,2 +1,2 @@
-/** Infrastructure shared by all commands: exit codes, errors, logging, input, output and signal handling. */
+/** Infrastructure shared by all commands: error reports, logging, input, output and signal handling. */
 package io.pbft.cli.support;

@@ -1,2 +1,2 @@
-/** Lossless handling of arguments and output in any locale, including binary data, and escaping for terminals. */
+/** Lossless handling of arguments and output in any locale, including binary data. */
 package io.pbft.cli.text;

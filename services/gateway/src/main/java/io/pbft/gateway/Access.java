@@ -19,10 +19,11 @@ import javax.net.ssl.SSLContext;
  * @param token the digest of the bearer token, if one is required
  * @param allowedHosts further names that the Host header may have, with any port
  */
-record Access(InetSocketAddress address, Optional<SSLContext> tls, Optional<Digest> token, List<String> allowedHosts) {
+public record Access(
+        InetSocketAddress address, Optional<SSLContext> tls, Optional<Digest> token, List<String> allowedHosts) {
     private static final String BEARER = "Bearer ";
 
-    Access {
+    public Access {
         if (address.isUnresolved()) {
             throw new IllegalArgumentException("cannot resolve the host " + address.getHostString());
         }

@@ -13,7 +13,6 @@ import io.pbft.protocol.Outcome;
 import io.pbft.protocol.membership.ServiceCondition;
 import io.pbft.protocol.service.Rejection;
 import io.pbft.protocol.service.TypedOperations;
-import io.pbft.support.Exit;
 import io.pbft.support.text.Json;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
@@ -24,26 +23,24 @@ import java.util.concurrent.CompletableFuture;
  * @param error the explanation, unless the operation was executed
  * @param reply the result and its position, if the operation was executed or its failure has a receipt
  */
-record Answer(Kind kind, String error, Optional<Reply> reply) {
-    enum Kind {
-        EXECUTED("executed", 200, Exit.OK),
+public record Answer(Kind kind, String error, Optional<Reply> reply) {
+    public enum Kind {
+        EXECUTED("executed", 200),
         /** The service refused the operation, which changed nothing. */
-        FAILED("failed", 422, Exit.NEGATIVE_RESULT),
+        FAILED("failed", 422),
         /** The operation was not executed and never will be. */
-        REJECTED("rejected", 503, Exit.NOT_EXECUTED),
+        REJECTED("rejected", 503),
         /** The operation was sent, and no reply has arrived. */
-        TIMED_OUT("unknown", 504, Exit.UNREACHABLE),
+        TIMED_OUT("unknown", 504),
         /** The operation was sent, and the replicas can no longer report its outcome. */
-        LOST("unknown", 502, Exit.UNREACHABLE);
+        LOST("unknown", 502);
 
         final String outcome;
         final int status;
-        final int exitCode;
 
-        Kind(String outcome, int status, int exitCode) {
+        Kind(String outcome, int status) {
             this.outcome = outcome;
             this.status = status;
-            this.exitCode = exitCode;
         }
     }
 
@@ -52,7 +49,7 @@ record Answer(Kind kind, String error, Optional<Reply> reply) {
     }
 
     /** Sends an operation that has no idempotency key, or an unordered query. */
-    static CompletableFuture<Answer> send(PbftClient client, Bytes operation, boolean ordered) {
+    public static CompletableFuture<Answer> send(PbftClient client, Bytes operation, boolean ordered) {
         return outcomeOf(ordered ? client.submit(operation) : client.read(operation, ReadMode.FAST));
     }
 
@@ -66,7 +63,7 @@ record Answer(Kind kind, String error, Optional<Reply> reply) {
      * Runs a query without ordering before it is ordered for a receipt, because ordering would execute a command. Returns an
      * answer if the query must not be ordered.
      */
-    static CompletableFuture<Optional<Answer>> refuseCommand(PbftClient client, Bytes query) {
+    public static CompletableFuture<Optional<Answer>> refuseCommand(PbftClient client, Bytes query) {
         if (!TypedOperations.mayBeCommand(query)) {
             return CompletableFuture.completedFuture(Optional.empty());
         }
@@ -104,15 +101,15 @@ record Answer(Kind kind, String error, Optional<Reply> reply) {
         return new Answer(failure instanceof OutcomeUnknownException ? Kind.TIMED_OUT : Kind.REJECTED, message);
     }
 
-    Optional<String> code() {
+    public Optional<String> code() {
         return kind == Kind.FAILED || kind == Kind.REJECTED ? Rejection.codeOf(error) : Optional.empty();
     }
 
-    Optional<Receipt> receipt() {
+    public Optional<Receipt> receipt() {
         return reply.flatMap(Reply::receipt);
     }
 
-    ObjectNode toJson(Payloads.Style style) {
+    public ObjectNode toJson(Payloads.Style style) {
         ObjectNode document = Json.object().put("outcome", kind.outcome);
         if (kind == Kind.EXECUTED) {
             Payloads.put(document, "result", reply.orElseThrow().result(), style);

@@ -33,7 +33,7 @@ import java.util.concurrent.TimeUnit;
 import javax.net.ssl.SSLContext;
 
 /** Starts and stops the parts of an HTTP gateway. */
-final class Gateway implements AutoCloseable {
+public final class Gateway implements AutoCloseable {
     private static final int CONNECTIONS_MAX = connectionsMax();
     private static final int WORKERS = Math.max(2, Runtime.getRuntime().availableProcessors());
 
@@ -55,7 +55,7 @@ final class Gateway implements AutoCloseable {
      * @param data a directory that the caller has locked
      * @param requestTimeout the limit for a whole HTTP request, for each write to an event stream, and for an idle connection
      */
-    record Settings(
+    public record Settings(
             Path configFile,
             Path data,
             Duration keyRetention,
@@ -79,7 +79,7 @@ final class Gateway implements AutoCloseable {
     private final int port;
 
     /** @throws IOException if the address cannot be bound */
-    Gateway(ClientConfig cluster, Access access, Settings settings) throws IOException {
+    public Gateway(ClientConfig cluster, Access access, Settings settings) throws IOException {
         ClientConfig config = cluster.withCallbacks(callbacks)
                 .withOutstandingMax(Math.max(cluster.outstandingMax(), CONNECTIONS_MAX), cluster.outstandingBytesMax())
                 .withWhenFull(ClientConfig.WhenFull.FAIL_FAST)
@@ -157,7 +157,7 @@ final class Gateway implements AutoCloseable {
         };
     }
 
-    int port() {
+    public int port() {
         return port;
     }
 
@@ -166,7 +166,7 @@ final class Gateway implements AutoCloseable {
     }
 
     /** Returns a future that fails if the gateway can no longer store keys, or its client has stopped. */
-    CompletableFuture<Void> failure() {
+    public CompletableFuture<Void> failure() {
         return operations.failure();
     }
 

@@ -16,8 +16,8 @@ import java.util.function.Predicate;
  * @param predecessor the cluster that the current cluster continues, if the genesis is available and names one
  * @param choice the value of {@code --earlier-keys}
  */
-record KeyInheritance(Optional<Predecessor> predecessor, Optional<Choice> choice) {
-    enum Choice {
+public record KeyInheritance(Optional<Predecessor> predecessor, Optional<Choice> choice) {
+    public enum Choice {
         ADOPT,
         NONE
     }

@@ -20,9 +20,9 @@ import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 
 /** Converts between JSON and the bytes of a service. JSON is never parsed into values, so numbers keep their digits. */
-final class Payloads {
+public final class Payloads {
     /** The form in which a caller wants results and event bodies. */
-    enum Style {
+    public enum Style {
         JSON,
         /** JSON with each number in a string, for parsers that would round it. */
         QUOTED_NUMBERS,
@@ -53,12 +53,12 @@ final class Payloads {
     private Payloads() {}
 
     /** Returns the prefix of a service's operations and keys. The unnamed service has the empty name. */
-    static Bytes prefix(String service) {
+    public static Bytes prefix(String service) {
         return service.isEmpty() ? Bytes.EMPTY : Service.prefix(service);
     }
 
     /** Returns the size limit for the payload of an operation with this prefix. */
-    static int bytesMax(Bytes prefix) {
+    public static int bytesMax(Bytes prefix) {
         return Limits.OPERATION_BYTES_MAX - prefix.size();
     }
 
@@ -67,7 +67,7 @@ final class Payloads {
      *
      * @throws IllegalArgumentException unless the input is exactly one JSON value in UTF-8
      */
-    static Bytes requireJson(Bytes input) {
+    public static Bytes requireJson(Bytes input) {
         Bytes json = input.startsWith(BYTE_ORDER_MARK) ? input.slice(BYTE_ORDER_MARK.size(), input.size()) : input;
         Optional<String> problem =
                 Json.tryDecodeUtf8(json).map(Payloads::syntaxError).orElse(Optional.of("it is not encoded in UTF-8"));
@@ -153,7 +153,7 @@ final class Payloads {
     }
 
     /** Serializes a document on one line, and escapes the characters that could control a terminal. */
-    static String toLine(ObjectNode document) {
+    public static String toLine(ObjectNode document) {
         return INVISIBLE
                 .matcher(document.toString())
                 .replaceAll(found -> found.group()

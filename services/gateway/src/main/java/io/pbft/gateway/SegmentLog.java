@@ -2,11 +2,11 @@ package io.pbft.gateway;
 
 import io.pbft.checkpoint.StorageFailure;
 import io.pbft.checkpoint.io.FailedWrites;
-import io.pbft.cli.support.Failures;
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Digest;
 import io.pbft.crypto.io.DurableFiles;
 import io.pbft.protocol.wire.WireReader;
+import io.pbft.support.text.Phrases;
 import java.io.BufferedInputStream;
 import java.io.DataInput;
 import java.io.DataInputStream;
@@ -270,7 +270,7 @@ final class SegmentLog implements AutoCloseable {
             Bytes record = readRecord(in).orElseThrow(() -> corrupt("there is no valid record at " + position));
             return record.slice(Long.BYTES, record.size());
         } catch (IOException e) {
-            throw new StorageFailure("cannot read " + file(base) + ": " + Failures.describeFileError(e), e);
+            throw new StorageFailure("cannot read " + file(base) + ": " + Phrases.describeFileError(e), e);
         }
     }
 
@@ -314,7 +314,7 @@ final class SegmentLog implements AutoCloseable {
 
     private StorageFailure fail(IOException cause) {
         StorageFailure error = new StorageFailure(
-                "cannot store idempotency keys in " + directory + ": " + Failures.describeFileError(cause)
+                "cannot store idempotency keys in " + directory + ": " + Phrases.describeFileError(cause)
                         + ". Check the directory's permissions and free space, and start the gateway again",
                 cause);
         failure.completeExceptionally(error);

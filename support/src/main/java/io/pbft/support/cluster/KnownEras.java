@@ -36,7 +36,7 @@ public record KnownEras(
     private static final String ERA_FILE_PREFIX = "cluster.era-";
 
     /** Returns where the {@code cluster.json} of an era is retained after a newer one replaces it. */
-    static Path eraConfigFile(Path directory, long era) {
+    public static Path eraConfigFile(Path directory, long era) {
         return directory.resolve(fileName(era));
     }
 

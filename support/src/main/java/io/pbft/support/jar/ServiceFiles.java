@@ -1,12 +1,12 @@
 package io.pbft.support.jar;
 
-import io.pbft.cli.support.Failures;
 import io.pbft.protocol.service.JarVersion;
 import io.pbft.replica.StateMachine;
 import io.pbft.replica.service.JarStore;
 import io.pbft.replica.service.PinnedJar;
 import io.pbft.replica.service.Services;
 import io.pbft.support.CliException;
+import io.pbft.support.text.Phrases;
 import java.io.File;
 import java.io.IOException;
 import java.nio.file.FileSystemException;
@@ -79,7 +79,7 @@ public record ServiceFiles(JarStore store, List<JarVersion> pinnedFiles, List<Pa
         try {
             return PinnedJar.read(file);
         } catch (IOException e) {
-            String reason = e instanceof FileSystemException ? Failures.describeFileError(e) : e.getMessage();
+            String reason = e instanceof FileSystemException ? Phrases.describeFileError(e) : e.getMessage();
             throw CliException.usage(
                     "cannot load " + file + ": " + String.valueOf(reason).replaceAll("[^ -~]", "?"), e);
         }

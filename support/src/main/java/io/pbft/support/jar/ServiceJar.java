@@ -1,6 +1,5 @@
 package io.pbft.support.jar;
 
-import io.pbft.cli.support.Failures;
 import io.pbft.replica.Releases;
 import io.pbft.replica.StateMachine;
 import io.pbft.replica.VersionedService;
@@ -8,6 +7,7 @@ import io.pbft.replica.server.config.ServiceBuild;
 import io.pbft.replica.service.ServiceProvider;
 import io.pbft.replica.service.Services;
 import io.pbft.support.CliException;
+import io.pbft.support.text.Phrases;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.OutputStream;
@@ -75,7 +75,7 @@ public final class ServiceJar {
         } catch (ZipException e) {
             throw loadError(file, "it is not an intact jar (" + e.getMessage() + "). Build or copy it again", e);
         } catch (IOException e) {
-            throw loadError(file, Failures.describeFileError(e), e);
+            throw loadError(file, Phrases.describeFileError(e), e);
         } catch (CliException e) {
             throw e;
         } catch (ServiceConfigurationError | LinkageError | RuntimeException e) {

@@ -65,7 +65,7 @@ public final class ArgumentBytes {
      * Escapes a leading dash, so that the parser does not read {@code -hello} as {@code -h} followed by more options.
      * {@link #unescapeDash} and {@link #toBytes} restore the dash.
      */
-    static String escapeDash(String word) {
+    public static String escapeDash(String word) {
         return ESCAPED_DASH + word.substring(1);
     }
 

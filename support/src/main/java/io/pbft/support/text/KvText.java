@@ -1,6 +1,5 @@
 package io.pbft.support.text;
 
-import io.pbft.cli.support.Failures;
 import io.pbft.crypto.Bytes;
 import io.pbft.protocol.MalformedMessage;
 import io.pbft.protocol.kv.KvOperation;
@@ -50,7 +49,7 @@ public final class KvText {
             return Long.toString(incremented.value());
         }
         if (result instanceof KvResult.Entries entries) {
-            return Failures.pluralize(entries.entries().size(), "key");
+            return Phrases.pluralize(entries.entries().size(), "key");
         }
         return "done";
     }

@@ -29,8 +29,8 @@ class PackageOrderTest {
             entry("io.pbft.replica.server", "files config net disk status doctor admin runtime"),
             entry(
                     "io.pbft.cli",
-                    "text support history probe load service determinism container cluster kv gateway diagnose sim run"
-                            + " backup governance admin recover ledger observer bench demo guest"),
+                    "text support probe load service container cluster kv gateway diagnose sim run"
+                            + " backup governance admin recover ledger bench demo guest"),
             entry(
                     "io.pbft.replica",
                     "text core journal outcome votes transfer limits kv timer table schema service driver frontend ledger server"),
@@ -38,6 +38,8 @@ class PackageOrderTest {
             entry(
                     "io.pbft.simulator",
                     "world linear workload model node check adversary byzantine attack minimize summary report junit"),
+            entry("io.pbft.support", "text cluster jar"),
+            entry("io.pbft.audit", "legacy history ledger observer determinism trial"),
             entry("io.pbft.transport", "dial discovery"),
             entry("io.pbft.etcd", "api codec store core wire rpc server"),
             entry("io.pbft.guest", "cpu linux wire image machine front"));

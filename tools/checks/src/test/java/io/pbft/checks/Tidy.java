@@ -30,15 +30,29 @@ final class Tidy {
             Map.entry("services/zookeeper", with("zookeeper")),
             Map.entry("services/etcd", with("etcd", "testing", "simulator")),
             Map.entry("services/guest", with("guest", "testing", "simulator")),
-            Map.entry("pbft-cli", with("cli", "testing", "simulator", "zookeeper", "etcd", "guest")),
+            Map.entry("support", with("support")),
+            Map.entry("services/gateway", with("gateway", "support")),
+            Map.entry("audit", with("audit", "support", "simulator", "zookeeper", "etcd", "guest")),
+            Map.entry(
+                    "pbft-cli",
+                    with("cli", "audit", "gateway", "support", "testing", "simulator", "zookeeper", "etcd", "guest")),
             Map.entry("integrations/pbft-micrometer", with("micrometer", "testing")),
             Map.entry("integrations/pbft-spring-boot-starter", with("spring", "micrometer", "testing")),
             Map.entry("tools/checks", with("checks", "simulator")),
             Map.entry("tools/compatibility", with("compatibility", "simulator", "testing", "zookeeper")),
-            Map.entry("tools/benchmarks", with("benchmarks", "cli")),
+            Map.entry("tools/benchmarks", with("benchmarks", "cli", "support")),
             Map.entry(
                     "tools/trials",
-                    with("trials", "benchmarks", "cli", "simulator", "zookeeper", "etcd", "guest", "testing")),
+                    with(
+                            "trials",
+                            "benchmarks",
+                            "cli",
+                            "support",
+                            "simulator",
+                            "zookeeper",
+                            "etcd",
+                            "guest",
+                            "testing")),
             Map.entry("examples", with("examples", "testing", "simulator", "zookeeper")),
             Map.entry("dist", List.of("dist"))));
 
@@ -136,6 +150,7 @@ final class Tidy {
                     "a library does not print",
                     List.of(
                             "io.pbft.cli",
+                            "io.pbft.audit.determinism",
                             "io.pbft.examples",
                             "io.pbft.benchmarks",
                             "io.pbft.trials",
@@ -158,7 +173,7 @@ final class Tidy {
                             "io.pbft.etcd.server",
                             "io.pbft.guest.front",
                             "io.pbft.zookeeper",
-                            "io.pbft.cli.gateway"),
+                            "io.pbft.gateway"),
                     "\\bio\\.netty\\b[\\w.]*"),
             outside(
                     "lmdb",

@@ -1,0 +1,2 @@
+/** Formats JSON, messages and untrusted data for scripts and terminals. */
+package io.pbft.support.text;
