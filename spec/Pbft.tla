@@ -199,7 +199,7 @@ Execute(r) ==
 ---------------------------------------------------------------------------
 (* Checkpoints *)
 
-(* Sends a CHECKPOINT once the state at `n' is durable. [Checkpoints.signCheckpoint, Promise.SendCheckpoint] *)
+(* Sends a CHECKPOINT once the state at `n' is durable. [CheckpointSigner.signCheckpoint, Promise.SendCheckpoint] *)
 SendCheckpoint(r, n) ==
     /\ status[r] /= "rejoining"
     /\ n \in Checkpoints \ {0} /\ n <= executed[r]
@@ -217,7 +217,7 @@ Stabilize(r, n) ==
     /\ step' = <<r, "has the stable checkpoint", n>>
     /\ UNCHANGED <<liars, view, status, begun, executed, reserved, awaited, said, restarts>>
 
-(* Replaces the local state with the state at `n' by state transfer [Checkpoints.onStateInstalled]. At least one of *)
+(* Replaces the local state with the state at `n' by state transfer [StateReplacement.onStateInstalled]. At least one of *)
 (* its f + 1 signers is correct. The window may already have advanced further [StateSync]. *)
 Install(r, n) ==
     /\ n \in Checkpoints /\ n /= executed[r]

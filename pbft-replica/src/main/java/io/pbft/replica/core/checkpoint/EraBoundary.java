@@ -16,7 +16,7 @@ import io.pbft.replica.core.state.ReplicaState;
  * Decides whether this replica may sign the era boundary, and ends the era. The replica then either moves to the next era
  * or is removed. Not thread-safe.
  */
-final class EraBoundary {
+public final class EraBoundary {
     private final ReplicaState state;
     private final StateTransferTrigger transferTrigger;
     private final CheckpointVotes votes;
@@ -81,7 +81,7 @@ final class EraBoundary {
     }
 
     /** Handles the proof that the peers have moved to the next era. Any missing state can be fetched in that era. */
-    void onTransitionProof(Link proof, Effects out) {
+    public void onTransitionProof(Link proof, Effects out) {
         if (proof.plan().plan().era() == state.config.era().number() + 1) {
             // The certificate does not cover the approvals, without which no client could follow the stored proof.
             Plan.Approved own = state.registry.reconfiguration().nextPlan();

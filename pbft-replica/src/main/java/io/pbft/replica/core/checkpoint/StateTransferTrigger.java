@@ -83,7 +83,7 @@ final class StateTransferTrigger {
         }
     }
 
-    /** Counts a status interval. See {@link Checkpoints#onStatusInterval} for the parameters. */
+    /** Counts a status interval. See {@link StateReplacement#onStatusInterval} for the parameters. */
     void onStatusInterval(boolean idle, boolean starved) {
         idleIntervals = idle ? idleIntervals + 1 : 0;
         if (starved) {
@@ -232,5 +232,13 @@ final class StateTransferTrigger {
      */
     int retainedDecisionCount() {
         return state.parameters.window() - state.parameters.checkpointInterval();
+    }
+
+    /**
+     * Returns the root of the local checkpoint at {@code seq}, or null if there is none or the state is being replaced.
+     */
+    @Nullable
+    Digest localRoot(long seq) {
+        return isReplacingState() ? null : state.localCheckpoints.root(seq);
     }
 }

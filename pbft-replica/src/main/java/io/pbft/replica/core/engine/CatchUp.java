@@ -155,7 +155,7 @@ final class CatchUp {
             fetchCommittedBatches(out);
         }
         boolean starved = decisionRequester.onStatusInterval(stuck, out);
-        checkpoints.onStatusInterval(stuck, starved, peerStatuses.isAheadOfSelf(), out);
+        checkpoints.replacement.onStatusInterval(stuck, starved, peerStatuses.isAheadOfSelf(), out);
         idleCheckpoints.setAwaitedSeq(state.self, awaitedCheckpointSeq(0));
         viewChanger.resendViewChange(out);
         long overdueTicks = 2L * statusIntervalTicks;
@@ -183,16 +183,17 @@ final class CatchUp {
      * @param abstainsUpToSeq the end of the range in which this replica cannot vote, or 0
      */
     private long awaitedCheckpointSeq(long abstainsUpToSeq) {
-        if (checkpoints.divergenceCheckpointSeq() > 0) {
+        if (checkpoints.awaited.divergenceCheckpointSeq() > 0) {
             // The primary grants a reserved sequence number only if a replica names exactly that number.
             // Later checkpoints cannot become stable until the states agree again.
-            return checkpoints.divergenceCheckpointSeq();
+            return checkpoints.awaited.divergenceCheckpointSeq();
         }
         long toCopy = state.registry.reconfiguration().awaitedCheckpoint(state.lastExecuted(), state.lowWaterMark());
         return Math.max(
                 Math.max(abstainsUpToSeq, toCopy),
                 Math.max(
-                        checkpoints.awaitedCheckpointSeq(), state.registry.pendingActivationSeq(state.lastExecuted())));
+                        checkpoints.awaited.awaitedCheckpointSeq(),
+                        state.registry.pendingActivationSeq(state.lastExecuted())));
     }
 
     void onConnectionChanged(int replica, boolean up, Effects out) {

@@ -201,7 +201,7 @@ public final class Replica implements Core {
         execution.resetToCheckpoint(recovered.stateSeq(), recovered.stateRoot(), recovered.system());
         execution.repairAnnouncements().recover(recovered);
         viewChanger.recover(recovered, recoveryEffects);
-        checkpoints.recover(recovered, recoveryEffects);
+        checkpoints.recovery.recover(recovered, recoveryEffects);
         state.log.restore(recovered);
         proposer.markAssignedUpTo(Math.max(state.lowWaterMark(), state.lastExecuted()));
         for (ProposedBatch proposed : recovered.prePrepares()) {
@@ -241,7 +241,7 @@ public final class Replica implements Core {
         } else if (input instanceof Input.SnapshotTaken taken) {
             checkpoints.onSnapshotTaken(taken, out);
         } else if (input instanceof Input.StateInstalled installed) {
-            checkpoints.onStateInstalled(installed, out);
+            checkpoints.replacement.onStateInstalled(installed, out);
         } else if (input instanceof Input.ConnectionChanged connection) {
             catchUp.onConnectionChanged(connection.replica(), connection.up(), out);
         } else if (input instanceof Input.PeerHeard heard) {
@@ -250,7 +250,7 @@ public final class Replica implements Core {
             state.connections.markNeverOpened(absent.replica());
             state.arrivals.markAbsent(absent.replica());
         } else if (input instanceof Input.CheckpointAwaited awaited) {
-            checkpoints.setAwaitedCheckpoint(awaited.seq());
+            checkpoints.awaited.setAwaitedCheckpoint(awaited.seq());
         } else if (input instanceof Input.ShutdownRequested) {
             viewChanger.onShutdownRequested(out);
         } else {
@@ -261,7 +261,7 @@ public final class Replica implements Core {
 
     /** Performs the work that the last input unblocked. */
     private void runUnblockedWork(Effects out) {
-        checkpoints.startPendingTransfer(out);
+        checkpoints.replacement.startPendingTransfer(out);
         confirmer.voteIfDue(out);
         // Answer reads first, so that they see the state after the last executed batch, before the next batch starts.
         readHandler.serveReadyReads(out);
@@ -283,7 +283,7 @@ public final class Replica implements Core {
         state.setWallClock(tick.wallMillis());
         state.pacing.tick(state.currentTick(), tick.wallMillis());
         viewChanger.tick(out);
-        checkpoints.tick(out);
+        checkpoints.replacement.tick(out);
         catchUp.tick(out);
         confirmer.tick(out);
         if (state.currentTick() % state.toTicks(state.parameters.statusIntervalMillis()) == 0) {
@@ -351,7 +351,7 @@ public final class Replica implements Core {
             }
             case FOLLOW -> subscriptions.onSubscribe(message.from(), message.message(FollowRequest.class));
             case PRE_PREPARE -> equivocationDetector.onPrePrepareWithoutBatch(message.signed(PrePrepare.class), out);
-            case LINK -> checkpoints.onTransitionProof(message.message(Link.class), out);
+            case LINK -> checkpoints.boundary.onTransitionProof(message.message(Link.class), out);
             case REPLY_ROOT, REPLY, READ_REPLY, REFUSAL, STATE_FETCH, STATE_NODES, EVENTS ->
                 state.countIgnored(IgnoreReason.UNEXPECTED_TYPE, type);
         }
@@ -433,7 +433,7 @@ public final class Replica implements Core {
         }
         if (state.hasReachedRejoinBound()) {
             viewChanger.resumeVoting(out);
-            checkpoints.signUnstableCheckpoints(out);
+            checkpoints.signer.signUnstableCheckpoints(out);
         }
     }
 
@@ -454,7 +454,7 @@ public final class Replica implements Core {
 
     @Override
     public long firstHeldSeq() {
-        return checkpoints.isDivergenceProven() ? 0 : state.outcomes.firstUnconfirmedSeq();
+        return checkpoints.divergenceRecovery.isProven() ? 0 : state.outcomes.firstUnconfirmedSeq();
     }
 
     @Override
@@ -477,9 +477,9 @@ public final class Replica implements Core {
         List<Concern> concerns = new ArrayList<>(loneViewChanges.concerns());
         concerns.addAll(clockEstimator.clockSkewConcerns());
         concerns.addAll(complaints.slowPrimaryConcerns());
-        concerns.addAll(checkpoints.divergenceConcerns());
+        concerns.addAll(checkpoints.divergenceRecovery.concerns());
         confirmer.divergence().ifPresent(found -> concerns.addAll(found.concerns(state.self)));
-        if (checkpoints.isDivergenceProven()) {
+        if (checkpoints.divergenceRecovery.isProven()) {
             concerns.add(new Concern(Concern.Kind.REPLIES_HELD, state.self, 0));
         } else {
             confirmer

@@ -37,7 +37,6 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.OptionalLong;
-import java.util.Set;
 import java.util.TreeSet;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
@@ -72,10 +71,6 @@ public final class Execution {
     /** The positions of the running batch's operations that the application executes. The registry executes the rest. */
     private final BitSet runByStateMachine = new BitSet();
 
-    /** The requests of the running batch that must be ordered again (rule: batch budget). */
-    private final Set<Digest> deferredRequests = new TreeSet<>();
-
-    private long missedTurnCheckpoint;
     private int quotaCallCount;
     private long executedOperations;
 
@@ -87,6 +82,7 @@ public final class Execution {
     private long nullRunCheckpoint;
     private long nullRunStartTick;
 
+    private final BatchDeferral deferral;
     private final WriteThrottle throttle;
     private final LedgerCommitment ledger;
     private final RepairExecutor repairs;
@@ -95,6 +91,7 @@ public final class Execution {
         this.state = state;
         this.replies = replies;
         this.keyChanges = new ClientKeyChanges(state);
+        this.deferral = new BatchDeferral(state);
         this.throttle = new WriteThrottle(state);
         this.ledger = new LedgerCommitment(state);
         this.repairs = new RepairExecutor(state, this);
@@ -201,7 +198,7 @@ public final class Execution {
         List<Request> requests = new ArrayList<>(batch.requests().size());
         List<ClientTable.PlannedOperation> planned = new ArrayList<>();
         TreeSet<Integer> clients = new TreeSet<>();
-        deferredRequests.clear();
+        deferral.onBatchStarted();
         for (int i = 0; i < batch.requests().size(); i++) {
             Request request = batch.requests().get(i).statement();
             if (!state.registry.isSignedWithCurrentKey(seq, batch, i)) {
@@ -215,9 +212,7 @@ public final class Execution {
             }
             if (filter.admit(i)) {
                 clients.add(request.client());
-                if (state.clientTable.tryDeferBehindEarlier(request)) {
-                    deferredRequests.add(request.digest());
-                } else {
+                if (!deferral.tryDeferBehindEarlier(request)) {
                     planned.addAll(state.clientTable.planOperations(seq, timeMillis, request));
                 }
             }
@@ -301,6 +296,7 @@ public final class Execution {
         return state.currentTick() - nullRunStartTick < timeoutTicks;
     }
 
+    /** Records the results of the running batch, replies to its clients, and takes a checkpoint if one is due. */
     public void onExecuted(Input.Executed executed, Effects out) {
         RunningBatch done = InvariantViolation.checkNotNull(
                 runningBatch, "an execution result arrived while no batch was executing");
@@ -310,13 +306,33 @@ public final class Execution {
         List<Effect.UnsignedReply> timerOutcomes = recordTimers(executed);
         List<Effect.UnsignedReply> unsignedReplies =
                 new ArrayList<>(done.operations().size());
+        int executedCount = recordResults(done, executed, unsignedReplies);
+        executedOperations += executedCount;
+        // A null request is not progress. Neither is an already settled request, unless it was in the local queue.
+        // Otherwise a primary could replay old requests forever and never be replaced.
+        boolean progress = executedCount > 0;
+        progress |= updateQueue(done, out);
+        if (state.clientTable.setFeatureLevel(executed.featureLevel())) {
+            state.queue.dropSettled(state.clientTable);
+        }
+        // Timers are no progress while a request waits, or a primary could hide behind a periodic timer.
+        progress |= !timerOutcomes.isEmpty() && !state.queue.hasDueRequest(state.currentTick());
+        state.markExecuted(done.seq());
+        if (progress || isNullRequestProgress(done.seq(), done.batch())) {
+            state.progress.recordProgress();
+        }
+        publishOutcomes(done, timerOutcomes, unsignedReplies, out);
+        takeSnapshotIfDue(done, out);
+    }
+
+    /** Caches the results, adds their replies to {@code unsignedReplies}, and returns the number of executed operations. */
+    private int recordResults(RunningBatch done, Input.Executed executed, List<Effect.UnsignedReply> unsignedReplies) {
         // The first results belong to quota changes, which no client is waiting for.
         List<Input.Result> results =
                 executed.results().subList(quotaCallCount, executed.results().size());
         int next = 0;
         int position = 0;
         int call = quotaCallCount;
-        Set<Integer> served = new TreeSet<>();
         List<ClientTable.PlannedOperation> administrators = new ArrayList<>();
         for (ClientTable.PlannedOperation planned : done.operations()) {
             boolean hasResult = runByStateMachine.get(position++);
@@ -326,15 +342,11 @@ public final class Execution {
                         replies.buildReply(planned, newCachedReply(done.seq(), planned, refused, Bytes.EMPTY)));
                 continue;
             }
-            if (hasResult
-                    && !executed.deferredCalls().isEmpty()
-                    && Collections.binarySearch(executed.deferredCalls(), call++) >= 0) {
-                defer(done.seq(), planned, served);
+            if (hasResult && BatchDeferral.isDeferred(executed, call++)) {
+                deferral.defer(done.seq(), planned);
                 continue;
             }
-            if (served.add(planned.request().client())) {
-                state.queue.markServed(planned.request().client(), state.currentTick());
-            }
+            deferral.markServed(planned.request().client());
             if (!hasResult) {
                 administrators.add(planned);
                 continue;
@@ -353,51 +365,19 @@ public final class Execution {
         for (ClientTable.PlannedOperation planned : administrators) {
             unsignedReplies.add(replies.buildReply(planned, executeAdminOperation(done.seq(), planned)));
         }
-        executedOperations += next + administrators.size();
-        // A null request is not progress. Neither is an already settled request, unless it was in the local queue.
-        // Otherwise a primary could replay old requests forever and never be replaced.
-        boolean progress = next > 0 || !administrators.isEmpty();
-        progress |= updateQueue(done, served, out);
-        if (state.clientTable.setFeatureLevel(executed.featureLevel())) {
-            state.queue.dropSettled(state.clientTable);
-        }
-        // Timers are no progress while a request waits, or a primary could hide behind a periodic timer.
-        progress |= !timerOutcomes.isEmpty() && !state.queue.hasDueRequest(state.currentTick());
-        state.markExecuted(done.seq());
-        if (progress || isNullRequestProgress(done.seq(), done.batch())) {
-            state.progress.recordProgress();
-        }
-        publishOutcomes(done, timerOutcomes, unsignedReplies, out);
-        takeSnapshotIfDue(done, out);
-    }
-
-    /** The first client that misses its turn in an interval goes first in the next one (rule: outcome budget). */
-    private void defer(long seq, ClientTable.PlannedOperation planned, Set<Integer> served) {
-        state.clientTable.defer(planned);
-        deferredRequests.add(planned.request().digest());
-        if (seq > missedTurnCheckpoint && !served.contains(planned.request().client())) {
-            missedTurnCheckpoint = state.config.checkpointFrom(seq);
-            state.queue.startNextBatchWith(planned.request().client());
-        }
+        return next + administrators.size();
     }
 
     /** Removes the batch's requests from the queue unless they were deferred, and returns whether it removed any. */
-    private boolean updateQueue(RunningBatch done, Set<Integer> served, Effects out) {
+    private boolean updateQueue(RunningBatch done, Effects out) {
         boolean hasRemoved = false;
         for (Request request : done.requests()) {
             if (state.queue.conflictsWithQueued(request)) {
                 state.reportConflictingRequest(request, out);
             }
-            if (!deferredRequests.isEmpty() && deferredRequests.contains(request.digest())) {
-                if (served.contains(request.client())) {
-                    // This restarts the fairness timer, which a missed turn must not do.
-                    state.pacing.onWork(request.client(), 0);
-                }
-                if (state.queue.tryDefer(request)) {
-                    continue;
-                }
+            if (!deferral.tryRequeue(request)) {
+                hasRemoved |= state.queue.onExecuted(request, state.currentTick());
             }
-            hasRemoved |= state.queue.onExecuted(request, state.currentTick());
         }
         return hasRemoved;
     }

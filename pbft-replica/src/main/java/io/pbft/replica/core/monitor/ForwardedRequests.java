@@ -108,7 +108,7 @@ final class ForwardedRequests {
 
     /** The primary may have queued a shorter request with the same number instead, which it drops once that is settled. */
     private boolean isNumberSettled(Request request) {
-        if (state.queue.isDeferred(request)) {
+        if (state.queue.deferred.contains(request)) {
             return state.clientTable.isSettled(request);
         }
         return state.clientTable.isSettled(
@@ -118,7 +118,7 @@ final class ForwardedRequests {
     /** Extends the deadlines for an accepted PRE-PREPARE. {@code requests} omits settled and repeated requests. */
     void onProposed(long seq, Batch batch, List<Request> requests) {
         for (Request request : requests) {
-            if (state.queue.isDeferred(request)) {
+            if (state.queue.deferred.contains(request)) {
                 add(request);
             }
         }

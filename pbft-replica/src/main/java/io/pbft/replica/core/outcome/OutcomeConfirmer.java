@@ -91,7 +91,7 @@ public final class OutcomeConfirmer {
 
     public void onConfirmationDurable(OutcomeCertificate certificate, Effects out) {
         if (Objects.equals(certificate.digest(), state.outcomes.unconfirmed().get(certificate.seq()))) {
-            checkpoints.onOutcomesConfirmed(certificate.seq(), out);
+            checkpoints.signer.onOutcomesConfirmed(certificate.seq(), out);
         }
     }
 
@@ -140,7 +140,7 @@ public final class OutcomeConfirmer {
                 state.outcomes.unconfirmed().tailMap(certifiedSeq, false).keySet()) {
             CheckpointVotes.Divergence signers = votes.signersAt(seq);
             if (signers.largestGroupSize() >= state.quorum.quorum()) {
-                checkpoints.setAwaitedCheckpoint(seq);
+                checkpoints.awaited.setAwaitedCheckpoint(seq);
                 first = null;
             } else if (first == null && signers.preventsQuorum(state.quorum, stalledIntervals < TIMEOUT_INTERVALS)) {
                 first = signers;

@@ -75,7 +75,7 @@ public final class ClientTable {
             Bytes operation,
             @Nullable Outcome rejection) {}
 
-    private static final class Session {
+    static final class Session {
         long lowWaterMark = 1;
         long lastUsedSeq;
         long lastUsedMillis;
@@ -141,6 +141,8 @@ public final class ClientTable {
             return byClient != 0 ? byClient : Long.compare(epoch, other.epoch);
         }
     }
+
+    public final DeferredOperations deferred = new DeferredOperations(this);
 
     private ExecutionParameters executionParameters;
     private boolean settlesProbes;
@@ -266,7 +268,8 @@ public final class ClientTable {
                 Bytes.EMPTY);
     }
 
-    private @Nullable Session findSession(int client, long epoch) {
+    @Nullable
+    Session findSession(int client, long epoch) {
         ClientSessions sessions = clients.get(client);
         return sessions == null ? null : sessions.find(epoch);
     }
@@ -398,8 +401,7 @@ public final class ClientTable {
         }
         more = true;
         while (more && resultUsage.isUnderPressure(request.client())) {
-            // While a client has deferred operations, any of its sessions may be waiting for a turn.
-            boolean mayWait = sessions.byEpoch.values().stream().anyMatch(session -> session.deferredUpTo != 0);
+            boolean mayWait = DeferredOperations.mayWait(sessions.byEpoch.values());
             long idleMillis = mayWait ? SESSION_LONG_IDLE_MILLIS : SESSION_IDLE_MILLIS;
             more = evictOneSession(
                     request.client(),
@@ -459,28 +461,7 @@ public final class ClientTable {
         return resultUsage.budget(clientsOfThem);
     }
 
-    /** Reverses the admission of an operation that did not run, so that a later batch can admit it again. */
-    public void defer(PlannedOperation planned) {
-        Session session = endExecution(planned);
-        sessionsOf(planned.request().client()).replyCount--;
-        session.deferredUpTo = Math.max(session.deferredUpTo, planned.number());
-    }
-
-    /**
-     * Defers a request that would overtake deferred operations of its session, because it was already in flight. The request
-     * runs when it is ordered again, so it never depends on a request that might not return (rule: batch budget).
-     */
-    public boolean tryDeferBehindEarlier(Request request) {
-        Session session = findSession(request.client(), request.epoch());
-        if (session == null || session.deferredUpTo == 0 || isSettled(request)) {
-            return false;
-        }
-        session.deferredUpTo = request.firstNumber() > session.deferredUpTo ? request.lastNumber() : 0;
-        markChanged(request, session);
-        return session.deferredUpTo != 0;
-    }
-
-    private void markChanged(Request request, Session session) {
+    void markChanged(Request request, Session session) {
         if (!session.changed) {
             session.changed = true;
             changedSessions.add(new SessionKey(request.client(), request.epoch()));
@@ -491,6 +472,13 @@ public final class ClientTable {
     public void cacheReply(PlannedOperation planned, CachedReply reply) {
         endExecution(planned).putReply(planned.number(), reply);
         resultUsage.add(planned.request().client(), reply.result().size());
+    }
+
+    /** Reverses the admission of an operation, and returns its session. */
+    Session cancelExecution(PlannedOperation planned) {
+        Session session = endExecution(planned);
+        sessionsOf(planned.request().client()).replyCount--;
+        return session;
     }
 
     private Session endExecution(PlannedOperation planned) {

@@ -1,8 +1,10 @@
 package io.pbft.replica.core.state;
 
 import io.pbft.protocol.message.Batch;
+import io.pbft.replica.core.Concern;
 import io.pbft.replica.core.CoreEvent;
 import io.pbft.replica.core.Effects;
+import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -166,7 +168,7 @@ public final class DivergenceRecovery {
     }
 
     /** Ignores the divergence that a pending repair resolves, because operators would conclude that the repair has failed. */
-    public CheckpointVotes.@Nullable Divergence divergenceToReport(boolean awaitsVotes) {
+    private CheckpointVotes.@Nullable Divergence divergenceToReport(boolean awaitsVotes) {
         return votes.findFirstDivergence(state.quorum, awaitsVotes, state.isRepairing() ? state.rejoinBound() : 0);
     }
 
@@ -180,5 +182,11 @@ public final class DivergenceRecovery {
     /** Returns the checkpoint at which this replica wants to test whether the states agree again, or 0 for none. */
     public long awaitedSeq() {
         return awaitedSeq > state.lastExecuted() ? awaitedSeq : 0;
+    }
+
+    /** Returns the replicas that signed a different state than this replica, at the first checkpoint without a quorum. */
+    public List<Concern> concerns() {
+        CheckpointVotes.@Nullable Divergence found = divergenceToReport(!state.statesDiffer());
+        return found == null ? List.of() : found.concerns(state.self);
     }
 }

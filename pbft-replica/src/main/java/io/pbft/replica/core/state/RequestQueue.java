@@ -112,7 +112,7 @@ public final class RequestQueue {
     static final class ClientQueue {
         final TreeMap<Key, QueuedRequest> byKey = new TreeMap<>();
         final TreeMap<Long, QueuedRequest> byArrival = new TreeMap<>();
-        private final DeferredTurns deferred = new DeferredTurns();
+        final DeferredTurns deferred = new DeferredTurns();
 
         /** The value of {@link #batchCount} at the client's last turn. */
         private long lastBatch;
@@ -137,6 +137,8 @@ public final class RequestQueue {
 
     /** The source of a request that came directly from its client. */
     public static final int FROM_CLIENT = -1;
+
+    public final DeferredRequests deferred = new DeferredRequests(this);
 
     private final ClientMap<ClientQueue> clientQueues = new ClientMap<>();
 
@@ -246,7 +248,8 @@ public final class RequestQueue {
         return pending;
     }
 
-    private @Nullable QueuedRequest withSameNumber(Request request) {
+    @Nullable
+    QueuedRequest withSameNumber(Request request) {
         return find(request.client(), Key.of(request));
     }
 
@@ -393,7 +396,7 @@ public final class RequestQueue {
         return new EligibleWork(operations, size);
     }
 
-    private ClientQueue clientQueue(int client) {
+    ClientQueue clientQueue(int client) {
         return InvariantViolation.checkNotNull(clientQueues.get(client), "the client of a queued request has no queue");
     }
 
@@ -564,26 +567,12 @@ public final class RequestQueue {
         return true;
     }
 
-    /** Makes a request that execution has deferred eligible again. Returns false if it is not queued. */
-    public boolean tryDefer(Request request) {
-        QueuedRequest pending = withSameNumber(request);
-        if (pending == null || !pending.matches(request)) {
-            return false;
-        }
+    /** Makes a request eligible again after it has had a turn. */
+    void requeue(QueuedRequest pending) {
         // Each turn counts as a new arrival, so that a primary cannot hide behind one long request.
         starvation.onExecuted(nextArrivalNumber);
         markUnproposed(pending);
-        if (!isDeferred(request)) {
-            clientQueue(request.client()).deferred.requests.add(pending);
-        }
-        clientsToRecheck.add(request.client());
-        return true;
-    }
-
-    public boolean isDeferred(Request request) {
-        QueuedRequest pending = withSameNumber(request);
-        return pending != null
-                && clientQueue(request.client()).deferred.requests.contains(pending);
+        clientsToRecheck.add(pending.request.statement().client());
     }
 
     private void markUnproposed(QueuedRequest pending) {

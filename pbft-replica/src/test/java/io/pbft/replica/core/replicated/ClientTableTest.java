@@ -220,7 +220,7 @@ class ClientTableTest {
     void sessionWithDeferredOperationsIsNotIdle() {
         keep(1, NOW, request(1, epoch(9), 1, 1, 3), ALLOWANCE / 4);
         Request deferred = request(1, epoch(9), 1, 4, 1);
-        table.planOperations(2, NOW, deferred).forEach(table::defer);
+        table.planOperations(2, NOW, deferred).forEach(table.deferred::defer);
         keep(3, NOW + ClientTable.SESSION_IDLE_MILLIS, request(1, epoch(8), 1, 1, 1), 1);
         assertThat(table.isSessionExpired(deferred)).isFalse();
         keep(4, NOW + ClientTable.SESSION_LONG_IDLE_MILLIS, request(1, epoch(8), 1, 2, 1), 1);

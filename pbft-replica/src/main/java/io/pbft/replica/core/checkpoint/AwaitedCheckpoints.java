@@ -1,0 +1,47 @@
+package io.pbft.replica.core.checkpoint;
+
+import io.pbft.replica.core.execution.Execution;
+import io.pbft.replica.core.state.DivergenceRecovery;
+import io.pbft.replica.core.state.ReplicaState;
+
+/**
+ * Tracks the checkpoints that this replica needs even if no client requests advance the log. Not thread-safe.
+ */
+public final class AwaitedCheckpoints {
+    private final ReplicaState state;
+    private final Execution execution;
+    private final DivergenceRecovery divergenceRecovery;
+
+    /** See {@link #setAwaitedCheckpoint}. */
+    private long externallyAwaitedSeq;
+
+    AwaitedCheckpoints(ReplicaState state, Execution execution, DivergenceRecovery divergenceRecovery) {
+        this.state = state;
+        this.execution = execution;
+        this.divergenceRecovery = divergenceRecovery;
+    }
+
+    /**
+     * Records that an external task is waiting for a stable checkpoint at or above {@code seq}. Further calls are
+     * ignored until that checkpoint is stable.
+     */
+    public void setAwaitedCheckpoint(long seq) {
+        // While states differ, nothing becomes stable, and a repair needs a checkpoint of the last executed batch.
+        if (externallyAwaitedSeq <= state.lowWaterMark() || state.statesDiffer()) {
+            externallyAwaitedSeq = seq;
+        }
+        divergenceRecovery.ensureCheckpointFrom(seq);
+    }
+
+    /** Returns the checkpoint at which this replica wants to test whether diverged states agree again, or 0 for none. */
+    public long divergenceCheckpointSeq() {
+        return divergenceRecovery.awaitedSeq();
+    }
+
+    /** Returns the stable checkpoint that the ledger or an external task is waiting for, or 0 if there is none. */
+    public long awaitedCheckpointSeq() {
+        return Math.max(
+                execution.ledger().overdueCheckpointSeq(),
+                externallyAwaitedSeq > state.lowWaterMark() ? externallyAwaitedSeq : 0);
+    }
+}
