@@ -325,6 +325,13 @@ public final class ReplicaDriver {
         return settings.quotas().fullest(count);
     }
 
+    /** A transfer that started during the write replaces the state again, so execution must wait for that transfer. */
+    private void onKeptStateWritten(Input.StateInstalled state) {
+        if (!stateSync.isActive()) {
+            onStateInstalled(state);
+        }
+    }
+
     private void onStateInstalled(Input.StateInstalled state) {
         SystemEntry.requireKnown(state.systemEntries());
         settings.reload(state.systemEntries());
@@ -442,7 +449,7 @@ public final class ReplicaDriver {
         } else if (effect instanceof Effect.InstallKeptState e) {
             readThrottle.dropQueued();
             dependencies.ledger().flushBeforeNextCheckpoint(dependencies.store());
-            operationRunner.installKeptState(e.kept(), this::onStateInstalled);
+            operationRunner.installKeptState(e.kept(), this::onKeptStateWritten);
         } else if (effect instanceof Effect.SuspendService e) {
             operationRunner.suspend(e.service());
             dependencies.listener().onVersionsMayHaveChanged();

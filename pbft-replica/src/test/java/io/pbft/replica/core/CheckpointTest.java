@@ -165,6 +165,33 @@ class CheckpointTest {
     }
 
     @Test
+    void rejoiningReplicaDoesNotSignAStateThatItsTransferDiscards() {
+        world.crash(3);
+        world.loseDisk(3);
+        world.restart(3, true);
+        CoreHarness.Node rejoining = world.node(3);
+        world.link = letter -> {
+            if (rejoining.report().lastExecuted() == 22) {
+                rejoining.executed.add("a bit flipped");
+            }
+            return letter.to() != 3 || CoreHarness.provenCheckpoint(letter) < 24;
+        };
+        world.tick(30);
+        for (int i = 1; world.node(0).report().lastExecuted() < 28; i++) {
+            order(i, i);
+        }
+        world.tick(30);
+        assertThat(rejoining.snapshots.get(28L).root())
+                .isNotEqualTo(certificateAt(28).state());
+
+        world.receive(3, 0, new StableProof(certificateAt(24)));
+
+        assertThat(rejoining.promises(Promise.SendCheckpoint.class))
+                .extracting(promise -> promise.checkpoint().state())
+                .containsExactly(certificateAt(28).state());
+    }
+
+    @Test
     void checkpointWithoutQuorumHasNoEffect() {
         Digest state = Digest.of(Bytes.utf8("claimed"));
         world.receive(3, 1, world.checkpoint(1, 8, state));

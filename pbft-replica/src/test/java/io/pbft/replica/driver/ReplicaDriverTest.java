@@ -9,6 +9,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.pbft.checkpoint.StorageFailure;
 import io.pbft.checkpoint.journal.JournalEntry;
 import io.pbft.checkpoint.journal.JournalEntry.Kind;
+import io.pbft.checkpoint.store.MemoryStateStore;
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Digest;
 import io.pbft.crypto.MerkleTree;
@@ -32,6 +33,7 @@ import io.pbft.protocol.message.Signed;
 import io.pbft.protocol.message.Status;
 import io.pbft.protocol.message.ViewChange;
 import io.pbft.protocol.message.client.Reply;
+import io.pbft.protocol.repair.KeptState;
 import io.pbft.replica.core.CoreEvent;
 import io.pbft.replica.core.Effect;
 import io.pbft.replica.core.Input;
@@ -90,6 +92,33 @@ class ReplicaDriverTest {
         Input.Received own = bench.core.learned(Input.Received.class).get(0);
         assertThat(own.message().from()).isEqualTo(NodeId.replica(0));
         assertThat(own.message().message()).isEqualTo(bench.sent.get(0).message());
+    }
+
+    @Test
+    void keptStateIsInstalledOnceIfATransferOfItStartsDuringItsWrite() {
+        Map<Bytes, Optional<Bytes>> changes = Map.of(Bytes.utf8("k"), Optional.of(Bytes.utf8("v")));
+        MemoryStateStore peer = new MemoryStateStore(new MemoryStateStore.Disk());
+        peer.state().put(Bytes.utf8("k"), Bytes.utf8("v"));
+        peer.takeCheckpoint(8, Map.of(), root -> {});
+        List<Effect> effects = List.of(
+                new Effect.InstallKeptState(new KeptState(8, peer.durableRoot(), Map.of(), changes)),
+                new Effect.InstallState(new CheckpointCertificate(4, BATCH.digest(), List.of())),
+                new Effect.InstallState(new CheckpointCertificate(8, peer.durableRoot(), List.of())));
+        List<Runnable> writes = new ArrayList<>();
+        DriverFixture bench = new DriverFixture(
+                input -> input.equals(TICK) ? effects : List.of(),
+                new MemoryStateStore(new MemoryStateStore.Disk(), writes::add),
+                LedgerSink.NONE);
+
+        bench.driver.handle(TICK);
+        while (!writes.isEmpty()) {
+            writes.remove(0).run();
+            bench.driver.handle(new Input.Tick(2_000));
+        }
+
+        assertThat(bench.halts).isEmpty();
+        assertThat(bench.driver.transferReport()).isEmpty();
+        assertThat(bench.core.learned(Input.StateInstalled.class)).hasSize(1);
     }
 
     @Test

@@ -201,6 +201,8 @@ final class StateTransferTrigger {
         // A signed state can still become stable, and the target may never do so (rule: stable states stay).
         Map<Long, Digest> kept = new TreeMap<>(signedRoots);
         kept.put(state.lowWaterMark(), state.stableCheckpoint().state());
+        // The store may discard all other states, so the replica must not sign them later.
+        state.localCheckpoints.discardAbove(state.lowWaterMark(), kept);
         out.add(new Effect.InstallState(target, kept));
         return true;
     }

@@ -1,6 +1,7 @@
 package io.pbft.replica.core.state;
 
 import io.pbft.crypto.Digest;
+import java.util.Map;
 import java.util.TreeMap;
 import java.util.function.BiConsumer;
 import org.jspecify.annotations.Nullable;
@@ -21,6 +22,11 @@ public final class LocalCheckpoints {
 
     public void discardFrom(long seq) {
         roots.tailMap(seq).clear();
+    }
+
+    /** Discards the checkpoints above {@code seq}, except for those in {@code kept}. */
+    public void discardAbove(long seq, Map<Long, Digest> kept) {
+        roots.tailMap(seq, false).entrySet().retainAll(kept.entrySet());
     }
 
     public void discardBelow(long seq) {
