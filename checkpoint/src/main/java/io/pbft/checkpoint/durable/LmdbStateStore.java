@@ -427,8 +427,8 @@ public final class LmdbStateStore implements StateStore {
     @Override
     public boolean hasCheckpoint(long seq) {
         // A full disk can discard a checkpoint earlier than the retention policy does.
-        return retainedCheckpoints.contains(seq)
-                && currentReader.read(view -> view.checkpoints().findBySeq(seq, Digest.ZERO) != null);
+        return retainedCheckpoints.mayServe(
+                seq, currentReader.read(view -> view.checkpoints().stateCount(seq)));
     }
 
     @Override

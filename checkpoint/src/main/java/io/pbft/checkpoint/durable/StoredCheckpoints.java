@@ -86,6 +86,15 @@ record StoredCheckpoints(List<StoredCheckpoint> all) {
                         .orElse(null);
     }
 
+    /** Returns the number of different states at {@code seq}. */
+    long stateCount(long seq) {
+        return all.stream()
+                .filter(version -> version.seq() == seq)
+                .map(StoredCheckpoint::id)
+                .distinct()
+                .count();
+    }
+
     /** Returns the same checkpoints at new addresses. */
     StoredCheckpoints withMovedRoots(UnaryOperator<NodeRef> moved) {
         return new StoredCheckpoints(all.stream()

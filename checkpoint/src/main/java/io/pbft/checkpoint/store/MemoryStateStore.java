@@ -212,7 +212,7 @@ public final class MemoryStateStore implements StateStore {
 
     @Override
     public boolean hasCheckpoint(long seq) {
-        return retainedCheckpoints.contains(seq);
+        return retainedCheckpoints.mayServe(seq, disk.retakenCheckpoints.containsKey(seq) ? 2 : 1);
     }
 
     @Override

@@ -65,6 +65,15 @@ public final class RetainedCheckpoints {
         certifiedRoots.put(seq, root);
     }
 
+    /**
+     * Returns whether to serve {@code seq}, which has this many different states. A restarted replica knows only its latest
+     * certificate, and peers would ban it for choosing the wrong state of an earlier checkpoint.
+     */
+    public boolean mayServe(long seq, long stateCount) {
+        boolean canChoose = certifiedRoots.containsKey(seq) || certifiedRoots.higherKey(seq) == null;
+        return contains(seq) && (stateCount == 1 || (stateCount > 1 && canChoose));
+    }
+
     /** Returns {@link Digest#ZERO} if no certificate is known. */
     public Digest certifiedRoot(long seq) {
         return certifiedRoots.getOrDefault(seq, Digest.ZERO);

@@ -523,6 +523,25 @@ public abstract class StateStoreContract extends RetainedCheckpointsContract {
     }
 
     @Test
+    void oldCheckpointWithTwoStatesIsNotServedAfterARestart() {
+        try (StateStore store = open()) {
+            Digest base = checkpoint(store, 10, Map.of());
+            fill(store.state(), 0, 5, 1);
+            checkpoint(store, 20, Map.of());
+            rollBack(store, 10, base);
+            store.markCertified(20, checkpoint(store, 20, Map.of()));
+            checkpoint(store, 30, Map.of());
+        }
+        try (StateStore store = open()) {
+            assertThat(store.hasCheckpoint(20))
+                    .as("its signed state can still become stable")
+                    .isTrue();
+            store.markCertified(30, store.durableRoot());
+            assertThat(LongStream.of(10, 20, 30).filter(store::hasCheckpoint)).containsExactly(10L, 30L);
+        }
+    }
+
+    @Test
     void certifiedStateIsStillServedAfterTheNextCertificate() {
         try (StateStore store = open()) {
             Digest base = checkpoint(store, 10, Map.of());
