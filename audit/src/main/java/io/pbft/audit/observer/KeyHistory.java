@@ -5,6 +5,7 @@ import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.pbft.audit.history.Caller;
 import io.pbft.audit.history.KeyChange;
 import io.pbft.audit.history.OperationText;
+import io.pbft.checkpoint.io.FailedWrites;
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Digest;
 import io.pbft.protocol.ReplyLeaf;
@@ -34,6 +35,7 @@ import java.util.List;
 import java.util.Objects;
 import java.util.function.BiConsumer;
 import java.util.function.Function;
+import java.util.stream.Stream;
 import java.util.zip.CRC32C;
 
 /**
@@ -72,6 +74,7 @@ final class KeyHistory implements AutoCloseable {
     private long prunedSegments;
 
     KeyHistory(Path dir) {
+        FailedWrites.discardInNewestFiles(Stream.of(dir.toFile()));
         this.dir = dir;
         this.files = DiskLedgerFiles.unreadableForOthers(dir);
     }

@@ -59,7 +59,7 @@ public final class DirectoryLock implements AutoCloseable {
         } catch (IOException e) {
             throw new StorageFailure(
                     place + " cannot be written (" + IoErrors.reason(e)
-                            + "); check its permissions and its file system",
+                            + "); check its permissions and its file system. " + IoErrors.REMOUNT_ADVICE,
                     e);
         } finally {
             if (held != null) {
@@ -105,7 +105,8 @@ public final class DirectoryLock implements AutoCloseable {
                     e);
         }
         if (!Files.isWritable(directory)) {
-            throw new StorageFailure(place + " cannot be written; check its permissions and its file system");
+            throw new StorageFailure(place + " cannot be written; check its permissions and its file system. "
+                    + IoErrors.REMOUNT_ADVICE);
         }
     }
 

@@ -1,9 +1,13 @@
 package io.pbft.checkpoint.io;
 
+import java.io.File;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
 import java.nio.file.Path;
+import java.util.Map;
+import java.util.Objects;
+import java.util.stream.Stream;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -28,14 +32,34 @@ public final class FailedWrites {
     private static final int EXTENTS_PER_CALL = 256;
     private static final int READ_BYTES = 1 << 16;
 
+    /** Exceeds the number of files that are usually written between two syncs. */
+    private static final int NEWEST_FILES = 16;
+
     private FailedWrites() {}
+
+    /** Discards failed writes to the newest files in these directories, which need not exist. */
+    public static void discardInNewestFiles(Stream<File> directories) {
+        directories
+                .map(File::listFiles)
+                .filter(Objects::nonNull)
+                .flatMap(Stream::of)
+                .map(file -> Map.entry(-file.lastModified(), file.toPath()))
+                .sorted(Map.Entry.comparingByKey())
+                .limit(NEWEST_FILES)
+                .forEach(newest -> discard(newest.getValue()));
+    }
 
     /**
      * Discards the data that a failed write left behind, if the platform allows it. This releases every POSIX lock that
      * this process holds on the file. The caller should exclude other writers, which could rewrite such data meanwhile.
      */
     public static void discard(Path file) {
-        PageCache.evict(file);
+        discard(file, 0);
+    }
+
+    /** Discards failed writes, but leaves the first {@code syncedBytes} in the cache. */
+    public static void discard(Path file, long syncedBytes) {
+        PageCache.evictFrom(file, syncedBytes);
         int descriptor = System.getProperty("os.name", "").equals("Linux") ? Libc.call("open", file, O_RDWR) : -1;
         if (descriptor >= 0) {
             long offset = 0;

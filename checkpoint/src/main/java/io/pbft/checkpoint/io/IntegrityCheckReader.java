@@ -124,12 +124,12 @@ public final class IntegrityCheckReader implements AutoCloseable {
         return file.size();
     }
 
-    /** Thrown if a file was opened but cannot be read, which indicates a media error. */
+    /** Thrown if a file was opened but cannot be read, because of a media error or an earlier failed write. */
     public static final class UnreadableException extends IOException {
         private static final long serialVersionUID = 1L;
 
         UnreadableException(IOException cause) {
-            super("it cannot be read (" + IoErrors.reason(cause) + ")", cause);
+            super("it cannot be read (" + IoErrors.reason(cause) + "). " + IoErrors.REMOUNT_ADVICE, cause);
         }
     }
 

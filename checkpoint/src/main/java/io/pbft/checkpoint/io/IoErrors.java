@@ -6,6 +6,10 @@ import java.nio.file.NoSuchFileException;
 
 /** Describes I/O errors in messages for operators. */
 public final class IoErrors {
+    /** After a failed write, intact files can be unreadable or read-only. {@code mount -o remount} may not end that. */
+    public static final String REMOUNT_ADVICE =
+            "After an I/O error, first unmount the file system and mount it again, because the data may be intact";
+
     private IoErrors() {}
 
     /** Returns the cause of an error. The messages of some exceptions contain only the file name. */

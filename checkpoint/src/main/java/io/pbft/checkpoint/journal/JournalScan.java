@@ -2,7 +2,6 @@ package io.pbft.checkpoint.journal;
 
 import io.pbft.checkpoint.StorageFailure;
 import io.pbft.checkpoint.io.IntegrityCheckReader;
-import io.pbft.checkpoint.io.IoErrors;
 import io.pbft.checkpoint.journal.JournalEntry.Kind;
 import io.pbft.checkpoint.journal.JournalFormat.GroupHeader;
 import io.pbft.checkpoint.journal.JournalFormat.RecordHeader;
@@ -75,6 +74,7 @@ final class JournalScan {
      * @param tornBytes the size of a last group that never became durable
      * @param unusedSegment a segment file that was created just before a crash and has no group. It is not part of the
      *     journal
+     * @param unreadable whether read errors may hide votes. {@code problems} then lists only those errors
      */
     record Result(
             long journalId,
@@ -85,7 +85,8 @@ final class JournalScan {
             long oldestSegment,
             Optional<LastGroupLocation> tail,
             int tornBytes,
-            Optional<Path> unusedSegment) {
+            Optional<Path> unusedSegment,
+            boolean unreadable) {
         boolean hasLostVotes() {
             return problems.stream().anyMatch(damage -> !damage.harmless());
         }
@@ -114,6 +115,7 @@ final class JournalScan {
     private final TreeMap<JournalEntry, Long> entries = new TreeMap<>(JournalEntry.BY_KEY);
     private final TreeMap<Long, Long> truncationSeqByGroup = new TreeMap<>();
     private final List<UnclassifiedProblem> unclassifiedProblems = new ArrayList<>();
+    private final Map<Path, Problem> readErrors = new TreeMap<>();
     private final List<Segment> segments = new ArrayList<>();
     private @Nullable JournalFormat format;
     private ByteBuffer buffer = ByteBuffer.allocate(JournalFormat.SEGMENT_BYTES);
@@ -164,10 +166,7 @@ final class JournalScan {
         try {
             return scan.read();
         } catch (IOException e) {
-            throw new StorageFailure(
-                    "the journal " + scan.directory.toAbsolutePath() + " cannot be read (" + IoErrors.reason(e)
-                            + "); check permissions and health of the disk, then start again",
-                    e);
+            throw SegmentJournal.readFailure(scan.directory, e);
         }
     }
 
@@ -186,16 +185,19 @@ final class JournalScan {
         }
         Optional<Path> droppedSegment = dropUnusedSegment();
         checkForMissingData(files);
+        List<Problem> problems = classifyProblems();
+        boolean unreadable = !readErrors.isEmpty() && !problems.stream().allMatch(Problem::harmless);
         return new Result(
                 journalId,
                 List.copyOf(entries.keySet()),
                 List.copyOf(segments),
-                classifyProblems(),
+                unreadable ? List.copyOf(readErrors.values()) : problems,
                 lastGroup,
                 oldestSegment,
                 Optional.ofNullable(tail),
                 tornBytes,
-                droppedSegment);
+                droppedSegment,
+                unreadable);
     }
 
     private long findJournalId(TreeMap<Long, Path> files) throws IOException {
@@ -211,12 +213,13 @@ final class JournalScan {
         return 0;
     }
 
-    /** Loads a file. An unreadable file is recorded as corrupt and treated as empty. */
+    /** Loads a file. An unreadable file is recorded as a problem and treated as empty. */
     private ByteBuffer loadOrEmpty(long segment, Path file) throws IOException {
         try {
             return load(file);
         } catch (IntegrityCheckReader.UnreadableException e) {
             addUnclassifiedProblem(segment, file, String.valueOf(e.getMessage()));
+            readErrors.put(file, new Problem(file, String.valueOf(e.getMessage()), false));
             return buffer.clear().limit(0);
         }
     }

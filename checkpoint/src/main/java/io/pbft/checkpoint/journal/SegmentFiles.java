@@ -64,7 +64,8 @@ public final class SegmentFiles {
     }
 
     private static List<Path> list(Path directory) throws IOException {
-        if (!Files.isDirectory(directory)) {
+        // Files.isDirectory is also false after an I/O error, which must not look like a lost journal.
+        if (Files.notExists(directory) || Files.isRegularFile(directory)) {
             return List.of();
         }
         try (Stream<Path> files = Files.list(directory)) {

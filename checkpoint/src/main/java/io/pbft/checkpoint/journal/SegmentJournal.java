@@ -136,7 +136,18 @@ public final class SegmentJournal implements Journal {
         try {
             SegmentFiles.listSegments(journalDirectory).values().forEach(FailedWrites::discard);
         } catch (IOException e) {
-            throw failure(journalDirectory, "cannot be read", e);
+            throw readFailure(journalDirectory, e);
+        }
+    }
+
+    /** Returns false if a replica is using the journal, or if its directory is inaccessible. */
+    @SuppressWarnings("try")
+    private static boolean tryDiscardFailedWrites(Path journalDirectory) {
+        try (DirectoryLock.InspectionLock probe = DirectoryLock.acquireForInspection(journalDirectory, "the journal")) {
+            discardFailedWrites(journalDirectory);
+            return true;
+        } catch (StorageFailure e) {
+            return false;
         }
     }
 
@@ -156,6 +167,7 @@ public final class SegmentJournal implements Journal {
      * @param tornBytes the size of a last group that never became durable
      * @param problems a description of each problem found
      * @param votesLost whether those problems may have destroyed votes
+     * @param unreadable whether those problems are read errors, which a remount may end
      */
     public record JournalSummary(
             List<JournalEntry> entries,
@@ -164,7 +176,8 @@ public final class SegmentJournal implements Journal {
             long groups,
             int tornBytes,
             List<String> problems,
-            boolean votesLost) {}
+            boolean votesLost,
+            boolean unreadable) {}
 
     /**
      * Checks a journal that no process has open, without modifying its entries.
@@ -190,17 +203,15 @@ public final class SegmentJournal implements Journal {
                     found.lastGroup(),
                     found.tornBytes(),
                     damages,
-                    isLost || found.hasLostVotes());
+                    isLost || found.hasLostVotes(),
+                    found.unreadable());
         } catch (IOException e) {
-            throw new StorageFailure(
-                    "the journal " + journalDirectory.toAbsolutePath() + " cannot be read (" + IoErrors.reason(e)
-                            + "); check permissions and health of the disk",
-                    e);
+            throw readFailure(journalDirectory, e);
         }
     }
 
     /**
-     * Reads the intact entries of a journal that a replica may be using, without a lock.
+     * Reads the intact entries of a journal that a replica may be using. It takes the lock only after a read error.
      *
      * @param onLoss receives each problem that may have destroyed votes. A concurrent write can look like one
      * @throws StorageFailure if the journal cannot be read or has an unsupported format
@@ -210,6 +221,9 @@ public final class SegmentJournal implements Journal {
             try {
                 JournalScan.Result found =
                         JournalScan.read(directory(replica), JournalMarkFile.readWithoutLock(replica));
+                if (found.unreadable() && attempt == 1 && tryDiscardFailedWrites(directory(replica))) {
+                    continue;
+                }
                 found.problems().stream()
                         .filter(problem -> !problem.harmless())
                         .forEach(problem -> onLoss.accept(problem.message()));
@@ -237,10 +251,7 @@ public final class SegmentJournal implements Journal {
             return Files.exists(JournalMarkFile.file(replica))
                     || !SegmentFiles.listSegments(journalDirectory).isEmpty();
         } catch (IOException e) {
-            throw new StorageFailure(
-                    "the journal " + journalDirectory.toAbsolutePath() + " cannot be read (" + IoErrors.reason(e)
-                            + "); check permissions and health of the disk, then start again",
-                    e);
+            throw readFailure(journalDirectory, e);
         }
     }
 
@@ -281,6 +292,14 @@ public final class SegmentJournal implements Journal {
                             + " is gone: its mark file exists, but it has no segments. Restore the directory only if"
                             + " you have the original, never from an older copy. If it is lost and the other replicas"
                             + " are healthy, start this replica once with --rejoin");
+        }
+        if (found.unreadable()) {
+            // If the operator has requested a rejoin, this kind of failure quarantines the journal.
+            throw StorageFailure.damaged(
+                    Part.JOURNAL,
+                    "the journal " + found.problems().get(0).message()
+                            + ". If the error persists, check the disk's health, then start this replica once with"
+                            + " --rejoin, while the other replicas are healthy");
         }
         if (found.hasLostVotes()) {
             throw StorageFailure.damaged(
@@ -411,6 +430,13 @@ public final class SegmentJournal implements Journal {
         } catch (IOException e) {
             throw failure(directory, "cannot be closed", e);
         }
+    }
+
+    static StorageFailure readFailure(Path dir, IOException cause) {
+        return new StorageFailure(
+                "the journal " + dir.toAbsolutePath() + " cannot be read (" + IoErrors.reason(cause)
+                        + "); check permissions and health of the disk. " + IoErrors.REMOUNT_ADVICE,
+                cause);
     }
 
     static StorageFailure failure(Path dir, String problem, IOException cause) {

@@ -4,6 +4,7 @@ import io.pbft.checkpoint.StorageFailure;
 import io.pbft.checkpoint.StorageFailure.Part;
 import io.pbft.checkpoint.io.CopyOnWrite;
 import io.pbft.checkpoint.io.DirectoryLock;
+import io.pbft.checkpoint.io.FailedWrites;
 import io.pbft.checkpoint.io.FullDiskDetector;
 import io.pbft.checkpoint.io.IntegrityCheckReader;
 import io.pbft.checkpoint.io.Libc;
@@ -191,7 +192,7 @@ public final class LmdbEnvironment implements AutoCloseable {
             LmdbFileCheck.check(data, values);
             if (data.toFile().length() > 0) {
                 // The last process may have been killed before it could evict the new pages of a failed transaction.
-                PageCache.evictFrom(data, LmdbFileCheck.committedBytes(data));
+                FailedWrites.discard(data, LmdbFileCheck.committedBytes(data));
             }
         } catch (LmdbFileCheck.CorruptionException damage) {
             throw corruptionFailure(data, label, String.valueOf(damage.getMessage()));
@@ -471,7 +472,7 @@ public final class LmdbEnvironment implements AutoCloseable {
             env.close();
             if (hasFailedWrite) {
                 // The first eviction skipped the pages that were mapped.
-                PageCache.evict(dataFile());
+                FailedWrites.discard(dataFile());
             }
             if (lock != null) {
                 lock.close();

@@ -66,7 +66,7 @@ public final class RetainedCheckpoints {
     }
 
     /**
-     * Returns whether to serve {@code seq}, which has this many different states. A restarted replica knows only its latest
+     * Returns whether to serve {@code seq}, which has this many different states. A restarted replica has only its latest
      * certificate, and peers would ban it for choosing the wrong state of an earlier checkpoint.
      */
     public boolean mayServe(long seq, long stateCount) {

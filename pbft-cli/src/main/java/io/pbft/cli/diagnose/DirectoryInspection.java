@@ -101,7 +101,7 @@ public record DirectoryInspection(
                 new RejoinMarker(folder).isSet(),
                 neverStarted,
                 damages,
-                gone || journal.votesLost() || !reader.corruptions.isEmpty());
+                gone || (journal.votesLost() && !journal.unreadable()) || !reader.corruptions.isEmpty());
     }
 
     /**

@@ -266,6 +266,14 @@ public final class DoctorCommand implements Callable<Integer> {
             if (found.corruptions().isEmpty()) {
                 return List.of();
             }
+            if (found.journal().unreadable()) {
+                return List.of(new Finding(
+                        false,
+                        Finding.Kind.DATA_DIRECTORY_UNUSABLE.summary(id),
+                        found.journal().problems().get(0) + ".",
+                        "If the error persists after a remount, the journal is lost. Then follow \"Recover from a lost"
+                                + " disk or journal\" in docs/how-to/troubleshoot.md."));
+            }
             if (found.promisesLost() && isJournalValidWithLastConfig(id, replicaFolder)) {
                 return List.of(new Finding(
                         false,

@@ -131,7 +131,8 @@ public final class InspectCommand implements Callable<Integer> {
                 .put("bytes", found.journal().bytes())
                 .put("segments", found.journal().segments())
                 .put("groups", found.journal().groups())
-                .put("tornBytes", found.journal().tornBytes());
+                .put("tornBytes", found.journal().tornBytes())
+                .put("unreadable", found.journal().unreadable());
         document.putObject("state")
                 .put("bytes", found.state().bytes())
                 .put("seq", found.state().seq())
@@ -188,6 +189,8 @@ public final class InspectCommand implements Callable<Integer> {
         found.corruptions().forEach(damage -> printLine(out, "DAMAGE    %s", damage));
         if (found.promisesLost()) {
             printLine(out, "Journaled votes may be lost, so the replica starts only with --rejoin.");
+        } else if (found.journal().unreadable()) {
+            printLine(out, "The replica cannot start. Treat its journal as lost only if the error persists.");
         } else if (!found.corruptions().isEmpty()) {
             printLine(
                     out, "No journaled vote is lost. The replica can start and will refetch its data from its peers.");

@@ -165,7 +165,7 @@ public final class ObserverCommand implements Callable<Integer> {
     }
 
     private LedgerDirectory openLedger(LedgerFiles files) {
-        DiskLedgerFiles.evictRecentFiles(data.resolve("ledger"));
+        DiskLedgerFiles.discardFailedWrites(data.resolve("ledger"));
         return new LedgerDirectory(files);
     }
 

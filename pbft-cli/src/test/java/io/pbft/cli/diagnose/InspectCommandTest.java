@@ -53,6 +53,16 @@ class InspectCommandTest {
     }
 
     @Test
+    void journalDirectoryThatCannotBeExaminedIsNotReportedAsMissing() throws IOException {
+        Files.delete(dir.resolve("replica-2/never-started"));
+        Files.createSymbolicLink(dir.resolve("replica-2/journal"), Path.of("journal"));
+        CommandRun run = inspect("--id", 2);
+        assertThat(run.out() + run.err())
+                .contains("cannot be read", "mount it again")
+                .doesNotContain("--rejoin");
+    }
+
+    @Test
     void viewIsShownWithinItsEra() {
         ClusterDirectory folder = new ClusterDirectory(dir);
         ClusterConfig first = folder.readNewestConfig();

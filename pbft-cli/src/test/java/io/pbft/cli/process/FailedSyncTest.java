@@ -9,14 +9,23 @@ import io.pbft.checkpoint.durable.LmdbStateStore;
 import io.pbft.checkpoint.io.FailedWrites;
 import io.pbft.checkpoint.journal.JournalEntry;
 import io.pbft.checkpoint.journal.SegmentJournal;
+import io.pbft.cli.CommandRun;
+import io.pbft.cli.cluster.ClusterDirectory;
 import io.pbft.crypto.Bytes;
+import io.pbft.protocol.ClusterConfig;
+import io.pbft.replica.kv.KvStateMachine;
 import io.pbft.replica.ledger.files.DiskLedgerFiles;
+import io.pbft.replica.server.ReplicaServer;
+import io.pbft.replica.server.ServerOptions;
+import io.pbft.replica.server.net.FreePorts;
 import java.io.IOException;
 import java.io.OutputStream;
 import java.nio.channels.FileChannel;
+import java.nio.file.DirectoryStream;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
+import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Map;
@@ -80,6 +89,77 @@ class FailedSyncTest {
     }
 
     @Test
+    void backupReadsTheWholeJournalBeforeTheNextStart() throws Exception {
+        try (SegmentJournal journal = SegmentJournal.open(disk.path(), callbacks::add, FailedSyncTest::halt)) {
+            append(journal, 1);
+        }
+        disk.failToAppend(segment(disk.path()), VALUE);
+        disk.dropCache();
+        List<String> losses = new ArrayList<>();
+        assertThat(SegmentJournal.readWithoutLock(disk.path(), losses::add)).hasSize(1);
+        assertThat(losses).isEmpty();
+    }
+
+    @Test
+    void journalIsNotDeclaredLostOnAVolumeThatTurnedReadOnly() throws Exception {
+        disk.reformatWithJournal();
+        Path replica = createCluster();
+        SegmentJournal.open(replica, callbacks::add, FailedSyncTest::halt).close();
+        disk.failToAppend(segment(replica), VALUE);
+        disk.abortJournal();
+        assertThatThrownBy(() -> SegmentJournal.open(replica, callbacks::add, FailedSyncTest::halt))
+                .hasMessageContaining("mount it again");
+
+        disk.mountReadOnly();
+        assertThat(inspect().out()).contains("replica 0 in").doesNotContain("--rejoin");
+
+        disk.remount();
+        assertThat(inspect().exit()).isZero();
+    }
+
+    @Test
+    void toolsAdviseARemountForAnUnreadableJournal() throws Exception {
+        Path replica = createCluster();
+        SegmentJournal.open(replica, callbacks::add, FailedSyncTest::halt).close();
+        // Reading a directory fails on every kernel.
+        Path segment = segment(replica);
+        Files.delete(segment);
+        Files.createDirectory(segment);
+
+        for (CommandRun run : List.of(inspect(), CommandRun.of("doctor", "--dir", replica.getParent()))) {
+            assertThat(run.out()).contains("mount it again", "error persists").doesNotContain("--rejoin", "is damaged");
+            assertThat(run.exit()).isNotZero();
+        }
+        assertThatThrownBy(() -> SegmentJournal.open(replica, callbacks::add, FailedSyncTest::halt))
+                .hasMessageFindingMatch("mount it again.*error persists.*--rejoin")
+                .hasMessageNotContaining("damaged");
+    }
+
+    @Test
+    @SuppressWarnings("try")
+    void startThatLosesTheRaceForTheLocksLeavesTheLedgerUnchanged() throws Exception {
+        Path replica = createCluster();
+        Path hint = Files.writeString(
+                Files.createDirectories(replica.resolve("ledger")).resolve("ranges.untrusted"), "hint");
+        ClusterConfig cluster = new ClusterDirectory(replica.getParent()).readNewestConfig();
+        try (SegmentJournal winner = SegmentJournal.open(replica, callbacks::add, FailedSyncTest::halt)) {
+            assertThatThrownBy(
+                            () -> ReplicaServer.start(cluster, 0, replica, new KvStateMachine(), ServerOptions.DEFAULT))
+                    .hasMessageContaining("is in use");
+        }
+        assertThat(hint).hasContent("hint");
+    }
+
+    @Test
+    void stateCanBeCopiedAfterTheNextStart() throws Exception {
+        Path data = disk.path().resolve("state/data.mdb");
+        LmdbStateStore.open(disk.path(), callbacks::add, FailedSyncTest::halt).close();
+        disk.failToAppend(data, VALUE);
+        LmdbStateStore.open(disk.path(), callbacks::add, FailedSyncTest::halt).close();
+        assertThat(Files.copy(data, OutputStream.nullOutputStream())).isEqualTo(Files.size(data));
+    }
+
+    @Test
     void stateKeepsALaterCheckpoint() throws Exception {
         try (LmdbStateStore store = LmdbStateStore.open(disk.path(), callbacks::add, FailedSyncTest::halt)) {
             checkpoint(store, 1);
@@ -113,22 +193,12 @@ class FailedSyncTest {
         }
     }
 
-    /** Leaves the cache as a process does that is killed right after a failed fsync. */
-    private void appendWithoutEviction(Path file) throws IOException {
-        disk.fail();
-        try (FileChannel channel = FileChannel.open(file, StandardOpenOption.APPEND)) {
-            channel.write(VALUE.asReadOnlyBuffer());
-            assertThatThrownBy(() -> channel.force(false)).isInstanceOf(IOException.class);
-        }
-        disk.repair();
-    }
-
     @Test
     void ledgerSurvivesAKillAfterTheFailure() throws Exception {
         try (DiskLedgerFiles files = new DiskLedgerFiles(disk.path())) {
             files.sync("bodies/0/0");
-            appendWithoutEviction(disk.path().resolve("bodies/0/0"));
-            DiskLedgerFiles.evictRecentFiles(disk.path());
+            disk.failToAppend(disk.path().resolve("bodies/0/0"), VALUE);
+            DiskLedgerFiles.discardFailedWrites(disk.path());
             assertThat(files.read("bodies/0/0", 0, VALUE.size()).toByteArray())
                     .as("the failed write is absent, and causes no read error")
                     .doesNotContain('v');
@@ -149,7 +219,7 @@ class FailedSyncTest {
             channel.force(true);
         }
         byte[] durable = Files.readAllBytes(file);
-        appendWithoutEviction(file);
+        disk.failToAppend(file, VALUE);
         FailedWrites.discard(file);
         byte[] content = Files.readAllBytes(file);
         assertThat(content).isEqualTo(Arrays.copyOf(durable, content.length)).startsWith(durable);
@@ -192,7 +262,7 @@ class FailedSyncTest {
             IntStream.range(0, 30).forEach(key -> store.state().put(Bytes.utf8("old" + key), VALUE));
             checkpoint(store, 1);
         }
-        appendWithoutEviction(disk.path().resolve("state/data.mdb"));
+        disk.failToAppend(disk.path().resolve("state/data.mdb"), VALUE);
         try (LmdbStateStore store = LmdbStateStore.open(disk.path(), callbacks::add, FailedSyncTest::halt)) {
             checkpoint(store, 2);
         }
@@ -205,7 +275,7 @@ class FailedSyncTest {
         try (LmdbStateStore store = LmdbStateStore.open(disk.path(), callbacks::add, FailedSyncTest::halt)) {
             checkpoint(store, 1);
         }
-        appendWithoutEviction(disk.path().resolve("state/data.mdb"));
+        disk.failToAppend(disk.path().resolve("state/data.mdb"), VALUE);
         for (int start = 0; start < 2; start++) {
             try (LmdbStateStore store = LmdbStateStore.open(disk.path(), callbacks::add, FailedSyncTest::halt)) {
                 assertThat(store.state().get(Bytes.utf8("key1"))).contains(VALUE);
@@ -227,5 +297,24 @@ class FailedSyncTest {
 
     private static void halt(StorageFailure failure) {
         throw failure;
+    }
+
+    /** Returns the data directory of replica 0. */
+    private Path createCluster() throws IOException {
+        Path directory = disk.path().resolve("cluster");
+        new ClusterDirectory(directory)
+                .create(new ClusterDirectory.Layout("127.0.0.1", FreePorts.reserveOn("127.0.0.1", 4), 1)
+                        .withLedger(true));
+        return directory.resolve("replica-0");
+    }
+
+    private CommandRun inspect() {
+        return CommandRun.of("inspect", "--dir", disk.path().resolve("cluster"), "--id", 0);
+    }
+
+    private static Path segment(Path replica) throws IOException {
+        try (DirectoryStream<Path> files = Files.newDirectoryStream(SegmentJournal.directory(replica), "segment-*")) {
+            return files.iterator().next();
+        }
     }
 }

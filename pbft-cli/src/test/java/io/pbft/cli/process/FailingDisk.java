@@ -1,7 +1,12 @@
 package io.pbft.cli.process;
 
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import io.pbft.crypto.Bytes;
 import java.io.IOException;
+import java.nio.channels.FileChannel;
 import java.nio.file.Path;
+import java.nio.file.StandardOpenOption;
 
 /**
  * An ext4 file system whose device can reject all writes, so that they reach the page cache but fsync fails. It needs root.
@@ -10,6 +15,8 @@ import java.nio.file.Path;
  * Linux's loop device can report a partial write as complete.
  */
 public final class FailingDisk implements AutoCloseable {
+    private static final String MOUNT = "mount -o loop,noinit_itable outer/disk.image outer/disk";
+
     private final Path directory;
 
     /** Uses an existing directory for the images and mount points. */
@@ -17,8 +24,9 @@ public final class FailingDisk implements AutoCloseable {
         this.directory = directory;
     }
 
-    /** Returns whether this user could mount the disk. The outer image provides a file system with immutable files. */
+    /** Mounts a file system without a journal, which stays writable after a failure. Returns whether this user could. */
     public boolean mount() throws IOException {
+        // The outer image provides a file system with immutable files.
         return succeeds("""
                 for name in outer outer/disk; do
                     truncate -s 400m $name.image
@@ -26,6 +34,38 @@ public final class FailingDisk implements AutoCloseable {
                     mkdir $name
                     mount -o loop,errors=continue,noinit_itable $name.image $name
                 done""");
+    }
+
+    /** Formats the disk again, with ext4's default journal. */
+    public void reformatWithJournal() throws IOException {
+        run("umount outer/disk; mkfs.ext4 -qF -b 4096 outer/disk.image; " + MOUNT);
+    }
+
+    /** Makes ext4 commit its journal during an outage, which turns the file system read-only. */
+    public void abortJournal() throws IOException {
+        run("""
+                chattr +i outer/disk.image
+                touch outer/disk/abort && sync -f outer/disk || true
+                chattr -i outer/disk.image
+                ! touch outer/disk/aborted""");
+    }
+
+    public void mountReadOnly() throws IOException {
+        run("mount -o remount,bind,ro outer/disk");
+    }
+
+    /** Leaves the cache as a process does that is killed right after a failed fsync. */
+    public void failToAppend(Path file, Bytes content) throws IOException {
+        fail();
+        try (FileChannel channel = FileChannel.open(file, StandardOpenOption.APPEND)) {
+            channel.write(content.asReadOnlyBuffer());
+            assertThatThrownBy(() -> channel.force(false)).isInstanceOf(IOException.class);
+        }
+        repair();
+    }
+
+    public void remount() throws IOException {
+        run("umount outer/disk; " + MOUNT);
     }
 
     public Path path() {

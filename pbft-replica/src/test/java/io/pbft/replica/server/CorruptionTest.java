@@ -528,7 +528,7 @@ class CorruptionTest {
 
     /** A directory in place of a file simulates a disk that returns read errors. */
     @Test
-    void unreadableFileCountsAsCorrupt() throws IOException {
+    void unreadableStateIsRefetchedAndUnreadableJournalPreventsTheStart() throws IOException {
         copy(whole, trial);
         unreadable(trial.resolve("state/data.mdb"));
         StartupRecovery.RecoveredStorage start = start(false);

@@ -26,9 +26,6 @@ import java.util.stream.Stream;
 
 /** Stores a ledger in a directory. A file is open only from a write until its next sync. Thread-safe. */
 public final class DiskLedgerFiles implements LedgerFiles {
-    /** Exceeds the number of files that are usually written between two syncs. */
-    private static final int RECENT_FILES = 16;
-
     private final Path root;
     private final Map<String, UninterruptibleFile> unsynced = new HashMap<>();
 
@@ -52,15 +49,10 @@ public final class DiskLedgerFiles implements LedgerFiles {
         return new DiskLedgerFiles(root, false);
     }
 
-    /** Discards failed writes to the newest files, which the previous writer may have left. */
-    public static void evictRecentFiles(Path root) {
-        Stream.of("index", "bodies", "heads")
-                .flatMap(kind -> children(root.resolve(kind).toFile()))
-                .flatMap(DiskLedgerFiles::children)
-                .map(file -> Map.entry(-file.lastModified(), file.toPath()))
-                .sorted(Map.Entry.comparingByKey())
-                .limit(RECENT_FILES)
-                .forEach(recent -> FailedWrites.discard(recent.getValue()));
+    /** Discards failed writes to the newest files. The caller must exclude other writers. */
+    public static void discardFailedWrites(Path root) {
+        FailedWrites.discardInNewestFiles(Stream.of("index", "bodies", "heads")
+                .flatMap(kind -> children(root.resolve(kind).toFile())));
     }
 
     private static Stream<File> children(File directory) {

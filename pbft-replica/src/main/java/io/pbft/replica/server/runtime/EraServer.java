@@ -96,9 +96,13 @@ public final class EraServer implements AutoCloseable {
             AtomicReference<Map<Integer, PublicKey>> served = new AtomicReference<>(Map.of());
             Verifier verifier = configuration.createVerifier(scheme, served::get);
             Config config = configuration.coreConfig(eras);
-            Optional<EraLedger> ledger = openLedger(config, scheme, before != null);
+            // The state store's thread writes to the ledger, so the ledger must be closed after the store.
+            OpenResources closedAfterStorage = new OpenResources(id);
+            context.resources.<AutoCloseable>add(closedAfterStorage::closeAll);
             this.eraStorage = new EraStorage(id, folder, before, context.inbox, context::halt);
             Recovered recovered = recover(config, verifier, storage, before != null);
+            Optional<EraLedger> ledger =
+                    openLedger(config, scheme, before != null).map(closedAfterStorage::add);
             Storage.OpenStores disk = eraStorage.openStores();
             PeerJars peerJars = configuration.checkJars(disk.store(), recovered, () -> hasNoCheckpoint(recovered));
             JarVersionCheck jars = new JarVersionCheck(context, eraStorage, services, peerJars);
@@ -137,16 +141,16 @@ public final class EraServer implements AutoCloseable {
         }
     }
 
-    /** Must precede the storage, so that it is closed after the state store, whose thread writes to it. */
+    /** Must follow the storage, whose locks exclude a second process. */
     private Optional<EraLedger> openLedger(Config config, Ed25519 scheme, boolean followsEra) {
         if (!config.parameters().hasLedger()) {
             return Optional.empty();
         }
         if (!followsEra) {
-            DiskLedgerFiles.evictRecentFiles(context.directory.ledger());
+            DiskLedgerFiles.discardFailedWrites(context.directory.ledger());
         }
-        EraLedger opened = context.resources.add(new EraLedger(
-                context, config, scheme, (to, frame) -> network.transport().send(to, Lane.BULK, frame)));
+        EraLedger opened = new EraLedger(
+                context, config, scheme, (to, frame) -> network.transport().send(to, Lane.BULK, frame));
         context.ledger = Optional.of(opened.ledger());
         return Optional.of(opened);
     }
