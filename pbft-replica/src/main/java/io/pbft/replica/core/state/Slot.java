@@ -45,7 +45,7 @@ public final class Slot {
     private @Nullable CommitCertificate commitCertificate;
 
     /**
-     * The batches of the accepted PRE-PREPARE, the unaccepted PRE-PREPARE and the two certificates, by digest. The committed batch
+     * The batches of the accepted and unaccepted PRE-PREPAREs and the two certificates, by digest. The committed batch
      * is removed when it is archived.
      */
     private final TreeMap<Digest, Batch> batches = new TreeMap<>();
