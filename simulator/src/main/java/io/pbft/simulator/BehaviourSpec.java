@@ -39,6 +39,7 @@ public record BehaviourSpec(String name, String argument, long fromMicros, long 
             "lie-reply",
             "lie-read",
             "lie-events",
+            "lie-outcome",
             "forge-signature",
             "bad-checkpoint",
             "bad-state-chunk",

@@ -2,6 +2,7 @@ package io.pbft.simulator;
 
 import io.pbft.protocol.MessageType;
 import io.pbft.protocol.membership.FeatureLevel;
+import io.pbft.protocol.membership.JarRules;
 import io.pbft.simulator.world.FaultPlan;
 import io.pbft.simulator.world.KeyedRandom;
 import io.pbft.simulator.world.RandomDecisionKind;
@@ -13,12 +14,14 @@ import java.util.SortedSet;
 import java.util.TreeSet;
 import java.util.function.UnaryOperator;
 import java.util.stream.IntStream;
+import java.util.stream.Stream;
 
 /**
  * Combines the faults of one seed in five with a random subset of the optional features and the rarer faults: a ledger,
  * quotas, proactive recovery, a trusted replica, diverged states, a lost journal and altered transition proofs. Most of
  * these runs have administrators and several eras, and some follow {@link BoundaryScenario}. The choices come from a
- * separate random stream, so the other seeds are unaffected. It also chooses the feature level of every seed. Not thread-safe.
+ * separate random stream, so the other seeds are unaffected. For every seed, it also chooses the feature level and whether
+ * replicas confirm outcomes. Not thread-safe.
  */
 final class FeatureGenerator {
     /** Identifies the random stream. This value selects none of the seeds that tests and planted bugs had recorded. */
@@ -27,6 +30,10 @@ final class FeatureGenerator {
     /** Identifies the stream of the feature level. The seeds of the rarest planted bugs keep their recorded level. */
     private static final long LEVEL_STREAM = 30_826_452;
 
+    /** Identifies the stream of confirmations. It leaves the recorded seeds of the rarest planted bugs unchanged. */
+    private static final long CONFIRMATION_STREAM = 6_126_535;
+
+    private static final BehaviourSpec LIE_OUTCOME = new BehaviourSpec("lie-outcome", "", 0, Long.MAX_VALUE);
     private static final BehaviourSpec ALTER_PROOFS = new BehaviourSpec("alter-proofs", "", 0, Long.MAX_VALUE);
 
     private final KeyedRandom keyedRandom;
@@ -41,18 +48,28 @@ final class FeatureGenerator {
         FeatureGenerator generator = new FeatureGenerator(seed);
         SimOptions.Builder options = base.toBuilder().seed(seed);
         if (options.featureLevel.isEmpty() && !base.parties().hasCharter()) {
-            options.featureLevel = OptionalInt.of(generator.chooseLevel());
+            int lowest = base.confirmOutcomes() ? JarRules.FIRST_LEVEL + 1 : FeatureLevel.BASE;
+            options.featureLevel = OptionalInt.of(generator.choose(LEVEL_STREAM, lowest, FeatureLevel.NEWEST));
         }
-        return generator.chance(20) && base.parties().isEmpty()
+        SimOptions drawn = generator.chance(20) && base.parties().isEmpty()
                 ? generator.generate(options, swarm)
                 : swarm.apply(options.build());
+        return drawn.featureLevel() > JarRules.FIRST_LEVEL ? generator.addConfirmation(drawn.toBuilder()) : drawn;
     }
 
-    /** Divides the seeds evenly among the feature levels. */
-    private int chooseLevel() {
-        long last = FeatureLevel.SUPPORTED.size() - 1L;
-        return FeatureLevel.SUPPORTED.get(
-                (int) keyedRandom.randomBetween(RandomDecisionKind.SWARM, 0, LEVEL_STREAM, 0, last));
+    /** Confirms outcomes in two seeds of three. In one of the two, the Byzantine replicas also falsify their OUTCOMEs. */
+    private SimOptions addConfirmation(SimOptions.Builder options) {
+        int choice = choose(CONFIRMATION_STREAM, 0, 2);
+        options.confirmOutcomes |= choice > 0;
+        if (choice == 2) {
+            options.byzantineReplicas.replaceAll((replica, specs) ->
+                    Stream.concat(specs.stream(), Stream.of(LIE_OUTCOME)).toList());
+        }
+        return options.build();
+    }
+
+    private int choose(long stream, int min, int max) {
+        return (int) keyedRandom.randomBetween(RandomDecisionKind.SWARM, 0, stream, min, max);
     }
 
     private long between(long min, long max) {

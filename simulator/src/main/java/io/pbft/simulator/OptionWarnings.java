@@ -148,6 +148,11 @@ public final class OptionWarnings {
         if (options.spreadThresholdBytes() > 0 && !world.network().traffic().containsKey(MessageType.SPREAD)) {
             warnings.add("--spread had no effect, because no client broadcast a request of that size.");
         }
+        if (options.confirmOutcomes() && !world.network().traffic().containsKey(MessageType.OUTCOME)) {
+            warnings.add(
+                    "--confirm-outcomes had no effect, because no replica sent an OUTCOME. It needs feature level 5"
+                            + " or later, and a built-in workload.");
+        }
         for (long id : world.faultPlan().unusedIds()) {
             warnings.add((options.suppressedFaultIds().contains(id) ? "--without " : "--only ") + Long.toHexString(id)
                     + " had no effect, because no random fault had that ID.");

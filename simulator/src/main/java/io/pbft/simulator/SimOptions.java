@@ -33,6 +33,7 @@ import java.util.TreeSet;
  *     GenesisRegistry#NOT_ACTIVATED} to run it until the first administrative request
  * @param faults the scheduled node faults, in the order given
  * @param chosenFeatureLevel if empty, a single run has the newest level and a campaign varies it
+ * @param confirmOutcomes whether the built-in workload runs alongside a pinned jar, so that replicas confirm outcomes
  * @param useWireCodec whether every message passes through the real wire encoding
  * @param bitFlipRate the probability that a byte of an encoded message is corrupted in transit
  * @param suppressedFaultIds the random faults to suppress (see {@link io.pbft.simulator.world.FaultPlan})
@@ -58,6 +59,7 @@ public record SimOptions(
         Disk disk,
         ProtocolParameters parameters,
         OptionalInt chosenFeatureLevel,
+        boolean confirmOutcomes,
         boolean realCrypto,
         boolean useWireCodec,
         double bitFlipRate,
@@ -390,6 +392,7 @@ public record SimOptions(
         long diskMaxMicros = 500;
         ProtocolParameters parameters = DEFAULT_PARAMETERS;
         OptionalInt featureLevel = OptionalInt.empty();
+        boolean confirmOutcomes;
         boolean realCrypto;
         boolean useWireCodec;
         double bitFlipRate;
@@ -434,6 +437,7 @@ public record SimOptions(
             diskMaxMicros = options.disk.latencyMaxMicros;
             parameters = options.parameters;
             featureLevel = options.chosenFeatureLevel;
+            confirmOutcomes = options.confirmOutcomes;
             realCrypto = options.realCrypto;
             useWireCodec = options.useWireCodec;
             bitFlipRate = options.bitFlipRate;
@@ -524,6 +528,7 @@ public record SimOptions(
                     new Disk(diskMinMicros, diskMaxMicros),
                     parameters,
                     featureLevel,
+                    confirmOutcomes,
                     realCrypto,
                     useWireCodec,
                     bitFlipRate,

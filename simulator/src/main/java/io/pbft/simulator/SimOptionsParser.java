@@ -35,7 +35,7 @@ final class SimOptionsParser {
     private static final String ACTIVATE_ON_REQUEST = "asked";
 
     /** The options that take no value. */
-    private static final List<String> SWITCHES = List.of("--json", "--minimize", "--codec");
+    private static final List<String> SWITCHES = List.of("--json", "--minimize", "--codec", "--confirm-outcomes");
 
     /** The options that take a value, in addition to those of {@link NodeFault.Kind}. */
     private static final List<String> VALUE_OPTIONS = List.of(
@@ -225,6 +225,7 @@ final class SimOptionsParser {
                 options.diskMaxMicros = interval[1];
             }
             case "--crypto" -> options.realCrypto = enumValue(name, value, Crypto.values()) == Crypto.REAL;
+            case "--confirm-outcomes" -> options.confirmOutcomes = true;
             case "--codec" -> options.useWireCodec = true;
             case "--flip" -> {
                 options.bitFlipRate = OptionText.probability(name, value);
@@ -426,6 +427,7 @@ final class SimOptionsParser {
                         defaults.disk().latencyMinMicros(), defaults.disk().latencyMaxMicros()));
         writeParameters(options.parameters(), words);
         options.chosenFeatureLevel().ifPresent(level -> words.add("--feature-level", level));
+        words.addSwitch("--confirm-outcomes", options.confirmOutcomes());
         words.addUnlessDefault("--crypto", options.realCrypto() ? "real" : "fast", "fast");
         words.addSwitch("--codec", options.useWireCodec());
         words.addProbability("--flip", options.bitFlipRate(), 0);

@@ -80,6 +80,7 @@ public final class SwarmGenerator {
                             "collude",
                             "old-requests",
                             "lie-events",
+                            "lie-outcome",
                             "beyond-border",
                             "deny-state",
                             "bad-boundary",

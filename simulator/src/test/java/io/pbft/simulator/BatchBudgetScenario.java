@@ -12,18 +12,28 @@ import io.pbft.simulator.node.World;
 import io.pbft.simulator.workload.Application;
 import io.pbft.simulator.workload.Call;
 import io.pbft.simulator.workload.Specification;
+import io.pbft.simulator.workload.UnusedJarApplication;
 import java.util.List;
 import java.util.Optional;
 
 /** The built-in workload with expensive operations, whose local steps differ between replicas. */
 public record BatchBudgetScenario(Application inner) implements Application {
+    static SimOptions options(long seed) {
+        return SwarmGenerator.generateMoreThanF(
+                seed, SimOptions.parse(List.of("--feature-level", "5", "--think", "0")));
+    }
+
+    static SimResult run(SimOptions options) {
+        Application builtIn = new World(options, false).application();
+        Application expensive = builtIn instanceof UnusedJarApplication confirming
+                ? new UnusedJarApplication(new BatchBudgetScenario(confirming.inner()))
+                : new BatchBudgetScenario(builtIn);
+        return Simulation.run(options, false, random -> expensive);
+    }
+
     /** Runs a seed with generated faults, and returns its first violation or an empty string. */
     public static String firstViolation(long seed) {
-        SimOptions base = SimOptions.parse(List.of("--feature-level", "5", "--think", "0"));
-        SimOptions options = SwarmGenerator.generateMoreThanF(seed, base);
-        Application builtIn = new World(options, false).application();
-        SimResult result = Simulation.run(options, false, random -> new BatchBudgetScenario(builtIn));
-        return result.violations().stream()
+        return run(options(seed)).violations().stream()
                 .map(first -> first.check().label() + ": " + first.text())
                 .findFirst()
                 .orElse("");

@@ -2,6 +2,7 @@ package io.pbft.simulator;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.pbft.simulator.check.CoverageProbes;
 import java.util.stream.LongStream;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -10,6 +11,21 @@ class BatchBudgetSimulationTest {
     @Test
     void deferredOperationsRunExactlyOnceUnderFaults() {
         assertSeedsPass(1, 4);
+    }
+
+    @Test
+    void seedsCombineDeferralWithFalseOutcomes() {
+        assertThat(LongStream.rangeClosed(1, 120)
+                        .mapToObj(BatchBudgetScenario::options)
+                        .filter(options -> options.toCommandLine().contains("lie-outcome"))
+                        .limit(4)
+                        .map(BatchBudgetScenario::run))
+                .allSatisfy(result -> assertThat(result.violations()).isEmpty())
+                .anySatisfy(result -> {
+                    assertThat(result.probeHits()).containsKey(CoverageProbes.CALL_DEFERRED);
+                    assertThat(result.runEvents().faults())
+                            .anyMatch(fault -> fault.option().contains("lie-outcome") && fault.acted());
+                });
     }
 
     @Test

@@ -46,9 +46,9 @@ class DiagnosisSimulationTest {
     @ValueSource(
             strings = {
                 "--seed 1",
-                "--seed 10",
+                "--seed 10 --confirm-outcomes",
                 "--seed 2 --replicas 7",
-                "--seed 10 " + SITES,
+                "--seed 10 --confirm-outcomes " + SITES,
                 "--seed 3 --replicas 7 " + SITES,
                 "--seed 4 --think 0 --ops 2000 --clients 8 --latency 200us..40ms"
             })
@@ -112,7 +112,8 @@ class DiagnosisSimulationTest {
 
     @Test
     void outvotedReplicaDisagreesUntilItIsRestartedWithTheRightBuild() {
-        SimulatedDoctor doctor = run(options(LOAD + "--seed 10 --diverge 3@500..3000"), Reporting.TRUTHFULLY, Set.of());
+        SimulatedDoctor doctor = run(
+                options(LOAD + "--seed 10 --confirm-outcomes --diverge 3@500..3000"), Reporting.TRUTHFULLY, Set.of());
 
         // The rounds from 1.2 to 2.8 seconds.
         assertThat(doctor.history.subList(5, 14)).allSatisfy(health -> {
@@ -186,13 +187,13 @@ class DiagnosisSimulationTest {
             delimiter = '|',
             value = {
                 "--seed 1                                                     | 0   | continued",
-                "--seed 10 --byzantine 2=lie-reply,lie-read                   | 3   | continued",
+                "--seed 10 --confirm-outcomes --byzantine 2=lie-reply,lie-read | 3   | continued",
                 "--seed 1 --byzantine 2=mute                                  | 3   | refused",
                 "--seed 1 --byzantine 2=mute                                  | 2   | continued",
                 "--seed 1 --byzantine 2=bad-checkpoint                        | 1   | refused",
                 "--seed 1 --byzantine 2=bad-checkpoint                        | 2   | continued",
                 "--seed 1 --byzantine 2=selective=0,1                         | 1   | refused",
-                "--seed 10 --byzantine 2=selective=0,1                        | 3   | continued",
+                "--seed 10 --confirm-outcomes --byzantine 2=selective=0,1     | 3   | continued",
                 "--seed 1 --byzantine 0=selective=1,2                         | 1   | refused",
                 "--seed 1 --replicas 7 --byzantine 2=mute                     | 0   | continued",
                 "--seed 1 --replicas 7 --byzantine 2=mute                     | 0,1 | refused",

@@ -57,6 +57,7 @@ class EveryOptionTest {
             "--disk-latency 2..3",
             "--crypto real",
             "--codec",
+            "--confirm-outcomes",
             "--parameters checkpointInterval=2",
             "--feature-level 3",
             "--without abc",
@@ -206,6 +207,7 @@ class EveryOptionTest {
                 "--clock-skew 0=1 --clock-skew 1=1 --clock-skew 0=2; --clock-skew 0=1 has no effect",
                 "--parameters preferredPrimary=4; no replica 4",
                 "--set-quota 0@0 --workload bulk; --workload has no effect",
+                "--confirm-outcomes --feature-level 4; --confirm-outcomes had no effect",
                 "--spread 9999; --spread had no effect",
             })
     void ineffectiveValueWarnsInARunAndInACampaign(String line, String warning) throws InterruptedException {

@@ -2,6 +2,7 @@ package io.pbft.simulator;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.pbft.protocol.MessageType;
 import io.pbft.protocol.membership.Feature;
 import io.pbft.protocol.membership.FeatureLevel;
 import io.pbft.simulator.check.CoverageProbes;
@@ -14,6 +15,7 @@ import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /** Verifies that a campaign without any options reaches the features and faults of {@link FeatureGenerator}. */
 class FeatureCampaignTest {
@@ -26,6 +28,7 @@ class FeatureCampaignTest {
             "--trust-replica",
             "--recover-replica",
             "ledger=1",
+            "--confirm-outcomes",
             "--set-quota");
 
     private static LongStream seeds() {
@@ -78,6 +81,28 @@ class FeatureCampaignTest {
                         .as("%s with %s", first, second)
                         .isTrue();
             }
+        }
+    }
+
+    @Test
+    void aThirdOfTheSeedsConfirmOutcomes() {
+        assertThat(runsWith("--confirm-outcomes").count() / (double) seeds().count())
+                .isBetween(0.28, 0.39);
+    }
+
+    @Test
+    void campaignWithConfirmationUsesOnlyLevelsThatSupportIt() {
+        assertThat(levelsOf(CampaignOptions.parse(List.of("--confirm-outcomes"))::optionsForSeed))
+                .startsWith(5);
+    }
+
+    @ParameterizedTest
+    @ValueSource(strings = {"--seed 10", "--set-quota 0@0", "--activate-version 2@50", "--organizations a,b,c,d"})
+    void replicasConfirmOutcomesOnlyWithTheOption(String line) {
+        for (String option : List.of("", " --confirm-outcomes")) {
+            SimResult result = Simulation.run(SimOptions.parse(OptionText.words(line + option)), false);
+            assertThat(result.violations()).isEmpty();
+            assertThat(result.traffic().containsKey(MessageType.OUTCOME)).isEqualTo(!option.isEmpty());
         }
     }
 

@@ -38,6 +38,7 @@ final class Behaviours {
             case "lie-reply" -> Optional.of(new ReplicaBehaviours.FalseReply());
             case "lie-read" -> Optional.of(new ReplicaBehaviours.StaleRead());
             case "lie-events" -> Optional.of(new FalseEvents());
+            case "lie-outcome" -> Optional.of(new FalseOutcomes());
             case "forge-signature" -> Optional.of(new ReplicaBehaviours.ForgeSignature());
             case "bad-checkpoint" -> Optional.of(new ReplicaBehaviours.BadCheckpoint());
             case "bad-boundary" -> Optional.of(new BoundaryBehaviours.BadBoundary());

@@ -56,6 +56,9 @@ public final class CoverageProbes {
     public static final String TRUSTED_REPLY = "a write completes on the reply of a trusted replica";
     public static final String REPLICA_RECOVERED = "a recovery agent reinstalls its replica with a new key";
 
+    /** The built-in workloads are too cheap for this path, so a campaign does not report its absence. */
+    public static final String CALL_DEFERRED = "a batch defers a call";
+
     private static final List<String> RARE_PATH_PROBES = List.of(
             NEW_VIEW_WITH_NULL_REQUEST,
             COMPETING_PREPARED,

@@ -34,6 +34,7 @@ import io.pbft.simulator.node.World;
 import io.pbft.simulator.workload.Call;
 import io.pbft.simulator.workload.KeyModel;
 import io.pbft.simulator.workload.QuotaApplication;
+import io.pbft.simulator.workload.QuotaModel;
 import io.pbft.simulator.workload.Specification;
 import java.util.List;
 import java.util.Map;
@@ -255,7 +256,7 @@ public final class RunCheckers implements RunObserver {
         if (specification.isPresent()) {
             history.checkByCustomReplay(specification.get(), orderCheck.agreedLog(), budgetCheck);
             specification.get().describeIfAllFailed().ifPresent(reason -> findings.report(Check.SUCCESS, reason));
-            findings.markActiveIf(!(world.application() instanceof QuotaApplication), Check.SUCCESS);
+            findings.markActiveIf(!(specification.get() instanceof QuotaModel), Check.SUCCESS);
         } else {
             linearizabilityDecided = history.checkLinearizable();
             findings.markActiveIf(linearizabilityDecided && history.replyCount() > 0, Check.LINEARIZABILITY);
@@ -333,6 +334,9 @@ public final class RunCheckers implements RunObserver {
     @Override
     public void onResults(int replica, Input.Executed executed) {
         Effect.Execute batch = Objects.requireNonNull(runningBatches.get(replica));
+        if (!executed.deferredCalls().isEmpty()) {
+            world.hitProbe(CoverageProbes.CALL_DEFERRED);
+        }
         orderCheck.onExecuted(replica, budgetCheck.onExecuted(replica, batch, executed));
         history.checkPositions(orderCheck);
         subscriptionCheck.onExecuted(executed);

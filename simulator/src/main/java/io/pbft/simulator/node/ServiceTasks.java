@@ -10,6 +10,7 @@ import io.pbft.protocol.membership.ServiceChange;
 import io.pbft.protocol.service.JarVersion;
 import io.pbft.simulator.NodeFault;
 import io.pbft.simulator.workload.QuotaApplication;
+import io.pbft.simulator.workload.UnusedJarApplication;
 import java.util.List;
 import java.util.Optional;
 
@@ -74,7 +75,8 @@ final class ServiceTasks {
 
     private boolean activatesJars(AdminTask task) {
         return task.kind() == NodeFault.Kind.ACTIVATE_VERSION
-                && !world.application().jars().isEmpty();
+                && !world.application().jars().isEmpty()
+                && !(world.application() instanceof UnusedJarApplication);
     }
 
     /** Activates the pinned jars one at a time, up to the task's version. */

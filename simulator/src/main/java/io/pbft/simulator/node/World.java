@@ -110,20 +110,16 @@ public final class World {
     }
 
     private static Application builtInApplication(SimOptions options, KeyedRandom keyedRandom) {
-        if (options.hasFault(NodeFault.Kind.SET_QUOTA)) {
-            return new QuotaApplication(keyedRandom);
-        }
         int highestVersion = options.faults().stream()
                 .filter(fault -> fault.kind() == NodeFault.Kind.ACTIVATE_VERSION)
                 .mapToInt(fault -> Math.max(1, fault.targetId()))
                 .max()
                 .orElse(0);
-        Application plain =
-                new BuiltInApplication(options.workload(), options.readShare(), keyedRandom, highestVersion);
-        boolean confirmsOutcomes = highestVersion == 0
-                && options.featureLevel() > JarRules.FIRST_LEVEL
-                && (Math.floorMod(options.seed(), 11) == 10
-                        || options.net().dropRateByType().containsKey(MessageType.OUTCOME));
+        Application plain = options.hasFault(NodeFault.Kind.SET_QUOTA)
+                ? new QuotaApplication(keyedRandom)
+                : new BuiltInApplication(options.workload(), options.readShare(), keyedRandom, highestVersion);
+        boolean confirmsOutcomes = options.featureLevel() > JarRules.FIRST_LEVEL
+                && (options.confirmOutcomes() || options.net().dropRateByType().containsKey(MessageType.OUTCOME));
         return confirmsOutcomes ? new UnusedJarApplication(plain) : plain;
     }
 

@@ -20,7 +20,7 @@ import java.util.TreeSet;
  * raise their client's usage above its quota, so a client within its quota must never be rejected. It also checks that the
  * clients with quotas together never grow the state by more than the sum of their quotas. Not thread-safe.
  */
-final class QuotaModel implements Specification {
+public final class QuotaModel implements Specification {
     private static final int TIMERS_PER_OPERATION = 8;
 
     /** The sizes of a value's entry, of a timer's entry without its content, and of its index entry. Keys have two bytes. */
@@ -111,6 +111,8 @@ final class QuotaModel implements Specification {
     private final List<String> findings = new ArrayList<>();
     private Contents contents = new Contents();
     private long revision;
+
+    QuotaModel() {}
 
     @Override
     public Optional<KeyModel.Response> apply(

@@ -1,9 +1,15 @@
 package io.pbft.simulator.workload;
 
+import io.pbft.checkpoint.State;
+import io.pbft.checkpoint.StateView;
+import io.pbft.crypto.Bytes;
 import io.pbft.protocol.service.JarVersion;
+import io.pbft.replica.Operation;
 import io.pbft.replica.StateMachine;
+import io.pbft.replica.VersionedService;
 import io.pbft.replica.service.JarStore;
 import io.pbft.replica.service.PinnedJar;
+import io.pbft.replica.service.PinnedServices;
 import io.pbft.replica.service.ServiceProvider;
 import io.pbft.replica.service.Services;
 import java.util.List;
@@ -26,8 +32,27 @@ public record UnusedJarApplication(Application inner) implements Application {
 
     @Override
     public StateMachine newMachine(String node, boolean correct) {
-        return Services.of(inner.newMachine(node, correct))
-                .withJars(JarStore.of().add(JAR));
+        StateMachine machine = inner.newMachine(node, correct);
+        return new WithJar(
+                machine, Services.of(machine).withJars(JarStore.of().add(JAR)).pinnedServices());
+    }
+
+    /** Bypasses {@link Services} for calls, because it would hide the keys of the application's layers. */
+    private record WithJar(StateMachine inner, Optional<PinnedServices> pinnedServices) implements StateMachine {
+        @Override
+        public Bytes apply(Operation operation, State state) {
+            return inner.apply(operation, state);
+        }
+
+        @Override
+        public Bytes query(Operation operation, StateView state) {
+            return inner.query(operation, state);
+        }
+
+        @Override
+        public List<VersionedService> versionedServices() {
+            return inner.versionedServices();
+        }
     }
 
     @Override
