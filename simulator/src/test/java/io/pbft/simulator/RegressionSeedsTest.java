@@ -306,6 +306,14 @@ class RegressionSeedsTest {
         assertThat(Simulation.run(options, false).violations()).isEmpty();
     }
 
+    /** Replica 3 votes in many windows before its state transfer ends, and only then truncates its journal. */
+    @Test
+    void journalBoundCoversALongStateTransfer() {
+        SimOptions options = recorded("--ops 200 --think 40 --crash 3@0 --restart 3@300 --drop-type state_nodes=1"
+                + " --gst 3s --parameters checkpointInterval=4,window=8,pipelineDepth=1,statusIntervalMillis=50");
+        assertThat(Simulation.run(options, false).violations()).isEmpty();
+    }
+
     /** These runs were recorded at feature level 3, and a different level changes their timing. */
     private static SimOptions recorded(String line) {
         return SimOptions.parse(List.of(("--feature-level 3 " + line).split(" ")));

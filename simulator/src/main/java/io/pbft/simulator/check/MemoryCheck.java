@@ -7,14 +7,29 @@ import io.pbft.replica.core.replicated.ClientTable;
 import io.pbft.replica.core.state.RequestQueue;
 import io.pbft.simulator.NodeFault;
 import io.pbft.simulator.SimOptions;
+import java.util.Map;
+import java.util.TreeMap;
 
-/** Checks the sizes of a correct replica's log, queue, reply cache and journal. */
-record MemoryCheck(ViolationCollector findings, SimOptions options, ProtocolParameters maxParameters) {
+/** Checks the sizes of a correct replica's log, queue, reply cache and journal. Not thread-safe. */
+final class MemoryCheck {
     /** The number of journal entries allowed per log slot and view. */
     private static final int JOURNAL_ENTRIES_PER_SLOT = 5;
 
     /** An outcome and its certificate, which do not depend on the view. */
     private static final int OUTCOME_ENTRIES_PER_SLOT = 2;
+
+    private final ViolationCollector findings;
+    private final SimOptions options;
+    private final ProtocolParameters maxParameters;
+
+    /** By replica, the slots below its window that it could not truncate, until its journal fits the window again. */
+    private final Map<Integer, Long> retainedSlots = new TreeMap<>();
+
+    MemoryCheck(ViolationCollector findings, SimOptions options, ProtocolParameters maxParameters) {
+        this.findings = findings;
+        this.options = options;
+        this.maxParameters = maxParameters;
+    }
 
     void check(int replica, ReplicaReport report, int journalEntries, long highestView, long nowMicros) {
         long window = maxParameters.window();
@@ -35,7 +50,13 @@ record MemoryCheck(ViolationCollector findings, SimOptions options, ProtocolPara
         require(replica, report.cachedReplies(), "cached replies", clients * replies);
         // Each view may order the whole window again, and the previous window may still await its truncation.
         long entriesPerSlot = JOURNAL_ENTRIES_PER_SLOT * (highestView + 2) + 2 * OUTCOME_ENTRIES_PER_SLOT;
-        require(replica, journalEntries, "journal entries", entriesPerSlot * window);
+        if (journalEntries <= entriesPerSlot * window) {
+            retainedSlots.remove(replica);
+        }
+        // A replica that fetches a state votes in a moving window (rule: state before truncation).
+        long lag = Math.max(0, report.stableCheckpoint() - report.lastExecuted());
+        long slots = window + retainedSlots.merge(replica, lag, Math::max);
+        require(replica, journalEntries, "journal entries", entriesPerSlot * slots);
     }
 
     private void require(int replica, long size, String unit, long limit) {
