@@ -163,9 +163,10 @@ OutcomesNext ==
 (* Limits a scope to the runs in which only repairs certify outcomes. *)
 NoVotes == \A r \in Correct : votes[r] = {}
 
-(* Limits a scope to one outcome at a time that is not durable, and to one journaled certificate for each chain. *)
+(* Limits a scope to one checkpoint, one outcome at a time that awaits its vote, and one certificate for each chain. *)
 FewWrites ==
-    /\ Cardinality({p \in Correct \X Chains : p[2] \in computed[p[1]] \ journal[p[1]]}) <= 1
+    /\ Cardinality(checkpoints) <= 1
+    /\ Cardinality({p \in Correct \X Chains : p[2] \in computed[p[1]] \ votes[p[1]]}) <= 1
     /\ \A r, peer \in Correct : r = peer \/ certificates[r] \cap certificates[peer] = {}
 
 ---------------------------------------------------------------------------

@@ -50,6 +50,13 @@ class SpecificationTest {
         assertThat(checked.exitCode()).isEqualTo(1);
     }
 
+    @Test
+    @Tag("slow")
+    void acknowledgedOutcomeSurvivesOnlyIfRepairWaitsForEveryMember() throws IOException, InterruptedException {
+        assertThat(check("outcomes").output()).contains("outcomes: holds in all ");
+        assertThat(check("outcomes=repair-waits-for-quorum").output()).contains("NeverLost does not hold");
+    }
+
     /** Equivalent models reach the same number of states, so a missing or extra rule shows up as a different count. */
     @Test
     @Tag("long")
