@@ -6,6 +6,8 @@ module io.pbft.crypto {
     requires static transitive org.jspecify;
 
     exports io.pbft.crypto;
+    exports io.pbft.crypto.internal to
+            io.pbft.protocol;
     exports io.pbft.crypto.io to
             io.pbft.audit,
             io.pbft.checkpoint,

@@ -68,6 +68,8 @@ module io.pbft.replica {
     exports io.pbft.replica.ledger.replay to
             io.pbft.audit,
             io.pbft.cli;
+    exports io.pbft.replica.legacy to
+            io.pbft.cli;
     exports io.pbft.replica.limits to
             io.pbft.audit,
             io.pbft.cli,

@@ -21,4 +21,9 @@ module io.pbft.protocol {
     exports io.pbft.protocol.repair;
     exports io.pbft.protocol.validation;
     exports io.pbft.protocol.wire;
+
+    // Internal, and shared with the other modules of pbft.
+    exports io.pbft.protocol.check;
+    exports io.pbft.protocol.legacy;
+    exports io.pbft.protocol.service.rules;
 }

@@ -14,4 +14,6 @@ module io.pbft.zookeeper {
 
     exports io.pbft.zookeeper;
     exports io.pbft.zookeeper.tree;
+    // Internal, but tools decode the stored nodes and results.
+    exports io.pbft.zookeeper.tree.internal;
 }

@@ -1,9 +1,11 @@
 package io.pbft.crypto;
 
+import io.pbft.crypto.internal.MerklePathCache;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Optional;
+import org.jetbrains.annotations.ApiStatus;
 
 /**
  * The Merkle tree of RFC 9162, section 2.1. A leaf is hashed as SHA-256(0x00, content) and an inner node as
@@ -24,7 +26,10 @@ import java.util.Optional;
  */
 public final class MerkleTree {
     private static final byte LEAF_TAG = 0x00;
-    static final byte NODE_TAG = 0x01;
+
+    @ApiStatus.Internal
+    @SuppressWarnings("exports")
+    public static final byte NODE_TAG = 0x01;
 
     /** The root of an empty tree, which is the SHA-256 of the empty string (RFC 9162, section 2.1.1). */
     public static final Digest EMPTY_ROOT = Digest.of(Bytes.EMPTY);

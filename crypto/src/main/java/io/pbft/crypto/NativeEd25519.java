@@ -1,5 +1,6 @@
 package io.pbft.crypto;
 
+import io.pbft.crypto.internal.PerThread;
 import java.security.GeneralSecurityException;
 import java.security.KeyFactory;
 import java.security.NoSuchAlgorithmException;

@@ -1,5 +1,6 @@
 package io.pbft.crypto;
 
+import io.pbft.crypto.internal.PerThread;
 import java.security.MessageDigest;
 import java.security.NoSuchAlgorithmException;
 import java.security.Provider;

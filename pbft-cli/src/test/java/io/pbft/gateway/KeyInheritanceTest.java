@@ -18,7 +18,7 @@ import io.pbft.protocol.ClusterConfig;
 import io.pbft.protocol.Outcome;
 import io.pbft.protocol.Predecessor;
 import io.pbft.protocol.ReplyLeaf;
-import io.pbft.protocol.governance.RecoveredBatches;
+import io.pbft.protocol.membership.RecoveredBatches;
 import io.pbft.protocol.message.Checkpoint;
 import io.pbft.protocol.message.CheckpointCertificate;
 import io.pbft.protocol.message.Signed;

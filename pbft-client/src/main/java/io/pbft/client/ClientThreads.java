@@ -4,7 +4,7 @@ import io.pbft.client.runtime.TickTimer;
 import io.pbft.protocol.ClusterConfig;
 import io.pbft.protocol.NodeId;
 import io.pbft.protocol.Verifier;
-import io.pbft.protocol.VerifierContext;
+import io.pbft.protocol.validation.VerifierContext;
 import io.pbft.transport.TransportThreads;
 import java.util.ArrayList;
 import java.util.List;

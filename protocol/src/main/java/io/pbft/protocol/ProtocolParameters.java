@@ -1,5 +1,7 @@
 package io.pbft.protocol;
 
+import io.pbft.protocol.check.RangeCheck;
+
 /**
  * The tunable protocol parameters, which must be equal on all replicas of a cluster. Times are in milliseconds.
  *

@@ -17,6 +17,7 @@ import io.pbft.protocol.message.Prepare;
 import io.pbft.protocol.message.Signed;
 import io.pbft.protocol.message.ViewChange;
 import io.pbft.protocol.message.client.Request;
+import io.pbft.protocol.validation.VerifierResult;
 import java.util.List;
 import org.junit.jupiter.api.Test;
 

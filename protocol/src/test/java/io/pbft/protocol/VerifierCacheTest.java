@@ -11,6 +11,7 @@ import io.pbft.protocol.message.Message;
 import io.pbft.protocol.message.Prepare;
 import io.pbft.protocol.message.PreparedCertificate;
 import io.pbft.protocol.message.Signed;
+import io.pbft.protocol.validation.VerifierResult;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Random;

@@ -18,6 +18,7 @@ import io.pbft.protocol.message.Signed;
 import io.pbft.protocol.message.StableProof;
 import io.pbft.protocol.message.ViewChange;
 import io.pbft.protocol.message.client.Reply;
+import io.pbft.protocol.validation.VerifierResult;
 import java.util.ArrayList;
 import java.util.EnumSet;
 import java.util.List;

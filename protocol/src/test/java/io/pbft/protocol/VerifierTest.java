@@ -40,6 +40,8 @@ import io.pbft.protocol.message.client.Reply.Item;
 import io.pbft.protocol.message.client.ReplyFetch;
 import io.pbft.protocol.message.client.Request;
 import io.pbft.protocol.message.client.SpreadRequest;
+import io.pbft.protocol.validation.VerifierContext;
+import io.pbft.protocol.validation.VerifierResult;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.Collections;

@@ -1,6 +1,6 @@
 package io.pbft.checkpoint.durable;
 
-import io.pbft.checkpoint.lmdb.LongKeys;
+import io.pbft.checkpoint.legacy.LongKeys;
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Digest;
 import java.util.ArrayList;

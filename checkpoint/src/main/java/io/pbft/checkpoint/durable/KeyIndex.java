@@ -1,8 +1,8 @@
 package io.pbft.checkpoint.durable;
 
+import io.pbft.checkpoint.legacy.LongKeys;
 import io.pbft.checkpoint.lmdb.ChecksummedRecords;
 import io.pbft.checkpoint.lmdb.LmdbEnvironment;
-import io.pbft.checkpoint.lmdb.LongKeys;
 import io.pbft.checkpoint.nodelog.KeyChangeListener;
 import io.pbft.crypto.Bytes;
 import java.nio.ByteBuffer;

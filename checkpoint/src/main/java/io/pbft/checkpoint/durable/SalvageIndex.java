@@ -1,7 +1,7 @@
 package io.pbft.checkpoint.durable;
 
-import io.pbft.checkpoint.format1.Format1Salvage;
 import io.pbft.checkpoint.io.IntegrityCheckReader;
+import io.pbft.checkpoint.legacy.Format1Salvage;
 import io.pbft.checkpoint.lmdb.PageSalvage;
 import io.pbft.checkpoint.nodelog.LogSalvage;
 import io.pbft.crypto.Bytes;

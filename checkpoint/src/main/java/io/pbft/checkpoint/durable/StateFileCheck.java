@@ -1,6 +1,6 @@
 package io.pbft.checkpoint.durable;
 
-import io.pbft.checkpoint.format1.Format1Check;
+import io.pbft.checkpoint.legacy.Format1Check;
 import io.pbft.checkpoint.lmdb.ChecksummedRecords;
 import io.pbft.checkpoint.lmdb.LmdbEnvironment;
 import io.pbft.checkpoint.lmdb.LmdbFileCheck;

@@ -1,6 +1,6 @@
 package io.pbft.checkpoint.durable;
 
-import io.pbft.checkpoint.format1.Format1State;
+import io.pbft.checkpoint.legacy.Format1State;
 import io.pbft.checkpoint.lmdb.LmdbEnvironment;
 import io.pbft.checkpoint.tree.CheckpointId;
 import io.pbft.checkpoint.tree.StateEntry;

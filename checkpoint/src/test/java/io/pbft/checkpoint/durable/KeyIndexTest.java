@@ -5,10 +5,10 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.pbft.checkpoint.StateView;
 import io.pbft.checkpoint.StorageFailure;
+import io.pbft.checkpoint.legacy.LongKeys;
 import io.pbft.checkpoint.lmdb.ChecksummedRecords;
 import io.pbft.checkpoint.lmdb.LmdbEnvironment;
 import io.pbft.checkpoint.lmdb.LmdbEnvironment.TransactionLimit;
-import io.pbft.checkpoint.lmdb.LongKeys;
 import io.pbft.checkpoint.tree.StateTree;
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Digest;

@@ -13,7 +13,7 @@ import io.pbft.protocol.membership.Feature;
 import io.pbft.protocol.membership.ServiceReport;
 import io.pbft.protocol.service.JarVersion;
 import io.pbft.protocol.service.WorkLimits;
-import io.pbft.replica.limits.NewApi;
+import io.pbft.replica.legacy.NewApi;
 import io.pbft.replica.service.PinnedJar;
 import io.pbft.support.CliException;
 import io.pbft.support.Exit;

@@ -6,7 +6,7 @@ import io.pbft.cli.support.InputFile;
 import io.pbft.cli.support.ProgressReporter;
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.NativeProvider;
-import io.pbft.protocol.governance.RecoveredBatches;
+import io.pbft.protocol.membership.RecoveredBatches;
 import io.pbft.replica.server.disk.BackupFile;
 import io.pbft.replica.text.PlainText;
 import io.pbft.support.CliException;

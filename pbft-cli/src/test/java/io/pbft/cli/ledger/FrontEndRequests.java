@@ -8,8 +8,8 @@ import io.pbft.etcd.codec.Command;
 import io.pbft.protocol.service.Service;
 import io.pbft.zookeeper.tree.Acl;
 import io.pbft.zookeeper.tree.TreeRequest;
-import io.pbft.zookeeper.tree.TreeResult;
 import io.pbft.zookeeper.tree.Write;
+import io.pbft.zookeeper.tree.internal.TreeResult;
 import java.util.List;
 import java.util.Optional;
 

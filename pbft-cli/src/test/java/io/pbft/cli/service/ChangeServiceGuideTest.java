@@ -16,7 +16,7 @@ import io.pbft.protocol.service.Command;
 import io.pbft.protocol.service.JarVersion;
 import io.pbft.protocol.service.Query;
 import io.pbft.replica.kv.KvStateMachine;
-import io.pbft.replica.limits.NewApi;
+import io.pbft.replica.legacy.NewApi;
 import io.pbft.replica.server.NewCluster;
 import io.pbft.replica.server.ReplicaFolder;
 import io.pbft.replica.server.ReplicaServer;

@@ -4,7 +4,7 @@ import io.pbft.protocol.Administrators;
 import io.pbft.protocol.Limits;
 import io.pbft.protocol.ProtocolParameters;
 import io.pbft.protocol.Quorum;
-import io.pbft.protocol.RangeCheck;
+import io.pbft.protocol.check.RangeCheck;
 import io.pbft.protocol.membership.Members;
 import io.pbft.protocol.membership.RecoveryAgentIds;
 import io.pbft.protocol.message.client.Request;

@@ -22,7 +22,7 @@ public final class ClassRewriter {
     }
 
     /** @param edit must maintain the stack map frames and the sizes of the stacks */
-    static byte[] rewrite(byte[] classFile, Consumer<ClassNode> edit) {
+    public static byte[] rewrite(byte[] classFile, Consumer<ClassNode> edit) {
         ClassReader reader = reader(classFile);
         ClassNode type = new ClassNode();
         reader.accept(type, ClassReader.EXPAND_FRAMES);

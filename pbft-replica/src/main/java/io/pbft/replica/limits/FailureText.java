@@ -1,6 +1,6 @@
 package io.pbft.replica.limits;
 
-import io.pbft.protocol.MachineErrors;
+import io.pbft.protocol.check.MachineErrors;
 
 /** Converts an application exception into the error text that clients receive. */
 public final class FailureText {

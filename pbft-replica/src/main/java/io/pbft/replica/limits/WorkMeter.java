@@ -1,12 +1,12 @@
 package io.pbft.replica.limits;
 
 import io.pbft.checkpoint.StorageFailure;
-import io.pbft.protocol.MachineErrors;
+import io.pbft.protocol.check.MachineErrors;
 import io.pbft.protocol.membership.Feature;
 import io.pbft.protocol.membership.JarRules;
-import io.pbft.protocol.service.ForeignMessages;
-import io.pbft.protocol.service.FormatMeter;
 import io.pbft.protocol.service.WorkLimits;
+import io.pbft.protocol.service.rules.ForeignMessages;
+import io.pbft.protocol.service.rules.FormatMeter;
 import java.util.Objects;
 import java.util.function.LongConsumer;
 import java.util.function.Supplier;

@@ -1,5 +1,5 @@
 /**
- * Limits and tracks the calls of services, and hides newer API from jars of a lower feature level. Not public API.
+ * Limits and tracks the calls of services. Not public API.
  *
  * <p>Every cost in this package decides which operations fail. The costs therefore belong to feature level 4, and a change
  * needs a new level.

@@ -3,7 +3,7 @@ package io.pbft.replica.schema;
 import io.pbft.checkpoint.StateView;
 import io.pbft.checkpoint.StateView.Entry;
 import io.pbft.crypto.Bytes;
-import io.pbft.protocol.MachineErrors;
+import io.pbft.protocol.check.MachineErrors;
 import java.util.List;
 import java.util.OptionalLong;
 import java.util.function.Consumer;

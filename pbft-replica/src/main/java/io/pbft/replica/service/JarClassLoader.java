@@ -1,11 +1,11 @@
 package io.pbft.replica.service;
 
 import io.pbft.protocol.membership.JarRules;
+import io.pbft.replica.legacy.NewApi;
 import io.pbft.replica.limits.AgreedCode;
 import io.pbft.replica.limits.Instrumenter;
 import io.pbft.replica.limits.JarClasses;
 import io.pbft.replica.limits.JdkGenerators;
-import io.pbft.replica.limits.NewApi;
 import java.io.ByteArrayInputStream;
 import java.io.InputStream;
 import java.net.MalformedURLException;

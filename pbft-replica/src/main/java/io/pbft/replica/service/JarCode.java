@@ -1,6 +1,6 @@
 package io.pbft.replica.service;
 
-import io.pbft.protocol.MachineErrors;
+import io.pbft.protocol.check.MachineErrors;
 import io.pbft.replica.limits.FailureText;
 import io.pbft.replica.limits.WorkMeter;
 import java.util.function.Supplier;

@@ -2,13 +2,13 @@ package io.pbft.replica.service;
 
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Digest;
-import io.pbft.protocol.MachineErrors;
+import io.pbft.protocol.check.MachineErrors;
 import io.pbft.protocol.membership.FeatureLevel;
 import io.pbft.protocol.membership.JarRules;
 import io.pbft.protocol.service.JarVersion;
 import io.pbft.protocol.service.Rejection;
+import io.pbft.replica.legacy.NewApi;
 import io.pbft.replica.limits.JarClasses;
-import io.pbft.replica.limits.NewApi;
 import java.io.ByteArrayInputStream;
 import java.io.EOFException;
 import java.io.IOException;

@@ -1,6 +1,6 @@
 package io.pbft.replica.table;
 
-import io.pbft.protocol.MachineErrors;
+import io.pbft.protocol.check.MachineErrors;
 import io.pbft.protocol.service.Rejection;
 import io.pbft.replica.limits.LimitExceededException;
 import io.pbft.replica.limits.WorkMeter;

@@ -1,7 +1,7 @@
 package io.pbft.replica.table;
 
 import io.pbft.crypto.Bytes;
-import io.pbft.protocol.service.FormatMeter;
+import io.pbft.protocol.service.rules.FormatMeter;
 import java.time.Instant;
 import java.time.LocalDate;
 import java.time.format.DateTimeFormatter;

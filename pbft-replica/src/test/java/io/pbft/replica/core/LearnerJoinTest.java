@@ -135,7 +135,7 @@ class LearnerJoinTest extends ReconfigurableCluster {
                     world.sealer(4).asLearner().seal(request).message());
             assertThat(
                             world.verdict(letter, world.node(0).publishedKeys)
-                                    instanceof io.pbft.protocol.VerifierResult.Accepted)
+                                    instanceof io.pbft.protocol.validation.VerifierResult.Accepted)
                     .isEqualTo(operation instanceof AdminOperation.LearnerReady);
         }
     }

@@ -2,8 +2,8 @@ package io.pbft.protocol.codec;
 
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Digest;
-import io.pbft.crypto.MerkleMultiProof;
 import io.pbft.crypto.MerkleTree;
+import io.pbft.crypto.internal.MerkleMultiProof;
 import io.pbft.protocol.MalformedMessage;
 import io.pbft.protocol.MalformedMessage.Reason;
 import io.pbft.protocol.ReplyLeaf;

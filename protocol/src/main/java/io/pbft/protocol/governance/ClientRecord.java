@@ -47,7 +47,9 @@ public record ClientRecord(PublicKey key, String name, String owner, Rights righ
     }
 
     /** Returns the record that an addition or update registers. */
-    static Optional<ClientRecord> introducedBy(Action change) {
+    @ApiStatus.Internal
+    @SuppressWarnings("exports")
+    public static Optional<ClientRecord> introducedBy(Action change) {
         if (change instanceof Action.UpdateClient update) {
             return Optional.of(update.after());
         }

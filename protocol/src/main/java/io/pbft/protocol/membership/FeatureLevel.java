@@ -2,6 +2,7 @@ package io.pbft.protocol.membership;
 
 import io.pbft.crypto.Digest;
 import io.pbft.protocol.ConfigException;
+import io.pbft.protocol.legacy.LayerChecks;
 import java.util.List;
 import java.util.stream.IntStream;
 

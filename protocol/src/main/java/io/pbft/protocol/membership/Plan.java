@@ -14,7 +14,6 @@ import io.pbft.protocol.MalformedMessage;
 import io.pbft.protocol.ProtocolParameters;
 import io.pbft.protocol.Quorum;
 import io.pbft.protocol.governance.Charter;
-import io.pbft.protocol.governance.EraConfig;
 import io.pbft.protocol.governance.Proposal;
 import io.pbft.protocol.wire.WireReader;
 import io.pbft.protocol.wire.WireWriter;

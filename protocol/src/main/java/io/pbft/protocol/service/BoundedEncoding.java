@@ -3,6 +3,7 @@ package io.pbft.protocol.service;
 import com.google.errorprone.annotations.CanIgnoreReturnValue;
 import io.pbft.crypto.Bytes;
 import io.pbft.protocol.Limits;
+import io.pbft.protocol.service.rules.FormatMeter;
 import java.util.Map;
 import java.util.function.LongConsumer;
 import org.jetbrains.annotations.ApiStatus;

@@ -1,7 +1,8 @@
 package io.pbft.protocol.service;
 
 import io.pbft.crypto.Bytes;
-import io.pbft.protocol.MachineErrors;
+import io.pbft.protocol.check.MachineErrors;
+import io.pbft.protocol.service.rules.FormatMeter;
 
 /** A format that consists of an encoding function and a decoding function. */
 record FunctionFormat<T>(String typeName, Format.Step<T, Bytes> encoder, Format.Step<Bytes, T> decoder)

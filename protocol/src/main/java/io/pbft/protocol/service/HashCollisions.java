@@ -1,5 +1,6 @@
 package io.pbft.protocol.service;
 
+import io.pbft.protocol.service.rules.FormatMeter;
 import java.lang.reflect.Field;
 import java.util.ArrayList;
 import java.util.Collection;

@@ -17,6 +17,7 @@ import com.fasterxml.jackson.databind.jsontype.TypeSerializer;
 import com.fasterxml.jackson.databind.module.SimpleModule;
 import com.fasterxml.jackson.databind.ser.Serializers;
 import io.pbft.crypto.Bytes;
+import io.pbft.protocol.service.rules.FormatMeter;
 import java.io.IOException;
 import java.time.DateTimeException;
 import java.time.Duration;

@@ -11,6 +11,7 @@ import com.fasterxml.jackson.databind.deser.BeanDeserializerModifier;
 import com.fasterxml.jackson.databind.deser.std.CollectionDeserializer;
 import com.fasterxml.jackson.databind.deser.std.DelegatingDeserializer;
 import com.fasterxml.jackson.databind.type.CollectionType;
+import io.pbft.protocol.service.rules.FormatMeter;
 import java.io.IOException;
 import java.math.BigDecimal;
 import java.time.LocalDate;

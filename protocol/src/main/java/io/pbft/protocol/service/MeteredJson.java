@@ -1,6 +1,7 @@
 package io.pbft.protocol.service;
 
 import io.pbft.crypto.Bytes;
+import io.pbft.protocol.service.rules.FormatMeter;
 import java.io.ByteArrayOutputStream;
 
 /** Charges for JSON text before it is parsed or buffered. The sum does not depend on how Jackson divides its output. */

@@ -1,6 +1,7 @@
 package io.pbft.protocol.service;
 
-import io.pbft.protocol.MachineErrors;
+import io.pbft.protocol.check.MachineErrors;
+import io.pbft.protocol.service.rules.ForeignMessages;
 import java.util.ArrayList;
 import java.util.HexFormat;
 import java.util.List;

@@ -11,8 +11,6 @@ import io.pbft.protocol.Rejection;
 import io.pbft.protocol.ReplyRoot;
 import io.pbft.protocol.Statement;
 import io.pbft.protocol.Verifier;
-import io.pbft.protocol.VerifierContext;
-import io.pbft.protocol.VerifierResult;
 import io.pbft.protocol.codec.Codec;
 import io.pbft.protocol.membership.Members;
 import io.pbft.protocol.membership.Plan;

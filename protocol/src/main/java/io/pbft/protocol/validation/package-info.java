@@ -1,2 +1,2 @@
-/** Internal: the structural checks and the signature cache that {@link io.pbft.protocol.Verifier} uses. */
+/** Internal: the inputs, results, structural checks and signature cache of {@link io.pbft.protocol.Verifier}. */
 package io.pbft.protocol.validation;

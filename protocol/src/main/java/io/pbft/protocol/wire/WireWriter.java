@@ -2,8 +2,8 @@ package io.pbft.protocol.wire;
 
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Digest;
-import io.pbft.crypto.PerThread;
 import io.pbft.crypto.Signature;
+import io.pbft.crypto.internal.PerThread;
 import java.lang.invoke.MethodHandles;
 import java.lang.invoke.VarHandle;
 import java.nio.ByteBuffer;

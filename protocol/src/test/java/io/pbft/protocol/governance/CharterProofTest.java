@@ -18,6 +18,7 @@ import io.pbft.protocol.Link;
 import io.pbft.protocol.NodeId;
 import io.pbft.protocol.codec.Codec;
 import io.pbft.protocol.membership.Change.Approval;
+import io.pbft.protocol.membership.EraConfig;
 import io.pbft.protocol.membership.KeyRenewal;
 import io.pbft.protocol.membership.Plan;
 import io.pbft.protocol.proof.EraProofChain;

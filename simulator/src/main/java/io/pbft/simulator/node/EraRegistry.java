@@ -2,16 +2,16 @@ package io.pbft.simulator.node;
 
 import io.pbft.crypto.PublicKey;
 import io.pbft.crypto.SignatureScheme;
-import io.pbft.protocol.ClientKeys;
 import io.pbft.protocol.ClusterConfig.ReplicaInfo;
 import io.pbft.protocol.Era;
 import io.pbft.protocol.Link;
 import io.pbft.protocol.Verifier;
-import io.pbft.protocol.VerifierContext;
 import io.pbft.protocol.membership.AdminResult;
 import io.pbft.protocol.membership.Plan;
 import io.pbft.protocol.message.CheckpointCertificate;
 import io.pbft.protocol.message.Signed;
+import io.pbft.protocol.validation.ClientKeys;
+import io.pbft.protocol.validation.VerifierContext;
 import io.pbft.replica.core.Config;
 import io.pbft.replica.core.ExecutionParameters;
 import io.pbft.replica.core.GenesisRegistry;

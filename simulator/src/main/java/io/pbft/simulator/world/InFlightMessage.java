@@ -2,8 +2,8 @@ package io.pbft.simulator.world;
 
 import io.pbft.protocol.NodeId;
 import io.pbft.protocol.Verifier;
-import io.pbft.protocol.VerifierResult;
 import io.pbft.protocol.message.Message;
+import io.pbft.protocol.validation.VerifierResult;
 import org.jspecify.annotations.Nullable;
 
 /**

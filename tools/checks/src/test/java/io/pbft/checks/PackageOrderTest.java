@@ -19,10 +19,10 @@ class PackageOrderTest {
     private static final Map<String, String> ORDER = Map.ofEntries(
             entry(
                     "io.pbft.protocol",
-                    "wire ledger kv service membership+governance message codec validation proof repair"),
+                    "check legacy wire ledger kv service membership+governance message codec validation proof repair"),
             entry("io.pbft.client", "core discovery runtime kv service admin"),
             entry("io.pbft.zookeeper", "tree jute mirror core snapshot"),
-            entry("io.pbft.checkpoint", "io journal tree store lmdb nodelog format1 durable"),
+            entry("io.pbft.checkpoint", "io journal tree store lmdb nodelog legacy durable"),
             entry(
                     "io.pbft.replica.core",
                     "replicated state execution checkpoint outcome monitor ordering viewchange engine"),
@@ -33,7 +33,7 @@ class PackageOrderTest {
                             + " backup governance admin recover ledger bench demo guest"),
             entry(
                     "io.pbft.replica",
-                    "text core journal outcome votes transfer limits kv timer table schema service driver frontend ledger server"),
+                    "text core journal outcome votes transfer limits legacy kv timer table schema service driver frontend ledger server"),
             entry("io.pbft.replica.ledger", "files location proof replay"),
             entry(
                     "io.pbft.simulator",
@@ -76,8 +76,6 @@ class PackageOrderTest {
                 .containsExactly(path + " uses tree");
         assertThat(violations(Source.of(path, "package io.pbft.checkpoint.store;\n" + use)))
                 .isEmpty();
-        assertThat(violations(Source.of(path, "package io.pbft.checkpoint.io;\n" + use.replace("tree", "format1"))))
-                .containsExactly(path + " uses format1");
         assertThat(violations(Source.of(path, "package io.pbft.checkpoint.other;\n")))
                 .hasSize(1);
     }

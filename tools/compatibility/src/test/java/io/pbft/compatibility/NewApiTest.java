@@ -3,7 +3,7 @@ package io.pbft.compatibility;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.pbft.protocol.membership.FeatureLevel;
-import io.pbft.replica.limits.NewApi;
+import io.pbft.replica.legacy.NewApi;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -18,7 +18,7 @@ import org.objectweb.asm.tree.ClassNode;
 
 /** Generates the lists of the API that earlier releases lack, which replicas hide from a jar of a lower feature level. */
 class NewApiTest {
-    private static final Path DIRECTORY = Path.of("../../pbft-replica/src/main/resources/io/pbft/replica/limits");
+    private static final Path DIRECTORY = Path.of("../../pbft-replica/src/main/resources/io/pbft/replica/legacy");
 
     @ParameterizedTest
     @CsvSource({"0.5.0, new-api.txt", "0.6.0, new-api-5.txt", "0.7.0, new-api-6.txt"})

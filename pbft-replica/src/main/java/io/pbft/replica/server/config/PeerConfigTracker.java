@@ -2,9 +2,9 @@ package io.pbft.replica.server.config;
 
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.PublicKey;
-import io.pbft.protocol.ClientKeys;
 import io.pbft.protocol.ClusterConfig;
 import io.pbft.protocol.ClusterConfig.ClientInfo;
+import io.pbft.protocol.validation.ClientKeys;
 import io.pbft.replica.core.ExecutionParameters;
 import java.util.ArrayList;
 import java.util.Collections;

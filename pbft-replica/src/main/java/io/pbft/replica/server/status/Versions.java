@@ -2,9 +2,9 @@ package io.pbft.replica.server.status;
 
 import com.fasterxml.jackson.annotation.JsonIgnoreProperties;
 import io.pbft.protocol.ClusterConfig;
+import io.pbft.protocol.legacy.LayerChecks;
 import io.pbft.protocol.membership.Feature;
 import io.pbft.protocol.membership.FeatureLevel;
-import io.pbft.protocol.membership.LayerChecks;
 import io.pbft.replica.core.CoreEvent;
 import io.pbft.replica.server.ReplicaStatus;
 import io.pbft.replica.server.config.ServiceIdentity;

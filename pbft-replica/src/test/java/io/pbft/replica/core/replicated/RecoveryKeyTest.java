@@ -190,6 +190,6 @@ class RecoveryKeyTest {
                                 new Sealer(first.clusterId(), sender, agent)
                                         .seal(request)
                                         .message())
-                instanceof io.pbft.protocol.VerifierResult.Accepted;
+                instanceof io.pbft.protocol.validation.VerifierResult.Accepted;
     }
 }

@@ -9,7 +9,7 @@ import io.pbft.guest.wire.GuestRequest;
 import io.pbft.guest.wire.GuestStatus;
 import io.pbft.guest.wire.LaunchSpec;
 import io.pbft.guest.wire.StepResult;
-import io.pbft.protocol.MachineErrors;
+import io.pbft.protocol.check.MachineErrors;
 import io.pbft.replica.Operation;
 import java.util.List;
 import java.util.SortedSet;

@@ -2,7 +2,7 @@ package io.pbft.zookeeper.core;
 
 import io.pbft.crypto.Bytes;
 import io.pbft.zookeeper.jute.JuteReader;
-import io.pbft.zookeeper.tree.Sessions;
+import io.pbft.zookeeper.tree.internal.Sessions;
 import java.util.Optional;
 
 /**

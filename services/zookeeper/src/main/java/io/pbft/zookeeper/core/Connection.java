@@ -1,8 +1,8 @@
 package io.pbft.zookeeper.core;
 
 import io.pbft.zookeeper.jute.JuteReader;
-import io.pbft.zookeeper.tree.Caller;
 import io.pbft.zookeeper.tree.Id;
+import io.pbft.zookeeper.tree.internal.Caller;
 import java.nio.ByteBuffer;
 import java.util.ArrayDeque;
 import java.util.ArrayList;

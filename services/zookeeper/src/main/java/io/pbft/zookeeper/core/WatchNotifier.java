@@ -2,10 +2,10 @@ package io.pbft.zookeeper.core;
 
 import io.pbft.zookeeper.mirror.TreeMirror;
 import io.pbft.zookeeper.tree.Acl;
-import io.pbft.zookeeper.tree.Node;
-import io.pbft.zookeeper.tree.TreeEvent;
 import io.pbft.zookeeper.tree.Write;
-import io.pbft.zookeeper.tree.WriteOutcome;
+import io.pbft.zookeeper.tree.internal.Node;
+import io.pbft.zookeeper.tree.internal.TreeEvent;
+import io.pbft.zookeeper.tree.internal.WriteOutcome;
 import java.util.List;
 import java.util.Optional;
 import java.util.SortedSet;

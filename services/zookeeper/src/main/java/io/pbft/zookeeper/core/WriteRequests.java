@@ -3,11 +3,11 @@ package io.pbft.zookeeper.core;
 import io.pbft.zookeeper.jute.JuteReader;
 import io.pbft.zookeeper.jute.JuteWriter;
 import io.pbft.zookeeper.mirror.TreeMirror;
-import io.pbft.zookeeper.tree.Errors;
-import io.pbft.zookeeper.tree.TreeError;
-import io.pbft.zookeeper.tree.TreeEvent;
 import io.pbft.zookeeper.tree.Write;
-import io.pbft.zookeeper.tree.WriteOutcome;
+import io.pbft.zookeeper.tree.internal.Errors;
+import io.pbft.zookeeper.tree.internal.TreeError;
+import io.pbft.zookeeper.tree.internal.TreeEvent;
+import io.pbft.zookeeper.tree.internal.WriteOutcome;
 import java.util.ArrayList;
 import java.util.List;
 

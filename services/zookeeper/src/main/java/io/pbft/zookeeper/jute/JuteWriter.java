@@ -3,7 +3,7 @@ package io.pbft.zookeeper.jute;
 import com.google.errorprone.annotations.CanIgnoreReturnValue;
 import io.pbft.crypto.Bytes;
 import io.pbft.zookeeper.tree.Acl;
-import io.pbft.zookeeper.tree.Node;
+import io.pbft.zookeeper.tree.internal.Node;
 import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
 import java.util.Arrays;

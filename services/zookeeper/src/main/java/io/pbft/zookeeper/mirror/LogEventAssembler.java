@@ -2,12 +2,12 @@ package io.pbft.zookeeper.mirror;
 
 import io.pbft.checkpoint.StateView;
 import io.pbft.crypto.Bytes;
-import io.pbft.zookeeper.tree.Keys;
-import io.pbft.zookeeper.tree.TreeCodec;
-import io.pbft.zookeeper.tree.TreeEvent;
-import io.pbft.zookeeper.tree.TreeLog;
 import io.pbft.zookeeper.tree.TreeRequest;
-import io.pbft.zookeeper.tree.TreeResult;
+import io.pbft.zookeeper.tree.internal.Keys;
+import io.pbft.zookeeper.tree.internal.TreeCodec;
+import io.pbft.zookeeper.tree.internal.TreeEvent;
+import io.pbft.zookeeper.tree.internal.TreeLog;
+import io.pbft.zookeeper.tree.internal.TreeResult;
 import java.util.ArrayList;
 import java.util.List;
 

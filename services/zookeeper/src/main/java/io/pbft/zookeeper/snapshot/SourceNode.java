@@ -2,7 +2,7 @@ package io.pbft.zookeeper.snapshot;
 
 import io.pbft.crypto.Bytes;
 import io.pbft.zookeeper.tree.Acl;
-import io.pbft.zookeeper.tree.Node;
+import io.pbft.zookeeper.tree.internal.Node;
 import java.util.List;
 import java.util.Optional;
 import org.jspecify.annotations.Nullable;

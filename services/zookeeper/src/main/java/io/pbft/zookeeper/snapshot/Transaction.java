@@ -3,7 +3,7 @@ package io.pbft.zookeeper.snapshot;
 import io.pbft.crypto.Bytes;
 import io.pbft.zookeeper.core.Opcodes;
 import io.pbft.zookeeper.jute.JuteReader;
-import io.pbft.zookeeper.tree.Node;
+import io.pbft.zookeeper.tree.internal.Node;
 import java.util.ArrayList;
 import java.util.List;
 

@@ -1,6 +1,7 @@
 package io.pbft.zookeeper.tree;
 
 import io.pbft.crypto.Bytes;
+import io.pbft.zookeeper.tree.internal.TreeResult;
 import java.util.List;
 import org.jetbrains.annotations.ApiStatus;
 
@@ -10,8 +11,8 @@ import org.jetbrains.annotations.ApiStatus;
 public record Acl(int perms, Id id) {
     public static final int READ = 1;
     public static final int WRITE = 2;
-    static final int CREATE = 4;
-    static final int DELETE = 8;
+    public static final int CREATE = 4;
+    public static final int DELETE = 8;
     public static final int ADMIN = 16;
 
     /**

@@ -15,7 +15,7 @@ public record Id(String scheme, String id) {
      * The scheme for the cluster client that signed a write. Replicas verify the signature, so a front end cannot forge
      * it.
      */
-    static final String PBFT = "pbft";
+    public static final String PBFT = "pbft";
 
-    static final Id ANYONE = new Id(WORLD, "anyone");
+    public static final Id ANYONE = new Id(WORLD, "anyone");
 }

@@ -3,15 +3,9 @@ package io.pbft.zookeeper.tree;
 import io.pbft.checkpoint.State;
 import io.pbft.checkpoint.StateView;
 import io.pbft.crypto.Bytes;
-import io.pbft.protocol.wire.WireReader;
 import io.pbft.replica.Operation;
 import io.pbft.replica.StateMachine;
-import io.pbft.replica.frontend.SessionClock;
-import io.pbft.replica.frontend.Upload;
-import io.pbft.replica.limits.CallWork;
-import java.util.ArrayList;
-import java.util.List;
-import java.util.Optional;
+import io.pbft.zookeeper.tree.internal.TreeExecutor;
 
 /**
  * The state machine that stores ZooKeeper's nodes and sessions. Front ends submit writes on behalf of their sessions

@@ -6,6 +6,9 @@ import io.pbft.protocol.MalformedMessage.Reason;
 import io.pbft.protocol.wire.WireReader;
 import io.pbft.protocol.wire.WireWriter;
 import io.pbft.replica.frontend.Upload;
+import io.pbft.zookeeper.tree.internal.TreeCodec;
+import io.pbft.zookeeper.tree.internal.TreeLog;
+import io.pbft.zookeeper.tree.internal.TreeResult;
 import java.util.ArrayList;
 import java.util.List;
 

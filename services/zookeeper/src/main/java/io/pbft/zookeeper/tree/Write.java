@@ -2,6 +2,8 @@ package io.pbft.zookeeper.tree;
 
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Signature;
+import io.pbft.zookeeper.tree.internal.Sessions;
+import io.pbft.zookeeper.tree.internal.WriteOutcome;
 import java.util.List;
 import java.util.Optional;
 import org.jetbrains.annotations.ApiStatus;

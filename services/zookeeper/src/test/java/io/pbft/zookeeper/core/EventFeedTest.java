@@ -5,10 +5,10 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.pbft.crypto.Bytes;
 import io.pbft.zookeeper.tree.Acl;
-import io.pbft.zookeeper.tree.ChangeNotice;
 import io.pbft.zookeeper.tree.Id;
-import io.pbft.zookeeper.tree.TreeDriver;
 import io.pbft.zookeeper.tree.Write;
+import io.pbft.zookeeper.tree.internal.ChangeNotice;
+import io.pbft.zookeeper.tree.internal.TreeDriver;
 import java.nio.ByteBuffer;
 import java.util.ArrayDeque;
 import java.util.List;

@@ -3,7 +3,7 @@ package io.pbft.zookeeper.core;
 import io.pbft.crypto.Bytes;
 import io.pbft.zookeeper.jute.JuteReader;
 import io.pbft.zookeeper.jute.JuteWriter;
-import io.pbft.zookeeper.tree.TreeDriver;
+import io.pbft.zookeeper.tree.internal.TreeDriver;
 import java.nio.ByteBuffer;
 import java.util.ArrayDeque;
 import java.util.Optional;

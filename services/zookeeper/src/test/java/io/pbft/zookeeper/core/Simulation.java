@@ -1,8 +1,8 @@
 package io.pbft.zookeeper.core;
 
 import io.pbft.crypto.Bytes;
-import io.pbft.zookeeper.tree.ChangeNotice;
-import io.pbft.zookeeper.tree.TreeDriver;
+import io.pbft.zookeeper.tree.internal.ChangeNotice;
+import io.pbft.zookeeper.tree.internal.TreeDriver;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.List;

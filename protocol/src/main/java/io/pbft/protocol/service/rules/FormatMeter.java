@@ -1,0 +1,73 @@
+package io.pbft.protocol.service.rules;
+
+import io.pbft.crypto.Bytes;
+import java.math.BigDecimal;
+import java.math.BigInteger;
+import java.time.temporal.Temporal;
+import java.time.temporal.TemporalAmount;
+import java.util.UUID;
+import java.util.function.LongConsumer;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Internal. Charges the work of formats and tables to the current call of a jar with feature level 5 or higher. The prices
+ * decide replicated results, so changing one needs a new level. The benchmark {@code steps} compares them with CPU time.
+ */
+public final class FormatMeter {
+    /** Exceeds every limit. */
+    public static final long ALL_STEPS = Long.MAX_VALUE;
+
+    public static final int ELEMENT_STEPS = 20;
+    public static final int FIELD_STEPS = 4;
+    public static final int TIME_STEPS = 150;
+    private static final int CONVERSION_STEPS = 30;
+
+    /** Only a number with an exponent of more than three digits can be decoded to more digits than this. */
+    private static final int DIGITS_MAX = 3_000;
+
+    private static final ThreadLocal<@Nullable LongConsumer> CURRENT = new ThreadLocal<>();
+
+    private FormatMeter() {}
+
+    /** Sets the receiver of this thread's steps, which throws an {@link Error} at the limit. */
+    public static void set(@Nullable LongConsumer meter) {
+        CURRENT.set(meter);
+    }
+
+    public static @Nullable LongConsumer get() {
+        return CURRENT.get();
+    }
+
+    public static boolean isActive() {
+        return get() != null;
+    }
+
+    public static void charge(long steps) {
+        LongConsumer meter = get();
+        if (meter != null) {
+            meter.accept(steps);
+        }
+    }
+
+    /** Charges for converting a value to or from text, beyond the price of that text. */
+    public static void chargeScalar(@Nullable Object value) {
+        if (value instanceof String || value instanceof Long || value instanceof Integer) {
+            return;
+        }
+        if (value instanceof BigInteger whole) {
+            chargeScalar(new BigDecimal(whole));
+        } else if (value instanceof BigDecimal number) {
+            // An addition expands the exponent into digits, and stripping or dividing these takes quadratic time.
+            long digits = number.unscaledValue().bitLength() / 3 + Math.abs((long) number.scale());
+            charge(digits > DIGITS_MAX ? ALL_STEPS : CONVERSION_STEPS + digits * digits / 8);
+        } else if (value instanceof Bytes bytes) {
+            charge(bytes.size() / 2);
+        } else if (value instanceof byte[] bytes) {
+            charge(bytes.length / 2);
+        } else if (value instanceof Double || value instanceof Float || value instanceof UUID) {
+            charge(CONVERSION_STEPS);
+        } else if (value instanceof Temporal || value instanceof TemporalAmount) {
+            charge(TIME_STEPS);
+        }
+    }
+}
