@@ -2,13 +2,12 @@ package io.pbft.replica.limits;
 
 import io.pbft.checkpoint.StorageFailure;
 import io.pbft.protocol.check.MachineErrors;
-import io.pbft.protocol.membership.Feature;
 import io.pbft.protocol.membership.JarRules;
 import io.pbft.protocol.service.WorkLimits;
 import io.pbft.protocol.service.rules.ForeignMessages;
 import io.pbft.protocol.service.rules.FormatMeter;
+import io.pbft.protocol.service.rules.JarBehavior;
 import java.util.Objects;
-import java.util.function.LongConsumer;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
@@ -34,9 +33,14 @@ public final class WorkMeter {
     private static final ThreadLocal<WorkMeter> CURRENT = ThreadLocal.withInitial(
             () -> FormatMeter.get() instanceof FormatCharges inherited ? inherited.meter() : unlimited());
 
-    private record FormatCharges(WorkMeter meter) implements LongConsumer {
+    private record FormatCharges(WorkMeter meter) implements FormatMeter.Call {
         @Override
-        public void accept(long steps) {
+        public int level() {
+            return meter.level;
+        }
+
+        @Override
+        public void charge(long steps) {
             meter.orLogging().chargeData(Math.min(steps, meter.stepsMax + 1));
         }
     }
@@ -44,8 +48,8 @@ public final class WorkMeter {
     private final long stepsMax;
     private final int depthMax;
 
-    /** Whether the jar has the costs and messages of {@link Feature#JAR_LEVELS}. */
-    private final boolean isRevised;
+    /** The feature level of the jar's activation, or 0 outside a limited call. */
+    private final int level;
 
     private @Nullable WorkMeter outer;
     private @Nullable WorkMeter logging;
@@ -86,14 +90,14 @@ public final class WorkMeter {
         }
     }
 
-    private WorkMeter(long stepsMax, int depthMax, boolean isRevised) {
-        this.isRevised = isRevised;
+    private WorkMeter(long stepsMax, int depthMax, int level) {
+        this.level = level;
         this.stepsMax = stepsMax;
         this.depthMax = depthMax;
     }
 
     private static WorkMeter unlimited() {
-        return new WorkMeter(Long.MAX_VALUE, Integer.MAX_VALUE, false);
+        return new WorkMeter(Long.MAX_VALUE, Integer.MAX_VALUE, 0);
     }
 
     static WorkMeter current() {
@@ -110,7 +114,7 @@ public final class WorkMeter {
             return this;
         }
         if (logging == null) {
-            logging = new WorkMeter(stepsMax, depthMax, isRevised);
+            logging = new WorkMeter(stepsMax, depthMax, level);
         }
         return logging;
     }
@@ -126,7 +130,7 @@ public final class WorkMeter {
     }
 
     private static WorkMeter of(JarRules rules, int factor) {
-        return new WorkMeter(rules.limits().steps() * factor, rules.limits().depth(), rules.has(Feature.JAR_LEVELS));
+        return new WorkMeter(rules.limits().steps() * factor, rules.limits().depth(), rules.level());
     }
 
     public static <T> T runMigration(JarRules rules, Supplier<T> code) {
@@ -137,17 +141,12 @@ public final class WorkMeter {
 
     /** Runs a timer with the current limits, but with its own counts, so that it cannot fail the enclosing operation. */
     public static <T> T runSeparately(Supplier<T> code) {
-        return new WorkMeter(current().stepsMax, current().depthMax, current().isRevised).runAlone(code);
+        return new WorkMeter(current().stepsMax, current().depthMax, current().level).runAlone(code);
     }
 
-    /** Returns whether the current call belongs to a jar with {@link Feature#JAR_LEVELS}. */
-    public static boolean hasJarLevels() {
-        return current().isRevised;
-    }
-
-    /** Returns whether the current call is a migration of a jar with {@link Feature#JAR_LEVELS}. */
-    public static boolean isRevisedMigration() {
-        return current().isRevised && current().isMigration;
+    /** Returns whether the current call is a migration of a jar with limits. */
+    public static boolean isMigration() {
+        return current().isMigration;
     }
 
     public static long operationStepsMax() {
@@ -160,7 +159,7 @@ public final class WorkMeter {
      */
     public static <T> T runPart(Supplier<T> code) {
         current().requireWithinLimits();
-        WorkMeter part = new WorkMeter(operationStepsMax(), current().depthMax, current().isRevised);
+        WorkMeter part = new WorkMeter(operationStepsMax(), current().depthMax, current().level);
         WorkMeter call = part.open();
         part.depth = call.depth;
         part.isVariable = call.isVariable;
@@ -244,7 +243,7 @@ public final class WorkMeter {
         long stepsBefore = totalSteps();
         WorkMeter enclosing = open();
         try {
-            T result = isRevised ? withoutForeignMessages(code) : code.get();
+            T result = JarBehavior.OMITS_FOREIGN_MESSAGES.appliesAt(level) ? withoutForeignMessages(code) : code.get();
             requireWithinLimits();
             return result;
         } catch (Throwable e) {
@@ -260,7 +259,10 @@ public final class WorkMeter {
             if (isLimited()) {
                 enclosing.peak = enclosing.peak.max(new Usage(largestCount(), deepest));
                 CallWork.ofThisThread()
-                        .addMetered(totalSteps() - stepsBefore, isRevised ? agreedSteps : 0, exceeded != null);
+                        .addMetered(
+                                totalSteps() - stepsBefore,
+                                JarBehavior.BUDGETED_STEPS.appliesAt(level) ? agreedSteps : 0,
+                                exceeded != null);
             }
         }
     }
@@ -292,7 +294,7 @@ public final class WorkMeter {
 
     private void makeCurrent() {
         CURRENT.set(this);
-        FormatMeter.set(isRevised ? new FormatCharges(this) : null);
+        FormatMeter.set(JarBehavior.METERED_DATA.appliesAt(level) ? new FormatCharges(this) : null);
     }
 
     /** A class initializer runs in whichever call first needs the class, so it must not count towards that call. */
@@ -300,7 +302,7 @@ public final class WorkMeter {
         WorkMeter enclosing = current();
         WorkLimits least = WorkLimits.DEFAULT;
         long steps = Math.max(enclosing.stepsMax, least.steps());
-        new WorkMeter(steps, Math.max(enclosing.depthMax, least.depth()), enclosing.isRevised).open();
+        new WorkMeter(steps, Math.max(enclosing.depthMax, least.depth()), enclosing.level).open();
     }
 
     /** Fails with the error that every later use of the class throws, so that a warm and a restarted replica agree. */
@@ -330,7 +332,7 @@ public final class WorkMeter {
     /** Charges for an access to the state, or for the work of a format or table. */
     void chargeData(long steps) {
         agreedSteps += isAgreed || !isVariable ? steps : 0;
-        if (!isRevised) {
+        if (!JarBehavior.METERED_DATA.appliesAt(level)) {
             add(steps, isVariable, false);
         } else if (isVariable) {
             variableDataSteps += steps;
@@ -389,7 +391,10 @@ public final class WorkMeter {
      * From feature level 5 on, it also holds their copy in the outcome.
      */
     private long migratedBytesMax() {
-        return stepsMax / MIGRATION_FACTOR * BYTES_PER_STEP / (isRevised ? 2 : 1);
+        return stepsMax
+                / MIGRATION_FACTOR
+                * BYTES_PER_STEP
+                / (JarBehavior.HALVED_MIGRATION_WRITES.appliesAt(level) ? 2 : 1);
     }
 
     /**
@@ -400,7 +405,8 @@ public final class WorkMeter {
         return isMigration
                 ? stepsMax + " steps, " + depthMax + " nested calls or " + migratedBytesMax()
                         + " written bytes in the migration. Look for an endless loop or recursion, raise --max-steps,"
-                        + " or declare large tables " + (isRevised ? "withConversion()" : "withDeferredIndexBuilds()")
+                        + " or declare large tables "
+                        + (JarBehavior.ROW_VERSIONS.appliesAt(level) ? "withConversion()" : "withDeferredIndexBuilds()")
                 : stepsMax + " steps or " + depthMax
                         + " nested calls. Look for an endless loop or recursion, or do less in one operation";
     }

@@ -1,6 +1,7 @@
 package io.pbft.replica.service;
 
 import io.pbft.protocol.membership.JarRules;
+import io.pbft.protocol.service.rules.JarBehavior;
 import io.pbft.replica.legacy.NewApi;
 import io.pbft.replica.limits.AgreedCode;
 import io.pbft.replica.limits.Instrumenter;
@@ -84,7 +85,9 @@ final class JarClassLoader extends ClassLoader {
         this.domain = limited ? new ProtectionDomain(JarContent.codeSource(), null, this, null) : null;
         this.agreedCode = new AgreedCode(
                 provider,
-                name -> level > JarRules.FIRST_LEVEL && isInJar(name) ? this.entries.get(entryName(name)) : null);
+                name -> JarBehavior.BUDGETED_STEPS.appliesAt(level) && isInJar(name)
+                        ? this.entries.get(entryName(name))
+                        : null);
         // Otherwise a replica that runs with -ea would compute different results.
         clearAssertionStatus();
     }
@@ -143,7 +146,7 @@ final class JarClassLoader extends ClassLoader {
             for (NewApi api : hidden) {
                 code = api.hideMembers(code, new JarClasses(entries), this);
             }
-            code = JdkGenerators.adapt(code, this, level > JarRules.FIRST_LEVEL);
+            code = JdkGenerators.adapt(code, this, JarBehavior.JDK_GENERATORS.appliesAt(level));
             return defineClass(name, code, 0, code.length, domain);
         } else if (!limited) {
             return getParent().loadClass(name);

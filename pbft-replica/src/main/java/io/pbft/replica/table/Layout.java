@@ -4,6 +4,7 @@ import io.pbft.checkpoint.State;
 import io.pbft.checkpoint.StateView;
 import io.pbft.crypto.Bytes;
 import io.pbft.protocol.service.Rejection;
+import io.pbft.protocol.service.rules.JarBehavior;
 import io.pbft.replica.limits.WorkMeter;
 import java.util.ArrayList;
 import java.util.List;
@@ -97,7 +98,7 @@ final class Layout {
 
     /** Returns the prefixes of all entries of a table, in the order in which they are deleted. */
     static List<Bytes> prefixes(String table) {
-        Stream<String> kinds = WorkMeter.hasJarLevels()
+        Stream<String> kinds = JarBehavior.BACKGROUND_TABLE_CHANGES.applies()
                 ? Stream.of("_index", FAILURES, BUILDS, "_code", WRITTEN, PASSES, LAYOUTS)
                 : Stream.of("_index", BUILDS, LAYOUTS);
         return Stream.concat(Stream.of(path(table)), kinds.map(kind -> path(kind, table)))
@@ -105,7 +106,12 @@ final class Layout {
     }
 
     static boolean isDropped(Bytes layout) {
-        return layout.equals(DROPPED) && WorkMeter.hasJarLevels();
+        return layout.equals(DROPPED) && JarBehavior.BACKGROUND_TABLE_CHANGES.applies();
+    }
+
+    /** Returns whether a migration is running whose activation will continue the changes of tables in the background. */
+    static boolean isMigrating() {
+        return JarBehavior.BACKGROUND_TABLE_CHANGES.applies() && WorkMeter.isMigration();
     }
 
     boolean isVerified(StateView view) {
@@ -116,7 +122,7 @@ final class Layout {
     Optional<List<String>> check(StateView view) {
         Optional<Bytes> found = view.get(key);
         if (found.isPresent() && isDropped(found.get())) {
-            if (WorkMeter.isRevisedMigration() && view instanceof State state) {
+            if (isMigrating() && view instanceof State state) {
                 // The migration uses the name again, so it cannot wait for the timer.
                 drop(state);
                 return Optional.empty();
@@ -138,13 +144,13 @@ final class Layout {
     void requireBuilt(StateView view, Index<?> index) {
         if (!check(view).orElse(declared).contains(index.name + "=" + index.keyType)
                 || view.get(buildOf(index.name)).isPresent()) {
-            if (WorkMeter.hasJarLevels()) {
+            if (JarBehavior.BACKGROUND_TABLE_CHANGES.applies()) {
                 throw building(index);
             }
             throw new IllegalStateException("the index " + index.name + " of the table " + table + " is not built yet."
                     + " List the table in the service's tables(), or call buildIndexes until it returns true");
         }
-        if (WorkMeter.hasJarLevels() && Scan.any(view, failuresOf(index.name))) {
+        if (JarBehavior.BACKGROUND_TABLE_CHANGES.applies() && Scan.any(view, failuresOf(index.name))) {
             throw new Rejection(
                     "INDEX_INCOMPLETE",
                     "the index " + index.name + " of the table " + table + " lacks a failed row, which the replicas"

@@ -5,6 +5,7 @@ import io.pbft.checkpoint.StateView.Entry;
 import io.pbft.crypto.Bytes;
 import io.pbft.protocol.service.Page;
 import io.pbft.protocol.service.rules.FormatMeter;
+import io.pbft.protocol.service.rules.JarBehavior;
 import io.pbft.replica.limits.WorkMeter;
 import java.util.ArrayList;
 import java.util.Base64;
@@ -169,7 +170,7 @@ public final class Range<V> {
         String[] split = parts.split(PartType.END, used.keyType.parts().size() + 1);
         Bytes key = table.layout.rows().concat(Bytes.utf8(split[split.length - 1]));
         Optional<Bytes> value = view.get(key);
-        if (value.isEmpty() && !WorkMeter.hasJarLevels()) {
+        if (value.isEmpty() && !JarBehavior.TOLERATES_UNREADABLE_ROWS.applies()) {
             throw outdated(used);
         }
         return value.map(found -> new Entry(key, found)).orElse(null);
@@ -180,9 +181,9 @@ public final class Range<V> {
      * index, such an entry can also mean that the function has changed, unless the row has its current entry too.
      */
     private void requireHarmless(StateView view, Index<V> used, Optional<Bytes> current) {
-        if (!WorkMeter.hasJarLevels()) {
+        if (!JarBehavior.TOLERATES_UNREADABLE_ROWS.applies()) {
             throw outdated(used);
-        } else if ((WorkMeter.isRevisedMigration() || !table.layout.isVerified(view))
+        } else if ((Layout.isMigrating() || !table.layout.isVerified(view))
                 && current.flatMap(view::get).isEmpty()) {
             throw table.layout.building(used);
         }

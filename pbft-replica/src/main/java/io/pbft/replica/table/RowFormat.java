@@ -3,7 +3,7 @@ package io.pbft.replica.table;
 import io.pbft.crypto.Bytes;
 import io.pbft.protocol.service.BoundedEncoding;
 import io.pbft.protocol.service.Format;
-import io.pbft.replica.limits.WorkMeter;
+import io.pbft.protocol.service.rules.JarBehavior;
 import java.util.SortedMap;
 import java.util.function.Function;
 
@@ -40,7 +40,7 @@ record RowFormat<V>(Class<V> type, Format<V> json, int version, SortedMap<Intege
         while (found <= stored.size() && stored.get(found - 1) == ' ') {
             found++;
         }
-        if (found == version || (version == 1 && !WorkMeter.hasJarLevels())) {
+        if (found == version || (version == 1 && !JarBehavior.ROW_VERSIONS.applies())) {
             return stored;
         }
         Conversion<?, V> conversion = conversions.get(found);

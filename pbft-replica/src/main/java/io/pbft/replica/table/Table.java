@@ -8,7 +8,7 @@ import io.pbft.crypto.Bytes;
 import io.pbft.protocol.service.BoundedEncoding;
 import io.pbft.protocol.service.Format;
 import io.pbft.protocol.service.Rejection;
-import io.pbft.replica.limits.WorkMeter;
+import io.pbft.protocol.service.rules.JarBehavior;
 import java.util.ArrayList;
 import java.util.Collection;
 import java.util.List;
@@ -140,7 +140,8 @@ public final class Table<K, V> {
         K key = keyOf.apply(row);
         // The rows of a dropped table do not count.
         if (state.get(storedKey(key)).isPresent()
-                && (!WorkMeter.hasJarLevels() || layout.check(state).isPresent())) {
+                && (!JarBehavior.BACKGROUND_TABLE_CHANGES.applies()
+                        || layout.check(state).isPresent())) {
             throw new Rejection("ALREADY_EXISTS", describe(key) + " already exists");
         }
         return put(state, row);
@@ -170,7 +171,7 @@ public final class Table<K, V> {
 
     /** Deletes a row, and returns it if it existed. From feature level 5 on, it deletes an unreadable row and returns empty. */
     public Optional<V> delete(State state, K key) {
-        if (WorkMeter.hasJarLevels()) {
+        if (JarBehavior.TOLERATES_UNREADABLE_ROWS.applies()) {
             return replace(state, storedKey(key), Optional.empty(), Bytes.EMPTY);
         }
         Optional<V> row = get(state, key);
@@ -201,9 +202,10 @@ public final class Table<K, V> {
      */
     @Deprecated(since = "0.7.0")
     public boolean buildIndexes(State state, int entriesMax) {
-        Optional<Pass> running = WorkMeter.hasJarLevels() && !WorkMeter.isRevisedMigration() && entriesMax > 0
-                ? layout.check(state).flatMap(stored -> Pass.read(state, layout.table))
-                : Optional.empty();
+        Optional<Pass> running =
+                JarBehavior.BACKGROUND_TABLE_CHANGES.applies() && !Layout.isMigrating() && entriesMax > 0
+                        ? layout.check(state).flatMap(stored -> Pass.read(state, layout.table))
+                        : Optional.empty();
         if (running.isEmpty() || running.get().isFinished()) {
             return new IndexBuilder<>(this, state).build(entriesMax);
         }
@@ -216,7 +218,7 @@ public final class Table<K, V> {
      * on, it reads only the first rows and continues in the background, unless the migration has put rows into the table.
      */
     public void drop(State state) {
-        if (WorkMeter.isRevisedMigration()
+        if (Layout.isMigrating()
                 && !state.timers().equals(ServiceTimers.UNAVAILABLE)
                 && state.get(Layout.path(Layout.WRITTEN, layout.table)).isEmpty()) {
             checkFirstRows(state);
@@ -271,7 +273,7 @@ public final class Table<K, V> {
 
     void requireBuilt(StateView view, Index<V> index) {
         layout.requireBuilt(view, index);
-        if (!WorkMeter.isRevisedMigration()) {
+        if (!Layout.isMigrating()) {
             return;
         }
         // A migration runs before the activation starts the builds. Without a digest, only the rows reveal a change.
@@ -319,7 +321,7 @@ public final class Table<K, V> {
         } else {
             added.removeAll(kept);
         }
-        if (row.isPresent() && WorkMeter.isRevisedMigration()) {
+        if (row.isPresent() && Layout.isMigrating()) {
             Bytes written = Layout.path(Layout.WRITTEN, layout.table);
             state.get(written).ifPresentOrElse(found -> {}, () -> added.add(written));
             TableChanges.ANNOUNCED_ROW.set(key);
@@ -333,7 +335,7 @@ public final class Table<K, V> {
     }
 
     private void write(State state, Bytes key, Optional<V> row, Bytes json) {
-        if (WorkMeter.hasJarLevels()) {
+        if (JarBehavior.TOLERATES_UNREADABLE_ROWS.applies()) {
             replace(state, key, row, json);
             return;
         }
@@ -412,7 +414,7 @@ public final class Table<K, V> {
         try {
             row = format.json().decode(value);
         } catch (IllegalArgumentException e) {
-            if (WorkMeter.hasJarLevels()) {
+            if (JarBehavior.TOLERATES_UNREADABLE_ROWS.applies()) {
                 throw unreadable(key, e);
             }
             throw new IllegalStateException(
@@ -421,7 +423,9 @@ public final class Table<K, V> {
                     e);
         }
         if (!storedKey(keyOf.apply(row)).equals(key)) {
-            throw WorkMeter.hasJarLevels() ? unreadable(key, layout.keyChanged()) : layout.keyChanged();
+            throw JarBehavior.TOLERATES_UNREADABLE_ROWS.applies()
+                    ? unreadable(key, layout.keyChanged())
+                    : layout.keyChanged();
         }
         return row;
     }

@@ -5,7 +5,6 @@ import io.pbft.crypto.Bytes;
 import io.pbft.protocol.Limits;
 import io.pbft.protocol.service.rules.FormatMeter;
 import java.util.Map;
-import java.util.function.LongConsumer;
 import org.jetbrains.annotations.ApiStatus;
 import org.jspecify.annotations.Nullable;
 
@@ -26,7 +25,7 @@ public final class BoundedEncoding {
     private static final ThreadLocal<Map.Entry<Bytes, Long>> OMITTED = new ThreadLocal<>();
 
     private final StringBuilder text = new StringBuilder(128);
-    private final @Nullable LongConsumer meter = FormatMeter.get();
+    private final FormatMeter.@Nullable Call meter = FormatMeter.get();
     private final int bytesMax;
     private final boolean mayOmit;
     private boolean failsAtLimit = meter != null;
@@ -67,7 +66,7 @@ public final class BoundedEncoding {
     BoundedEncoding append(String part) {
         reserve(part.length());
         if (meter != null) {
-            meter.accept(FormatMeter.FIELD_STEPS + part.length() / 2);
+            meter.charge(FormatMeter.FIELD_STEPS + part.length() / 2);
         } else if (mayOmit && text.length() > RETAINED_MAX && !part.isEmpty()) {
             omittedBytes += Bytes.utf8(text.toString()).size();
             text.setLength(0);

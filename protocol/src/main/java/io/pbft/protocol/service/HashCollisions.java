@@ -1,6 +1,7 @@
 package io.pbft.protocol.service;
 
 import io.pbft.protocol.service.rules.FormatMeter;
+import io.pbft.protocol.service.rules.JarBehavior;
 import java.lang.reflect.Field;
 import java.util.ArrayList;
 import java.util.Collection;
@@ -36,7 +37,7 @@ final class HashCollisions {
     private final Map<Integer, List<Object>> byHash = new HashMap<>();
 
     static void chargeAll(Collection<?> values) {
-        if (values.size() > FREE_ELEMENTS && FormatMeter.isActive()) {
+        if (values.size() > FREE_ELEMENTS && JarBehavior.METERED_DATA.applies()) {
             values.forEach(new HashCollisions()::charge);
         }
     }

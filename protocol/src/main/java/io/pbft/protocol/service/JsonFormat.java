@@ -17,7 +17,7 @@ import com.fasterxml.jackson.databind.jsontype.NamedType;
 import com.fasterxml.jackson.databind.module.SimpleModule;
 import io.pbft.crypto.Bytes;
 import io.pbft.protocol.check.MachineErrors;
-import io.pbft.protocol.service.rules.FormatMeter;
+import io.pbft.protocol.service.rules.JarBehavior;
 import java.io.IOException;
 import java.lang.reflect.Executable;
 import java.util.List;
@@ -140,7 +140,7 @@ final class JsonFormat<T> implements Format<T> {
             throw new IllegalArgumentException("Cannot encode null as " + typeName + ".");
         }
         try {
-            if (!FormatMeter.isActive()) {
+            if (!JarBehavior.METERED_DATA.applies()) {
                 return Bytes.wrap(writer.writeValueAsBytes(value));
             }
             MeteredJson out = new MeteredJson();

@@ -7,7 +7,6 @@ import com.fasterxml.jackson.core.exc.StreamConstraintsException;
 import io.pbft.protocol.service.rules.FormatMeter;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
-import java.util.function.LongConsumer;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
@@ -39,7 +38,7 @@ final class JsonLimits {
     }
 
     private static final class LargeStackThread extends Thread {
-        private final @Nullable LongConsumer meter = FormatMeter.get();
+        private final FormatMeter.@Nullable Call meter = FormatMeter.get();
 
         LargeStackThread(Runnable work) {
             super(null, work, "pbft-deep-json", LARGE_STACK_BYTES);

@@ -12,6 +12,7 @@ import com.fasterxml.jackson.databind.deser.std.CollectionDeserializer;
 import com.fasterxml.jackson.databind.deser.std.DelegatingDeserializer;
 import com.fasterxml.jackson.databind.type.CollectionType;
 import io.pbft.protocol.service.rules.FormatMeter;
+import io.pbft.protocol.service.rules.JarBehavior;
 import java.io.IOException;
 import java.math.BigDecimal;
 import java.time.LocalDate;
@@ -42,7 +43,7 @@ final class MeteredContainers extends BeanDeserializerModifier {
             @Override
             public Object deserializeKey(String text, DeserializationContext context) throws IOException {
                 Object key = standard.deserializeKey(text, context);
-                if (FormatMeter.isActive()) {
+                if (JarBehavior.METERED_DATA.applies()) {
                     if (context.getAttribute(HashCollisions.class) == null) {
                         context.setAttribute(HashCollisions.class, new HashCollisions());
                     }
@@ -67,7 +68,7 @@ final class MeteredContainers extends BeanDeserializerModifier {
         @Override
         @SuppressWarnings("unchecked") // The empty value is a new set of the declared type.
         public Object deserialize(JsonParser in, DeserializationContext context) throws IOException {
-            if (!FormatMeter.isActive() || !in.isExpectedStartArrayToken()) {
+            if (!JarBehavior.METERED_DATA.applies() || !in.isExpectedStartArrayToken()) {
                 return super.deserialize(in, context);
             }
             Collection<?> elements = (Collection<?>) deserialize(in, context, new ArrayList<>());

@@ -2,6 +2,7 @@ package io.pbft.protocol.service;
 
 import io.pbft.crypto.Bytes;
 import io.pbft.protocol.service.rules.FormatMeter;
+import io.pbft.protocol.service.rules.JarBehavior;
 import java.io.ByteArrayOutputStream;
 
 /** Charges for JSON text before it is parsed or buffered. The sum does not depend on how Jackson divides its output. */
@@ -17,14 +18,14 @@ final class MeteredJson extends ByteArrayOutputStream {
     private boolean escaped;
 
     static void chargeInput(Bytes json) {
-        if (FormatMeter.isActive()) {
+        if (JarBehavior.METERED_DATA.applies()) {
             new MeteredJson().charge(json);
         }
     }
 
     @Override
     public synchronized void write(byte[] bytes, int offset, int length) {
-        if (FormatMeter.isActive()) {
+        if (JarBehavior.METERED_DATA.applies()) {
             writtenBytes += length;
             FormatMeter.charge(writtenBytes > BoundedEncoding.RETAINED_MAX ? FormatMeter.ALL_STEPS : 0);
             charge(Bytes.wrap(bytes).view(offset, offset + length));

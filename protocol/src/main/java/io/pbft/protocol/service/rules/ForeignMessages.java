@@ -38,7 +38,7 @@ public final class ForeignMessages {
     /** Returns whether a jar of level 5 is running, and this failure has a foreign message or may quote one from a cause. */
     public static boolean mustOmit(Throwable failure) {
         try {
-            return FormatMeter.isActive()
+            return JarBehavior.OMITS_FOREIGN_MESSAGES.applies()
                     && !(failure instanceof Rejection)
                     && (isForeign(failure) || quotesForeignCause(failure));
         } catch (Throwable e) {

@@ -6,7 +6,6 @@ import java.math.BigInteger;
 import java.time.temporal.Temporal;
 import java.time.temporal.TemporalAmount;
 import java.util.UUID;
-import java.util.function.LongConsumer;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -25,27 +24,32 @@ public final class FormatMeter {
     /** Only a number with an exponent of more than three digits can be decoded to more digits than this. */
     private static final int DIGITS_MAX = 3_000;
 
-    private static final ThreadLocal<@Nullable LongConsumer> CURRENT = new ThreadLocal<>();
+    private static final ThreadLocal<@Nullable Call> CURRENT = new ThreadLocal<>();
+
+    /** A running call of a pinned jar. */
+    public interface Call {
+        /** Returns the feature level of the jar's activation. */
+        int level();
+
+        /** Adds steps, and throws an {@link Error} at the limit. */
+        void charge(long steps);
+    }
 
     private FormatMeter() {}
 
-    /** Sets the receiver of this thread's steps, which throws an {@link Error} at the limit. */
-    public static void set(@Nullable LongConsumer meter) {
-        CURRENT.set(meter);
+    /** Sets this thread's call, or null unless its jar has {@link JarBehavior#METERED_DATA}. */
+    public static void set(@Nullable Call call) {
+        CURRENT.set(call);
     }
 
-    public static @Nullable LongConsumer get() {
+    public static @Nullable Call get() {
         return CURRENT.get();
     }
 
-    public static boolean isActive() {
-        return get() != null;
-    }
-
     public static void charge(long steps) {
-        LongConsumer meter = get();
-        if (meter != null) {
-            meter.accept(steps);
+        Call call = get();
+        if (call != null) {
+            call.charge(steps);
         }
     }
 

@@ -1,0 +1,50 @@
+package io.pbft.protocol.service.rules;
+
+/**
+ * Names the behaviors that a pinned jar has only if it was activated at a certain feature level or later. The jar keeps that level
+ * when the cluster's level rises. Code outside a pinned jar's call has none of these behaviors.
+ *
+ * <p>Each behavior decides replicated results. To change one, add a constant with the level under development.
+ */
+public enum JarBehavior {
+    /** Formats and tables cost steps, which are counted apart from the steps of code. */
+    METERED_DATA(5),
+
+    /** The steps that are equal on every replica count against the batch budget. */
+    BUDGETED_STEPS(5),
+
+    /** A failed result omits the messages of the JDK and Jackson. */
+    OMITS_FOREIGN_MESSAGES(5),
+
+    /** A migration may write only half as many bytes, because the outcome holds a copy of them. */
+    HALVED_MIGRATION_WRITES(5),
+
+    /** The jar can use the generators of the module {@code jdk.random}. */
+    JDK_GENERATORS(5),
+
+    /** Indexes are built and tables are dropped in the background, and a read of an incomplete index is rejected. */
+    BACKGROUND_TABLE_CHANGES(5),
+
+    /** Each row records its version, and is converted when it is read. */
+    ROW_VERSIONS(5),
+
+    /** A write can replace or delete an unreadable row, and reads skip the index entries that this leaves behind. */
+    TOLERATES_UNREADABLE_ROWS(5);
+
+    private final int firstLevel;
+
+    JarBehavior(int firstLevel) {
+        this.firstLevel = firstLevel;
+    }
+
+    /** Returns whether this thread is running a call of a jar that has this behavior. */
+    public boolean applies() {
+        FormatMeter.Call call = FormatMeter.get();
+        return call != null && appliesAt(call.level());
+    }
+
+    /** Returns whether a jar that was activated at this feature level has this behavior. */
+    public boolean appliesAt(int level) {
+        return level >= firstLevel;
+    }
+}
