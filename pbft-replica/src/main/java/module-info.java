@@ -69,6 +69,7 @@ module io.pbft.replica {
             io.pbft.audit,
             io.pbft.cli;
     exports io.pbft.replica.legacy to
+            io.pbft.audit,
             io.pbft.cli;
     exports io.pbft.replica.limits to
             io.pbft.audit,
