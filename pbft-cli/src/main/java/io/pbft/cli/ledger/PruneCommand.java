@@ -1,7 +1,6 @@
 package io.pbft.cli.ledger;
 
 import io.pbft.audit.ledger.LedgerPruner;
-import io.pbft.cli.support.ProgressReporter;
 import io.pbft.crypto.Ed25519;
 import io.pbft.protocol.ClusterConfig;
 import io.pbft.protocol.ConfigException;
@@ -11,6 +10,7 @@ import io.pbft.support.CliException;
 import io.pbft.support.Exit;
 import io.pbft.support.text.Json;
 import io.pbft.support.text.Phrases;
+import io.pbft.support.text.ProgressReporter;
 import io.pbft.support.text.TerminalText;
 import java.io.IOException;
 import java.io.PrintWriter;

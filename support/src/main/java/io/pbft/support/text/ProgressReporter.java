@@ -1,4 +1,4 @@
-package io.pbft.cli.support;
+package io.pbft.support.text;
 
 import io.pbft.replica.server.disk.BackupFile;
 import io.pbft.replica.text.PlainText;
