@@ -76,7 +76,7 @@ public final class Observer implements AutoCloseable {
      * @param data the observer's directory, which contains the ledger and the replay's state
      * @param directory the ledger, which must have a genesis
      */
-    public Observer(
+    Observer(
             ClusterConfig genesis,
             Path data,
             LedgerDirectory directory,

@@ -17,12 +17,12 @@ import java.nio.file.Path;
  * Stores how far the observer has reproduced the history, and the ranges that it has skipped with a backup. A range
  * starts at the last reproduced state root, because matching results after it may hide different writes. Thread-safe.
  */
-public final class ReplayProgress {
+final class ReplayProgress {
     private final Path directory;
     private final Path file;
     private final ObjectNode fields;
 
-    public ReplayProgress(Path directory) {
+    ReplayProgress(Path directory) {
         this.directory = directory;
         this.file = directory.resolve("progress.json");
         try {
@@ -57,7 +57,7 @@ public final class ReplayProgress {
      *
      * @param verify checks the signatures of a backup that follows a difference
      */
-    public synchronized void beforeBackup(long backupSeq, Runnable verify) {
+    synchronized void beforeBackup(long backupSeq, Runnable verify) {
         long checkedSeq = fields.path("seq").asLong();
         try (KeyHistory history = new KeyHistory(directory.resolve("history"))) {
             if (fields.has("difference") && backupSeq > checkedSeq) {

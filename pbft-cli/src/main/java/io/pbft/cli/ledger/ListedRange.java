@@ -2,6 +2,7 @@ package io.pbft.cli.ledger;
 
 import io.pbft.audit.history.OperationListing;
 import io.pbft.audit.ledger.HeadAudit;
+import io.pbft.audit.ledger.ReplayAudit;
 import io.pbft.checkpoint.io.Directories;
 import io.pbft.crypto.Ed25519;
 import io.pbft.crypto.NativeProvider;
@@ -85,7 +86,7 @@ final class ListedRange {
                 command.getOut().flush();
             }
         } catch (LedgerReplay.ReplayException e) {
-            throw ReplayOptions.failure(e);
+            throw ReplayAudit.explain(e);
         } finally {
             Directories.delete(temporary);
         }

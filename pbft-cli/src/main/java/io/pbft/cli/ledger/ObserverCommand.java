@@ -1,10 +1,9 @@
 package io.pbft.cli.ledger;
 
 import io.pbft.audit.observer.Observer;
+import io.pbft.audit.observer.ObserverDirectory;
 import io.pbft.audit.observer.ObserverEndpoint;
-import io.pbft.audit.observer.ReplayProgress;
 import io.pbft.audit.observer.VoterSources;
-import io.pbft.checkpoint.io.DirectoryLock;
 import io.pbft.cli.support.HostPort;
 import io.pbft.cli.support.RiskOptions;
 import io.pbft.cli.support.ShutdownSignal;
@@ -12,35 +11,22 @@ import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Ed25519;
 import io.pbft.crypto.KeyFiles;
 import io.pbft.crypto.NativeProvider;
-import io.pbft.crypto.io.DurableFiles;
 import io.pbft.protocol.Administrators;
 import io.pbft.protocol.ClusterConfig;
 import io.pbft.protocol.wire.Addresses;
-import io.pbft.replica.ledger.HeadFrames;
-import io.pbft.replica.ledger.LedgerDirectory;
-import io.pbft.replica.ledger.LedgerLayout;
 import io.pbft.replica.ledger.LedgerReader;
 import io.pbft.replica.ledger.LedgerSource;
-import io.pbft.replica.ledger.files.DiskLedgerFiles;
 import io.pbft.replica.ledger.files.LedgerFiles;
-import io.pbft.replica.ledger.replay.LedgerReplay;
-import io.pbft.replica.server.disk.BackupFile;
 import io.pbft.support.CliException;
 import io.pbft.support.Exit;
-import io.pbft.support.text.Phrases;
 import java.io.IOException;
 import java.net.InetSocketAddress;
 import java.nio.channels.UnresolvedAddressException;
-import java.nio.file.Files;
 import java.nio.file.Path;
-import java.nio.file.attribute.PosixFilePermission;
-import java.nio.file.attribute.PosixFilePermissions;
 import java.util.List;
 import java.util.Optional;
-import java.util.Set;
 import java.util.concurrent.Callable;
 import java.util.concurrent.CompletableFuture;
-import java.util.stream.Stream;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import picocli.CommandLine.Command;
@@ -114,7 +100,6 @@ public final class ObserverCommand implements Callable<Integer> {
     private PredecessorOptions predecessor;
 
     @Override
-    @SuppressWarnings("try")
     public Integer call() throws Exception {
         if (client.isPresent() != keyFile.isPresent() || (client.isEmpty() && locations.isEmpty())) {
             throw CliException.usage("specify a source: --client together with --key, or --from");
@@ -135,71 +120,11 @@ public final class ObserverCommand implements Callable<Integer> {
         Optional<Bytes> privateKey = keyFile.map(KeyFiles::readPrivate);
         List<LedgerSource> otherCopies =
                 locations.stream().map(LedgerOptions::open).toList();
-        LedgerFiles files = DiskLedgerFiles.unreadableForOthers(data.resolve("ledger"));
-        try (DirectoryLock lock = DirectoryLock.acquire(createDataDirectory(), "the observer's directory");
-                LedgerDirectory directory = openLedger(files)) {
-            directory.putGenesis(Bytes.utf8(genesis.toJson()));
-            requireSameGenesis(genesis);
-            LedgerReplay replay = openReplay(directory, genesis);
-            replay.waitForMissingJars();
-            Optional<VoterSources> voters = privateKey.map(key -> new VoterSources(peers, client.orElseThrow(), key));
-            Stream.of("ledger", "replay").map(data::resolve).forEach(ObserverCommand::closeToOthers);
-            return serve(new Observer(genesis, data, directory, replay, otherCopies, voters), address, files);
-        }
-    }
-
-    /** A new observer cannot verify its backup yet, but it serves a state only if a head certifies it. */
-    private LedgerReplay openReplay(LedgerDirectory ledger, ClusterConfig genesis) {
-        Path directory = data.resolve("replay");
-        long knownEra = ledger.head().map(HeadFrames::era).orElse(0L);
-        return replayOptions.open(ledger.source(), genesis, directory, backup -> {
-            Runnable verify = () -> {
-                if (backup.cluster().era().number() > knownEra) {
-                    throw new BackupFile.InvalidBackupException("the observer has not copied its era yet. Run the"
-                            + " observer without --backup until it has, and retry");
-                }
-                ReplayOptions.requireCertified(backup, ledger.source(), genesis);
-            };
-            new ReplayProgress(directory).beforeBackup(backup.checkpoint().seq(), verify);
-        });
-    }
-
-    private LedgerDirectory openLedger(LedgerFiles files) {
-        DiskLedgerFiles.discardFailedWrites(data.resolve("ledger"));
-        return new LedgerDirectory(files);
-    }
-
-    private Path createDataDirectory() {
-        try {
-            if (!Files.isDirectory(data)) {
-                DurableFiles.createDirectories(data.toAbsolutePath().resolveSibling("."));
-                DurableFiles.createPrivateDirectory(data);
-            }
-        } catch (IOException e) {
-            throw CliException.usage("--data: cannot create " + data + ". Specify a writable directory", e);
-        }
-        return data;
-    }
-
-    /** Protects the files of release 0.4.0 too. The group keeps its access, so that a web server can publish the copy. */
-    private static void closeToOthers(Path path) {
-        try {
-            Set<PosixFilePermission> permissions = Files.getPosixFilePermissions(path);
-            if (permissions.removeAll(PosixFilePermissions.fromString("------rwx"))) {
-                Files.setPosixFilePermissions(path, permissions);
-            }
-        } catch (IOException e) {
-            // A mounted volume may belong to a different user.
-            LOG.warn("Cannot remove the permissions of other users from {}: {}", path, Phrases.describeFileError(e));
-        }
-    }
-
-    private void requireSameGenesis(ClusterConfig genesis) {
-        Path stored = data.resolve("ledger").resolve(LedgerLayout.GENESIS);
-        if (!ClusterConfig.read(stored, new Ed25519()).equals(genesis)) {
-            throw CliException.usage(
-                    "--genesis differs from " + stored + ". Pass that genesis, or use a new directory as --data");
-        }
+        return new ObserverDirectory(data, genesis, replayOptions::open)
+                .run(
+                        otherCopies,
+                        () -> privateKey.map(key -> new VoterSources(peers, client.orElseThrow(), key)),
+                        (observer, files) -> serve(observer, address, files));
     }
 
     private static int serve(Observer observer, InetSocketAddress address, LedgerFiles files) throws Exception {

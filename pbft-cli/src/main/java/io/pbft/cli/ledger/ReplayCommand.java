@@ -1,9 +1,8 @@
 package io.pbft.cli.ledger;
 
-import com.fasterxml.jackson.databind.node.ArrayNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.pbft.audit.history.RepairText;
-import io.pbft.audit.ledger.HeadAudit;
+import io.pbft.audit.ledger.ReplayAudit;
 import io.pbft.audit.ledger.Verdict;
 import io.pbft.checkpoint.io.Directories;
 import io.pbft.crypto.Ed25519;
@@ -12,28 +11,17 @@ import io.pbft.crypto.SignatureScheme;
 import io.pbft.protocol.ClusterConfig;
 import io.pbft.protocol.message.CheckpointCertificate;
 import io.pbft.protocol.repair.ApprovedRepair;
-import io.pbft.replica.ledger.GenesisCheck;
 import io.pbft.replica.ledger.HeadFrames;
 import io.pbft.replica.ledger.IndexRecord;
-import io.pbft.replica.ledger.LedgerException;
-import io.pbft.replica.ledger.LedgerLayout;
-import io.pbft.replica.ledger.LedgerReader;
 import io.pbft.replica.ledger.LedgerSource;
-import io.pbft.replica.ledger.replay.LedgerReplay;
 import io.pbft.support.CliException;
 import io.pbft.support.Exit;
 import io.pbft.support.text.Json;
-import io.pbft.support.text.Phrases;
-import io.pbft.support.text.ProgressReporter;
 import java.io.PrintWriter;
 import java.nio.file.Path;
-import java.util.Iterator;
-import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.Objects;
 import java.util.concurrent.Callable;
-import java.util.function.Consumer;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Model.CommandSpec;
@@ -82,31 +70,27 @@ final class ReplayCommand implements Callable<Integer> {
     @Option(names = "--json", description = "Print one JSON document.")
     private boolean json;
 
-    private long bodyBytes;
-
-    /** The last state that the replay has reproduced or loaded. Matching results after it may hide different writes. */
-    private long checkedSeq;
-
-    private final ArrayNode unreproduced = Json.object().arrayNode();
-    private final Map<IndexRecord, ApprovedRepair> repairs = new LinkedHashMap<>();
-
-    /** The verdict if the command fails. */
-    private Verdict verdict = Verdict.UNVERIFIABLE;
-
     @Override
     public Integer call() throws Exception {
         NativeProvider.register();
         SignatureScheme scheme = Ed25519.accelerated();
         ClusterConfig genesis = ledger.genesis(scheme);
         LedgerSource source = ledger.source();
+        ReplayAudit audit = new ReplayAudit(
+                source, genesis, laterBackups, spec.commandLine().getErr());
         Path temporary = ReplayOptions.createTemporaryDirectory(workDirectory);
+        Path state = temporary.resolve("replay");
+        ReplayAudit.Starts starts = (head, backup) ->
+                backup.map(replayOptions::startingFrom).orElse(replayOptions).openBefore(head, source, genesis, state);
         try {
-            return LedgerOptions.reportFailures(() -> judge(source, genesis, scheme, temporary.resolve("replay")));
+            return LedgerOptions.reportFailures(() -> {
+                PredecessorOptions.Report origin = predecessor.check(genesis);
+                return printSuccess(
+                        audit.run(reader -> ledger.verifiedHead(reader, genesis, scheme), state, starts), origin);
+            });
         } catch (CliException e) {
             if (json) {
-                ObjectNode document = verdict.document().put("reason", e.getMessage());
-                unreproduced.forEach(range -> document.withArray("unreproduced").add(range));
-                Json.print(spec.commandLine().getOut(), document);
+                Json.print(spec.commandLine().getOut(), audit.describeFailure(e));
             }
             throw e;
         } finally {
@@ -114,118 +98,14 @@ final class ReplayCommand implements Callable<Integer> {
         }
     }
 
-    private int judge(LedgerSource source, ClusterConfig genesis, SignatureScheme scheme, Path directory)
-            throws Exception {
-        try {
-            return replay(source, genesis, scheme, directory);
-        } catch (LedgerException e) {
-            verdict = Verdict.of(List.of(e.problem()));
-            throw e;
-        } catch (LedgerReplay.ReplayException e) {
-            throw ReplayOptions.failure(e);
-        }
-    }
-
-    private static CliException wrongGenesis(String reason) {
-        String advice = Verdict.advice(LedgerException.Cause.WRONG_GENESIS);
-        return CliException.failed("cannot check the history: " + reason + ". " + advice);
-    }
-
-    private int replay(LedgerSource source, ClusterConfig genesis, SignatureScheme scheme, Path directory)
-            throws Exception {
-        PredecessorOptions.Report origin = predecessor.check(genesis);
-        LedgerReader reader = new LedgerReader(source);
-        CheckpointCertificate head =
-                ledger.verifiedHead(reader, genesis, scheme).certificate();
-        Iterator<Path> backups = laterBackups.iterator();
-        LedgerReplay.ReplayException failure = null;
-        ReplayOptions options = replayOptions;
-        while (true) {
-            try (LedgerReplay replay = options.openBefore(head, source, genesis, directory)) {
-                long first = replay.nextEntry();
-                long firstSeq = replay.executedSeq();
-                if (failure == null) {
-                    advance(replay, reader, genesis, head);
-                    return printSuccess(first, firstSeq, head, origin);
-                }
-                if (firstSeq > checkedSeq) {
-                    reportUnreproduced(firstSeq, failure);
-                    advance(replay, reader, genesis, head);
-                    PrintWriter err = spec.commandLine().getErr();
-                    repairs.forEach((record, repair) -> err.println(RepairText.line(record, repair)));
-                    throw CliException.failed("cannot reproduce "
-                            + Phrases.pluralize(unreproduced.size(), "range") + " of the history. The replay found no"
-                            + " other difference up to sequence number " + head.seq());
-                }
-            } catch (LedgerReplay.ReplayException e) {
-                String difference = e.difference().orElseThrow(() -> e);
-                GenesisCheck.differenceForReplay(reader, genesis, scheme).ifPresent(otherGenesis -> {
-                    throw wrongGenesis(difference + ", but " + otherGenesis);
-                });
-                verdict = e.isMismatch() ? Verdict.MISMATCH : verdict;
-                failure = e;
-            }
-            if (!backups.hasNext()) {
-                reportUnreproduced(head.seq(), Objects.requireNonNull(failure));
-                throw CliException.failed(ReplayOptions.failure(failure).getMessage()
-                        + ". To check the rest, pass a backup from after that position as --continue-from");
-            }
-            options = replayOptions.startingFrom(backups.next());
-            Directories.delete(directory);
-        }
-    }
-
-    private void reportUnreproduced(long lastSeq, LedgerReplay.ReplayException cause) {
-        String reason = cause.difference().orElseThrow();
-        unreproduced
-                .addObject()
-                .put("firstSeq", checkedSeq + 1)
-                .put("lastSeq", lastSeq)
-                .put("reason", reason);
-        PrintWriter err = spec.commandLine().getErr();
-        err.println("pbft: sequence numbers " + (checkedSeq + 1) + " to " + lastSeq + " are not reproduced: " + reason);
-        err.flush();
-    }
-
-    private void advance(LedgerReplay replay, LedgerReader reader, ClusterConfig genesis, CheckpointCertificate head) {
-        long size = HeadFrames.tree(head).size();
-        long first = replay.nextEntry();
-        checkedSeq = replay.executedSeq();
-        if (genesis.era().number() > 0 && checkedSeq < genesis.era().base().seq()) {
-            throw wrongGenesis("--genesis describes era " + genesis.era().number());
-        }
-        long pruned = LedgerReader.await(reader.pruned());
-        if (first < Math.min(pruned, size)) {
-            throw CliException.failed("cannot replay this copy, because the bodies before entry " + pruned
-                    + " were pruned. Use a complete copy, or pass a later backup as --backup");
-        }
-        ProgressReporter progress = new ProgressReporter(spec.commandLine().getErr(), "replayed", 0);
-        replay.observeRepairs((record, body) -> body.repair().ifPresent(repair -> repairs.put(record, repair)));
-        Consumer<IndexRecord> onEntry = record -> {
-            bodyBytes += record.length();
-            progress.report(record.index() + 1 - first, size - first, bodyBytes);
-        };
-        // Comparing the stored heads is slower, but narrows a range that is not reproduced.
-        ClusterConfig era = genesis;
-        for (long entry = first; !laterBackups.isEmpty() && entry < size; entry = LedgerLayout.segmentEnd(entry)) {
-            for (CheckpointCertificate stored : LedgerReader.await(reader.heads(LedgerLayout.segmentOf(entry)))) {
-                if (stored.seq() > checkedSeq && stored.seq() < head.seq()) {
-                    era = LedgerReader.await(reader.newestEra(era, Ed25519.accelerated(), HeadFrames.era(stored)));
-                    HeadFrames.verify(stored, era, Ed25519.accelerated(), "heads", 0);
-                    HeadAudit.checkExtends(reader, era, Ed25519.accelerated(), head, stored);
-                    replay.advanceTo(stored, onEntry);
-                    checkedSeq = stored.seq();
-                }
-            }
-        }
-        replay.advanceTo(head, onEntry);
-    }
-
-    private int printSuccess(long first, long firstSeq, CheckpointCertificate head, PredecessorOptions.Report origin) {
+    private int printSuccess(ReplayAudit.Result result, PredecessorOptions.Report origin) {
+        CheckpointCertificate head = result.head();
+        Map<IndexRecord, ApprovedRepair> repairs = result.repairs();
+        long first = result.firstEntry();
         long size = HeadFrames.tree(head).size();
         PrintWriter out = spec.commandLine().getOut();
         if (json) {
-            ObjectNode document = Verdict.VALID.document().put("replayedAfterSeq", firstSeq);
+            ObjectNode document = Verdict.VALID.document().put("replayedAfterSeq", result.afterSeq());
             document.put("replayedEntries", size - first).put("entries", size).setAll(origin.fields());
             repairs.forEach((record, repair) -> document.withArray("repairs").add(RepairText.toJson(record, repair)));
             Json.print(
@@ -235,7 +115,7 @@ final class ReplayCommand implements Callable<Integer> {
             return Exit.OK;
         }
         out.println("Replayed " + (size - first) + (size - first == 1 ? " entry" : " entries")
-                + " after sequence number " + firstSeq + ". All outcomes match"
+                + " after sequence number " + result.afterSeq() + ". All outcomes match"
                 + (repairs.values().stream()
                                 .anyMatch(each -> each.repair().kept().isPresent())
                         ? ", but the kept state of a repair was not computed again."

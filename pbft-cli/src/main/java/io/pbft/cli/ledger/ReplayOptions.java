@@ -1,5 +1,6 @@
 package io.pbft.cli.ledger;
 
+import io.pbft.audit.ledger.ReplayAudit;
 import io.pbft.cli.backup.JournalOptions;
 import io.pbft.cli.backup.SuccessorState;
 import io.pbft.cli.run.BuiltInServices;
@@ -7,7 +8,6 @@ import io.pbft.cli.support.InputFile;
 import io.pbft.crypto.Ed25519;
 import io.pbft.protocol.ClusterConfig;
 import io.pbft.protocol.message.CheckpointCertificate;
-import io.pbft.replica.ledger.LedgerReader;
 import io.pbft.replica.ledger.LedgerSource;
 import io.pbft.replica.ledger.replay.LedgerReplay;
 import io.pbft.replica.ledger.replay.ReplayBackup;
@@ -95,15 +95,8 @@ public final class ReplayOptions {
             if (backup.checkpoint().seq() > head.seq()) {
                 throw new BackupFile.InvalidBackupException("it is newer than this copy of the ledger");
             }
-            requireCertified(backup, source, genesis);
+            ReplayAudit.requireCertified(backup, source, genesis);
         });
-    }
-
-    /** Checks that the ledger's replicas have certified a backup. */
-    public static void requireCertified(BackupFile.Header backup, LedgerSource source, ClusterConfig genesis) {
-        long era = backup.cluster().era().number();
-        BackupFile.requireCertified(
-                backup, LedgerReader.await(new LedgerReader(source).newestEra(genesis, Ed25519.accelerated(), era)));
     }
 
     static Path createTemporaryDirectory(Path workDirectory) {
@@ -113,10 +106,5 @@ public final class ReplayOptions {
             throw CliException.usage(
                     "--work-dir: cannot write to " + workDirectory + ". Specify an existing, writable directory", e);
         }
-    }
-
-    static CliException failure(LedgerReplay.ReplayException e) {
-        String message = (e.isMismatch() ? "cannot reproduce" : "cannot check") + " the history: " + e.getMessage();
-        return e.getCause() == null ? CliException.failed(message) : CliException.usage(message, e);
     }
 }
