@@ -81,6 +81,9 @@ module io.pbft.replica {
     exports io.pbft.replica.outcome to
             io.pbft.cli,
             io.pbft.simulator;
+    exports io.pbft.replica.recovery to
+            io.pbft.cli,
+            io.pbft.simulator;
     exports io.pbft.replica.schema to
             io.pbft.audit,
             io.pbft.cli,

@@ -2,11 +2,8 @@ package io.pbft.simulator;
 
 import static io.pbft.simulator.RepairCluster.CORRECT;
 
-import io.pbft.checkpoint.journal.JournalEntry;
-import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Digest;
 import io.pbft.protocol.Era;
-import io.pbft.protocol.codec.Codec;
 import io.pbft.protocol.message.CheckpointCertificate;
 import io.pbft.protocol.message.OutcomeRecord;
 import io.pbft.protocol.message.PreparedBatch;
@@ -15,6 +12,8 @@ import io.pbft.protocol.repair.OutcomeHistory;
 import io.pbft.protocol.repair.Repair;
 import io.pbft.protocol.repair.RepairFile;
 import io.pbft.replica.core.replicated.RepairRules;
+import io.pbft.replica.recovery.MergedHistory;
+import io.pbft.replica.recovery.RecoveryException;
 import io.pbft.simulator.node.ReplicaNode;
 import java.util.ArrayList;
 import java.util.Collections;
@@ -25,7 +24,6 @@ import java.util.Optional;
 import java.util.Random;
 import java.util.Set;
 import java.util.TreeSet;
-import java.util.stream.Stream;
 
 /** Prepares and distributes the repairs of an {@link OutcomeScenario}, with and without the mistakes of operators. */
 record OutcomeRepairs(RepairCluster cluster, Random random) {
@@ -43,10 +41,24 @@ record OutcomeRepairs(RepairCluster cluster, Random random) {
         cluster.sleep(500);
     }
 
-    /** Stops the correct replicas, and offers a repair from all their journals. */
-    void offerCompleteRepair(Repair.Loss loss) {
-        CORRECT.forEach(cluster::stop);
-        prepare(CORRECT, 0, loss).ifPresentOrElse(file -> offer(file, -1), () -> CORRECT.forEach(cluster::restart));
+    /** Offers the repair that the planner derives, while the correct replicas run or after they have stopped. */
+    void offerPlannedRepair(RecoveryOperator operator, boolean allowLoss) {
+        CORRECT.stream().filter(id -> random.nextBoolean()).forEach(cluster::stop);
+        List<Integer> machines = new ArrayList<>(CORRECT);
+        Collections.shuffle(machines, random);
+        try {
+            RepairFile file = operator.prepare(machines, RecoveryOperator.planner(allowLoss), CORRECT);
+            RepairScenario.require(
+                    file.repair().permittedLoss() != Repair.Loss.KNOWN
+                            || cluster.replicas.stream()
+                                    .flatMap(replica -> replica.acceptedRepair().stream())
+                                    .anyMatch(earlier -> earlier.repair().permittedLoss() == Repair.Loss.KNOWN),
+                    "the planner needlessly asks to lose acknowledged results");
+            offer(file, -1);
+        } catch (RecoveryException e) {
+            // The cluster may only be slow. Otherwise the scenario reports that it never continues.
+            CORRECT.forEach(cluster::restart);
+        }
     }
 
     private void offer(RepairFile file, int omittedReplica) {
@@ -67,7 +79,8 @@ record OutcomeRepairs(RepairCluster cluster, Random random) {
     }
 
     /**
-     * Returns empty if the window has no sequence number left at which a repair could end.
+     * Builds a repair without the planner, to test the rules of the replicas. Returns empty if the window has
+     * no sequence number left at which a repair could end.
      *
      * @param excessDropped the number of confirmed batches to drop, or -1 to keep even the unconfirmed ones
      */
@@ -76,15 +89,15 @@ record OutcomeRepairs(RepairCluster cluster, Random random) {
                 .map(id -> cluster.replicas.get(id).config().era())
                 .max(Comparator.comparingLong(Era::number))
                 .orElseThrow();
-        CheckpointCertificate base = cluster.stableCheckpoint(sources, era);
+        CheckpointCertificate base = cluster.stableCheckpoint(sources);
         Map<Long, PreparedBatch> batches = cluster.preparedBatches(base.seq(), era);
-        OutcomeHistory outcomes = new OutcomeHistory(
-                contents(sources, JournalEntry.Kind.OUTCOME, base)
-                        .map(OutcomeRecord::of)
-                        .toList(),
-                contents(sources, JournalEntry.Kind.CONFIRMED, base)
-                        .map(Codec::decodeOutcomeCertificate)
-                        .toList());
+        OutcomeHistory outcomes = new MergedHistory(
+                        base.seq(),
+                        List.of(),
+                        sources.stream()
+                                .map(id -> cluster.journal(id).outcomes())
+                                .toList())
+                .outcomes();
         long firstDropped = Math.max(base.seq(), outcomes.lastCertifiedSeq()) + 1;
         List<Long> computed =
                 outcomes.records().stream().map(OutcomeRecord::seq).toList();
@@ -117,12 +130,5 @@ record OutcomeRepairs(RepairCluster cluster, Random random) {
                 loss);
         RepairFile data = new RepairFile(new ApprovedRepair(repair, List.of()), base, batches, List.of(), outcomes);
         return Optional.of(cluster.approve(repair, data, "b", "c", "d"));
-    }
-
-    private Stream<Bytes> contents(List<Integer> sources, JournalEntry.Kind kind, CheckpointCertificate base) {
-        return sources.stream()
-                .flatMap(id -> cluster.journal(id).stream())
-                .filter(entry -> entry.kind() == kind && entry.seq() > base.seq())
-                .map(JournalEntry::content);
     }
 }

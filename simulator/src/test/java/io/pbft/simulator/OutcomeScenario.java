@@ -13,7 +13,6 @@ import io.pbft.protocol.membership.FeatureLevel;
 import io.pbft.protocol.message.OutcomeVote;
 import io.pbft.protocol.message.client.FollowRequest;
 import io.pbft.protocol.message.client.ReadRequest;
-import io.pbft.protocol.repair.Repair;
 import io.pbft.protocol.service.JarVersion;
 import io.pbft.protocol.service.Service;
 import io.pbft.simulator.CharterCluster.Violation;
@@ -48,6 +47,7 @@ public final class OutcomeScenario {
     private final Fault fault;
     private final RepairCluster cluster;
     private final OutcomeRepairs repairs;
+    private final RecoveryOperator operator;
     private final Set<String> deviatingReplicas = new TreeSet<>();
     private final List<Long> sessions = new ArrayList<>();
     private double deviationRate;
@@ -65,6 +65,7 @@ public final class OutcomeScenario {
                 (version, node) -> new RandomService(
                         () -> deviates(node), () -> highestVersion = Math.max(highestVersion, version)));
         repairs = new OutcomeRepairs(cluster, random);
+        operator = new RecoveryOperator(cluster, new Random(SplitMix64.mix(seed, 3)));
     }
 
     /** Returns the first violation as {@code CHECK: TEXT}, or an empty string if the run passed. */
@@ -78,7 +79,7 @@ public final class OutcomeScenario {
     }
 
     private boolean deviates(String node) {
-        if (random.nextDouble() >= deviationRate) {
+        if (node.equals(RecoveryOperator.RESTORING_NODE) || random.nextDouble() >= deviationRate) {
             return false;
         }
         deviatingReplicas.add(node);
@@ -115,18 +116,31 @@ public final class OutcomeScenario {
                 cluster.sleep(random.nextInt(500));
             }
             deviationRate = 0;
+            checkRestore();
             recover();
             activate(false);
         }
         for (int id : CORRECT) {
             cluster.stop(id);
-            State state = cluster.replicas.get(id).openStoppedState().state();
-            cluster.outcomeCheck.requireNoLoss(
-                    state.get(PREFIX.concat(RandomService.HISTORY_KEY))
-                            .orElse(Bytes.EMPTY)
-                            .toUtf8(),
-                    cluster.storedSeqs[id]);
+            requireNoLoss(cluster.replicas.get(id).openDurableState().state(), cluster.storedSeqs[id]);
         }
+    }
+
+    private void requireNoLoss(State state, long seq) {
+        cluster.outcomeCheck.requireNoLoss(
+                state.get(PREFIX.concat(RandomService.HISTORY_KEY))
+                        .orElse(Bytes.EMPTY)
+                        .toUtf8(),
+                seq);
+    }
+
+    private void checkRestore() {
+        operator.restore(Long.MAX_VALUE).ifPresent(restored -> {
+            OutcomeCheck.require(
+                    restored.lastSeq() == Long.MAX_VALUE || !deviatingReplicas.isEmpty(),
+                    "a restore fails although the service was deterministic");
+            requireNoLoss(restored.state(), restored.lastSeq());
+        });
     }
 
     private void step() {
@@ -155,6 +169,7 @@ public final class OutcomeScenario {
                     cluster.restart(0);
                 }
             }
+            case 14, 15, 16, 17, 18, 19 -> checkRestore();
             default -> {}
         }
     }
@@ -198,8 +213,7 @@ public final class OutcomeScenario {
                 throw cluster.livenessViolation("a checkpoint after " + attempt + " repairs");
             }
             boolean announces = fault == Fault.COPIES_ALL_VOTES || fault == Fault.COPIES_VOTES_OF_ONE;
-            repairs.offerCompleteRepair(
-                    announces || (attempt == 0 && random.nextBoolean()) ? Repair.Loss.NONE : Repair.Loss.UNKNOWN);
+            repairs.offerPlannedRepair(operator, !announces && (attempt > 0 || random.nextBoolean()));
         }
         cluster.outcomeCheck.requireNoContradiction();
     }

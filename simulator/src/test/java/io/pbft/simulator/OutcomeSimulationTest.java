@@ -1,6 +1,7 @@
 package io.pbft.simulator;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Digest;
@@ -15,6 +16,9 @@ import io.pbft.protocol.message.PreparedCertificate;
 import io.pbft.protocol.repair.Repair;
 import io.pbft.protocol.repair.RepairFile;
 import io.pbft.protocol.service.Service;
+import io.pbft.replica.recovery.RepairEvidence;
+import io.pbft.replica.recovery.RepairPlanner;
+import io.pbft.replica.recovery.ReportedStatus;
 import io.pbft.simulator.world.Topology;
 import java.util.Collections;
 import java.util.List;
@@ -27,6 +31,8 @@ import java.util.stream.LongStream;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 class OutcomeSimulationTest {
     private static void assertSeedsPass(LongStream seeds) {
@@ -124,9 +130,52 @@ class OutcomeSimulationTest {
                 cluster.genesis.clusterId(), 0, 0, seq + 1, end, "", RepairFile.digests(0, batches), Optional.empty());
         RepairFile data = new RepairFile(first.approved(), first.base(), batches, List.of());
 
+        assertThat(new RecoveryOperator(cluster, new Random(1))
+                        .history(2)
+                        .acceptance()
+                        .needsEveryMember(second))
+                .isTrue();
         assertThat(cluster.offer(2, cluster.approve(second, data, "b", "c", "d")))
                 .isTrue();
         cluster.sleep(2_000);
         assertThat(cluster.signed(2, end)).isEmpty();
+    }
+
+    @Test
+    void replacementWithTheSameBatchesNeedsNoPermission() {
+        RepairCluster cluster = withUnconfirmedWrite();
+        RepairFile first = keepAllBatches(cluster);
+        RepairPlanner continuing = new RepairPlanner(true, Optional.empty(), Optional.empty(), false, true);
+
+        RepairFile second = new RecoveryOperator(cluster, new Random(1)).prepareOn(2, continuing, Optional.of(first));
+
+        assertThat(second.repair().permittedLoss()).isEqualTo(Repair.Loss.NONE);
+    }
+
+    @ParameterizedTest
+    @ValueSource(ints = {1, 10})
+    void laggingReplicaPreparesNoRepair(int missedWrites) {
+        RepairCluster cluster = new RepairCluster(
+                "--disk-latency 20ms..20ms",
+                FeatureLevel.NEWEST,
+                (version, node) -> new RandomService(() -> false, () -> {}));
+        cluster.start(0);
+        Bytes write = Service.prefix(RepairCluster.SERVICE).concat(Bytes.utf8("write"));
+        cluster.submit(0, "client", write);
+        cluster.runUntil("the vote", () -> cluster.journal(3).batches().size() > cluster.registrationSeq);
+        cluster.stop(3);
+        for (int i = 0; i < missedWrites; i++) {
+            cluster.await(cluster.submit(0, "client", write));
+        }
+        cluster.sleep(200);
+        RecoveryOperator operator = new RecoveryOperator(cluster, new Random(1));
+        List<ReportedStatus> reports = Stream.of(0, 1, 2)
+                .flatMap(id -> operator.history(id).status().stream())
+                .toList();
+        RepairEvidence evidence =
+                new RepairEvidence(List.of(operator.history(3)), Optional.empty(), List.of(), reports);
+
+        assertThatThrownBy(() -> RecoveryOperator.planner(false).prepare(evidence))
+                .hasMessageContaining("replica 3 lags behind");
     }
 }

@@ -37,7 +37,7 @@ import io.pbft.replica.core.CoreEvent;
 import io.pbft.replica.core.Effect;
 import io.pbft.replica.core.Promise;
 import io.pbft.replica.core.ReplicaReport;
-import io.pbft.replica.server.disk.BackupJournal;
+import io.pbft.replica.journal.JournalContents;
 import io.pbft.replica.service.JarStore;
 import io.pbft.replica.service.PinnedJar;
 import io.pbft.replica.service.ServiceProvider;
@@ -96,6 +96,9 @@ final class RepairCluster {
 
     /** The last stable checkpoint whose state each replica has stored. */
     final long[] storedSeqs = new long[4];
+
+    /** The last batch for which each replica has sent a reply. */
+    final long[] repliedSeqs = new long[4];
 
     final OutcomeCheck outcomeCheck = new OutcomeCheck();
     long registrationSeq;
@@ -214,7 +217,8 @@ final class RepairCluster {
         }
     }
 
-    private void onReply(ReplyLeaf reply) {
+    private void onReply(int replica, ReplyLeaf reply) {
+        repliedSeqs[replica] = Math.max(repliedSeqs[replica], reply.seq());
         replies.put(reply.epoch(), reply);
         if (reply.client() == 0 && reply.outcome() == Outcome.EXECUTED) {
             Bytes operation = requests.get(reply.epoch()).statement().operation(0);
@@ -226,7 +230,7 @@ final class RepairCluster {
         outcomeCheck.onSent(replica, message);
         if (message instanceof Reply reply) {
             require(!hasDivergenceProof[replica], "replica " + replica + " replies after a proven divergence");
-            reply.items().forEach(item -> onReply(item.leaf()));
+            reply.items().forEach(item -> onReply(replica, item.leaf()));
         } else if (message instanceof Signed<?> any
                 && any.statement() instanceof OutcomeVote vote
                 && replicas.get(replica).acceptedRepair().stream()
@@ -322,14 +326,17 @@ final class RepairCluster {
         require(await(propose(action)).outcome() == Outcome.EXECUTED, "a proposal fails: " + action);
     }
 
-    List<JournalEntry> journal(int replica) {
-        return List.copyOf(replicas.get(replica).journalDisk().entries());
+    JournalContents journal(int replica) {
+        ReplicaNode node = replicas.get(replica);
+        return JournalContents.read(node.journalDisk().entries(), node.config().era(), replica);
     }
 
-    /** Merges the journals, as {@code --from} does. */
+    /** Merges the journals of all correct replicas, independently of the planner. */
     Map<Long, PreparedBatch> preparedBatches(long after, Era era) {
         Map<Long, PreparedBatch> batches = new TreeMap<>();
-        CORRECT.forEach(id -> BackupJournal.preparedAfter(after, era, journal(id))
+        CORRECT.forEach(id -> journal(id).batches().stream()
+                .filter(each -> each.certificate().seq() > after
+                        && Era.of(each.certificate().view()) == era.number())
                 .forEach(each -> batches.merge(each.certificate().seq(), each, PreparedBatch::orHigherView)));
         return batches;
     }
@@ -358,9 +365,9 @@ final class RepairCluster {
                 .isPresent();
     }
 
-    CheckpointCertificate stableCheckpoint(List<Integer> sources, Era era) {
+    CheckpointCertificate stableCheckpoint(List<Integer> sources) {
         return sources.stream()
-                .map(id -> BackupJournal.stableCheckpoint(journal(id), era))
+                .map(id -> journal(id).stable())
                 .max(Comparator.comparingLong(CheckpointCertificate::seq))
                 .orElseThrow();
     }
@@ -407,6 +414,10 @@ final class RepairCluster {
 
     PinnedJar jar(int version, String node) {
         return PinnedJar.of(SERVICE, version, () -> providers.apply(version, node));
+    }
+
+    StateMachine newMachine(String node) {
+        return new Buggy().newMachine(node, true);
     }
 
     private final class Buggy implements Application {

@@ -5,22 +5,14 @@ import static io.pbft.simulator.RepairCluster.SERVICE;
 
 import io.pbft.checkpoint.State;
 import io.pbft.checkpoint.StateView;
-import io.pbft.checkpoint.store.StateStore;
-import io.pbft.checkpoint.tree.StateEntry;
-import io.pbft.checkpoint.tree.StateTree;
-import io.pbft.checkpoint.tree.TreeInstall;
-import io.pbft.checkpoint.tree.TreeNode;
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Digest;
 import io.pbft.protocol.Outcome;
 import io.pbft.protocol.governance.Action;
 import io.pbft.protocol.membership.FeatureLevel;
 import io.pbft.protocol.membership.JarRules;
-import io.pbft.protocol.message.Checkpoint;
-import io.pbft.protocol.message.CheckpointCertificate;
 import io.pbft.protocol.message.PreparedBatch;
 import io.pbft.protocol.repair.ApprovedRepair;
-import io.pbft.protocol.repair.KeptState;
 import io.pbft.protocol.repair.Repair;
 import io.pbft.protocol.repair.RepairFile;
 import io.pbft.protocol.service.Service;
@@ -29,19 +21,18 @@ import io.pbft.replica.StateMachine;
 import io.pbft.replica.ledger.HeadFrames;
 import io.pbft.replica.ledger.LedgerReader;
 import io.pbft.replica.ledger.LedgerScan;
-import io.pbft.replica.server.disk.BackupJournal;
+import io.pbft.replica.limits.ServiceCallTracker;
+import io.pbft.replica.recovery.RecoveryException;
+import io.pbft.replica.recovery.RepairPlanner;
 import io.pbft.replica.service.ServiceProvider;
 import io.pbft.simulator.CharterCluster.Violation;
 import io.pbft.simulator.world.SplitMix64;
-import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Random;
 import java.util.Set;
-import java.util.TreeMap;
 import java.util.TreeSet;
-import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
 
@@ -66,7 +57,9 @@ public final class RepairScenario {
 
     private final Random random;
     private final RepairCluster cluster;
+    private final RecoveryOperator operator;
     private final Stop stop;
+    private final boolean confirmsOutcomes;
     private final boolean isCooperative;
     private final boolean hasOfflineReplica;
     private final Set<Long> listedSessions = new TreeSet<>();
@@ -75,6 +68,9 @@ public final class RepairScenario {
     /** Whether {@link #POISON} exhausts the memory. It is false once a slow operation has returned. */
     private boolean isPoisonous = true;
 
+    /** Whether an operator has installed a build that stores different values. */
+    private boolean hasChangedBuild;
+
     private RepairScenario(long seed) {
         random = new Random(SplitMix64.mix(seed, 1));
         stop = Stop.values()[Math.floorMod(seed, 3)];
@@ -82,10 +78,12 @@ public final class RepairScenario {
         isCooperative = behaviour < 2;
         hasOfflineReplica = isCooperative && stop != Stop.SLOW_OPERATION;
         // Only a jar without confirmation has its diverged states signed. OutcomeScenario covers the other jars.
+        confirmsOutcomes = stop != Stop.DIVERGENCE && seed % 2 != 0;
         cluster = new RepairCluster(
                 "--seed " + seed + " --byzantine 0=" + BEHAVIOURS.get(behaviour),
-                stop == Stop.DIVERGENCE || seed % 2 == 0 ? JarRules.FIRST_LEVEL : FeatureLevel.NEWEST,
+                confirmsOutcomes ? FeatureLevel.NEWEST : JarRules.FIRST_LEVEL,
                 (version, node) -> new Writer(version == 1, node));
+        operator = new RecoveryOperator(cluster, new Random(SplitMix64.mix(seed, 3)));
     }
 
     /** Returns the first violation as {@code CHECK: TEXT}, or an empty string if the run passed. */
@@ -95,6 +93,8 @@ public final class RepairScenario {
             return "";
         } catch (Violation violation) {
             return violation.getMessage();
+        } catch (RecoveryException e) {
+            return "repair: " + e.getMessage();
         }
     }
 
@@ -144,13 +144,21 @@ public final class RepairScenario {
                                 .count()
                         > 1);
         cluster.sleep(random.nextInt(2_000));
+        List<Integer> halted =
+                online().stream().filter(id -> !cluster.replicas.get(id).isUp()).toList();
         online().forEach(cluster::stop);
         long seq = cluster.preparedBatches(0, cluster.genesis.era()).values().stream()
                 .filter(each -> sessions(each).anyMatch(session -> session == poisoned))
                 .mapToLong(each -> each.certificate().seq())
                 .min()
                 .orElseThrow();
-        return prepare(seq, Optional.empty());
+        checkRestore(seq - 1);
+        RepairFile file = operator.prepare(halted, RecoveryOperator.planner(false), online());
+        require(
+                file.repair().firstDroppedSeq() == seq
+                        && file.repair().service().equals(SERVICE),
+                "the planner misses the call at " + seq + ": " + file.repair().describe());
+        return file;
     }
 
     private RepairFile diverge() {
@@ -170,7 +178,8 @@ public final class RepairScenario {
         write();
         cluster.sleep(random.nextInt(2_000));
         online().forEach(cluster::stop);
-        return prepare(seq + 1, cluster.signed(1, seq));
+        RepairPlanner keeping = new RepairPlanner(true, Optional.of(SERVICE), Optional.of(seq + 1), true, false);
+        return operator.prepare(List.of(1), keeping, online());
     }
 
     private static Stream<Long> sessions(PreparedBatch prepared) {
@@ -178,82 +187,32 @@ public final class RepairScenario {
                 .map(request -> request.statement().epoch());
     }
 
-    private RepairFile prepare(long firstDropped, Optional<Checkpoint> kept) {
-        CheckpointCertificate base = cluster.stableCheckpoint(CORRECT, cluster.genesis.era());
-        Map<Long, PreparedBatch> batches = cluster.preparedBatches(base.seq(), cluster.genesis.era());
-        List<RepairFile.KeptEntry> entries = new ArrayList<>();
-        kept.flatMap(Checkpoint::ledger)
-                .ifPresent(head -> LedgerScan.forEach(
-                        ledger(1),
-                        head,
-                        HeadFrames.tree(base).size(),
-                        head.size(),
-                        (record, body) -> entries.add(new RepairFile.KeptEntry(
-                                record.entry().seq(), record.entry().timeMillis(), body.batch(), body.leaves()))));
-        Repair repair = new Repair(
-                cluster.genesis.clusterId(),
-                0,
-                base.seq(),
-                firstDropped,
-                base.seq() + 28,
-                SERVICE,
-                RepairFile.digests(base.seq(), batches),
-                kept.map(vote -> keptState(base.seq(), vote)));
-        return cluster.approve(
-                repair, new RepairFile(new ApprovedRepair(repair, List.of()), base, batches, entries), "b", "c", "d");
-    }
-
     private LedgerReader ledger(int replica) {
         return new LedgerReader(cluster.replicas.get(replica).ledger().durableContent());
     }
 
-    private KeptState keptState(long baseSeq, Checkpoint vote) {
-        StateStore store = cluster.replicas.get(1).openStoppedState();
-        Set<StateEntry> before = entries(store, baseSeq, Bytes.EMPTY).collect(Collectors.toSet());
-        Set<StateEntry> after = entries(store, vote.seq(), Bytes.EMPTY).collect(Collectors.toSet());
-        Map<Bytes, Optional<Bytes>> system = new TreeMap<>();
-        Map<Bytes, Optional<Bytes>> application = new TreeMap<>();
-        before.stream()
-                .filter(entry -> !after.contains(entry))
-                .forEach(entry -> (entry.system() ? system : application).put(entry.key(), Optional.empty()));
-        after.stream()
-                .filter(entry -> !before.contains(entry))
-                .forEach(entry -> (entry.system() ? system : application).put(entry.key(), Optional.of(entry.value())));
-        return new KeptState(vote.seq(), vote.state(), system, application);
-    }
-
-    private static Stream<StateEntry> entries(StateStore store, long seq, Bytes path) {
-        TreeNode node =
-                TreeInstall.decodeValidated(store.node(seq, path).orElseThrow().content());
-        if (node instanceof TreeNode.Inner inner) {
-            return IntStream.range(0, StateTree.FANOUT)
-                    .filter(i -> inner.child(i) != null)
-                    .boxed()
-                    .flatMap(i -> entries(store, seq, StateTree.childPath(path, i)));
-        }
-        List<TreeNode.LeafEntry> leaf = ((TreeNode.Leaf) node).entries();
-        return IntStream.range(0, leaf.size())
-                .mapToObj(i -> StateEntry.of(
-                        leaf.get(i).key(),
-                        leaf.get(i).isLarge()
-                                ? store.node(seq, StateTree.valuePath(path, i))
-                                        .orElseThrow()
-                                        .content()
-                                : leaf.get(i).requireValue()));
-    }
-
     private RepairFile vary(RepairFile file, String service, long later) {
+        return vary(
+                file,
+                service,
+                later,
+                file.repair().firstDroppedSeq(),
+                file.repair().permittedLoss());
+    }
+
+    private RepairFile vary(RepairFile file, String service, long later, long firstDropped, Repair.Loss loss) {
         Repair old = file.repair();
         return cluster.approve(
                 new Repair(
                         old.clusterId(),
                         0,
                         old.baseSeq(),
-                        old.firstDroppedSeq(),
+                        firstDropped,
                         old.resumeSeq() + later,
                         service,
                         old.batches(),
-                        old.kept()),
+                        old.kept(),
+                        loss),
                 file,
                 "b",
                 "c",
@@ -273,8 +232,9 @@ public final class RepairScenario {
                 1,
                 vary(valid, "", 0).withApprovals(valid.approved().approvals()),
                 "the approvals of a different repair");
-        requireRejected(1, vary(valid, SERVICE, 5), "a repair beyond its window");
-        requireRejected(1, vary(valid, SERVICE, 4), "a repair that ends at a regular checkpoint");
+        long toWindowEnd = repair.baseSeq() + cluster.genesis.parameters().window() - repair.resumeSeq();
+        requireRejected(1, vary(valid, SERVICE, toWindowEnd + 1), "a repair beyond its window");
+        requireRejected(1, vary(valid, SERVICE, toWindowEnd), "a repair that ends at a regular checkpoint");
 
         // The Byzantine replica prepares a repair that would drop acknowledged writes without listing them.
         RepairFile empty = new RepairFile(valid.approved(), valid.base(), Map.of(), List.of());
@@ -288,7 +248,13 @@ public final class RepairScenario {
                 List.of(),
                 Optional.empty());
         for (int id : online()) {
-            if (BackupJournal.preparedAfter(repair.baseSeq(), cluster.genesis.era(), cluster.journal(id)).stream()
+            long replied = cluster.repliedSeqs[id];
+            if (replied > repair.startSeq()) {
+                requireRejected(
+                        id, vary(valid, SERVICE, 0, replied, Repair.Loss.NONE), "a repair that drops its reply");
+            }
+            if (cluster.journal(id).batches().stream()
+                    .filter(each -> each.certificate().seq() > repair.baseSeq())
                     .anyMatch(each -> sessions(each).findAny().isPresent())) {
                 requireRejected(id, cluster.approve(silent, empty, "a", "b", "c"), "a repair that hides its votes");
             }
@@ -303,6 +269,15 @@ public final class RepairScenario {
                             valid.keptEntries().subList(1, valid.keptEntries().size())));
             cluster.sleep(500);
             require(cluster.signed(2, repair.resumeSeq()).isEmpty(), "a replica signs a kept state without its ledger");
+        } else if (!confirmsOutcomes && cluster.repliedSeqs[2] > Math.max(repair.baseSeq(), cluster.registrationSeq)) {
+            cluster.stop(0);
+            hasChangedBuild = true;
+            cluster.offer(2, valid);
+            cluster.sleep(500);
+            require(cluster.signed(2, repair.resumeSeq()).isEmpty(), "a replica signs a repair that changes its reply");
+            cluster.stop(2);
+            hasChangedBuild = false;
+            cluster.restart(0);
         }
     }
 
@@ -364,9 +339,11 @@ public final class RepairScenario {
         boolean isEarly = isCooperative && cluster.offer(3, repair);
         IntStream.range(0, isEarly ? 3 : 4).forEach(cluster::restart);
         long session = cluster.await(write()).epoch();
+        // A restore that applied the pending repair would lose this write.
+        checkRestore(Long.MAX_VALUE);
         cluster.sleep(100);
         for (int id : CORRECT) {
-            if (BackupJournal.preparedAfter(0, cluster.genesis.era(), cluster.journal(id)).stream()
+            if (cluster.journal(id).batches().stream()
                     .flatMap(RepairScenario::sessions)
                     .anyMatch(voted -> voted == session)) {
                 require(!cluster.offer(id, repair), "replica " + id + " accepts a repair that discards a later write");
@@ -377,6 +354,7 @@ public final class RepairScenario {
     private void checkEnd(RepairFile repair) {
         require(cluster.await(call("corrected")).outcome() == Outcome.EXECUTED, "the service does not run again");
         long last = cluster.await(write()).seq();
+        checkRestore(Long.MAX_VALUE);
         for (int left = 100; CORRECT.stream().anyMatch(id -> cluster.stableSeq(id) < last); left--) {
             require(left > 0, "no checkpoint becomes stable on all correct replicas");
             cluster.await(write());
@@ -399,17 +377,25 @@ public final class RepairScenario {
             require(
                     recorded.equals(stop == Stop.SLOW_OPERATION ? List.of() : List.of(repair.approved())),
                     "the ledger does not record the repair");
-            State state = cluster.replicas.get(id).openStoppedState().state();
-            cluster.acknowledged.forEach((session, payload) -> {
-                Optional<Bytes> value = state.get(Bytes.utf8(payload))
-                        .or(() -> state.get(Service.prefix(SERVICE).concat(Bytes.utf8(payload))));
-                require(
-                        value.equals(Optional.of(Bytes.utf8(payload.equals(DIFFER) ? "r1" : payload)))
-                                || listedSessions.contains(session)
-                                || cluster.replies.get(session).seq() > last,
-                        "replica " + id + " has lost '" + payload + "', which the repair does not list");
-            });
+            requireWrites(
+                    "replica " + id, cluster.replicas.get(id).openDurableState().state(), last);
         }
+    }
+
+    private void checkRestore(long limit) {
+        operator.restore(limit).ifPresent(restored -> requireWrites("the restore", restored.state(), limit));
+    }
+
+    private void requireWrites(String owner, State state, long last) {
+        cluster.acknowledged.forEach((session, payload) -> {
+            Optional<Bytes> value = state.get(Bytes.utf8(payload))
+                    .or(() -> state.get(Service.prefix(SERVICE).concat(Bytes.utf8(payload))));
+            require(
+                    value.equals(Optional.of(Bytes.utf8(payload.equals(DIFFER) ? "r1" : payload)))
+                            || listedSessions.contains(session)
+                            || cluster.replies.get(session).seq() > last,
+                    owner + " has lost '" + payload + "', which the repair does not list");
+        });
     }
 
     /** Stores and emits each payload. The buggy version runs out of memory, or stores the name of its replica. */
@@ -436,9 +422,14 @@ public final class RepairScenario {
         public Bytes apply(Operation operation, State state) {
             String payload = operation.payload().toUtf8();
             if (isBuggy && isPoisonous && payload.equals(POISON)) {
+                // A server records every call through the tracker of its thread, which simulated replicas share.
+                cluster.replicas.stream()
+                        .filter(replica -> replica.name().equals(node))
+                        .forEach(replica -> replica.executedBatches()
+                                .recordCall(ServiceCallTracker.ofThisThread().current()));
                 throw new OutOfMemoryError("simulated");
             }
-            Bytes value = Bytes.utf8(isBuggy && payload.equals(DIFFER) ? node : payload);
+            Bytes value = Bytes.utf8(hasChangedBuild || (isBuggy && payload.equals(DIFFER)) ? node : payload);
             state.put(operation.payload(), value);
             state.emit(operation.payload(), value);
             return value;

@@ -56,6 +56,15 @@ public final class MemoryStateStore implements StateStore {
             return seq;
         }
 
+        /** Returns a copy of the checkpoints, which a second store can open without disabling the first. */
+        public Disk copy() {
+            Disk copy = new Disk();
+            copy.checkpoints.putAll(checkpoints);
+            copy.seq = seq;
+            copy.root = root;
+            return copy;
+        }
+
         /** Erases the disk, so that the next store starts with an empty state. */
         public void wipe() {
             owner = null;

@@ -115,7 +115,9 @@ final class OfflineChangeOptions {
         try {
             return new ExecutionParametersChange(cluster, localFolders);
         } catch (StorageFailure e) {
-            throw CliException.usage(e.getMessage() + ". Stop all replicas before making this change", e);
+            throw e.isDamageOf(StorageFailure.Part.JOURNAL)
+                    ? e
+                    : CliException.usage(e.getMessage() + ". Stop all replicas before making this change", e);
         }
     }
 }

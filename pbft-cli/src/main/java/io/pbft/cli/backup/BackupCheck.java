@@ -6,6 +6,7 @@ import io.pbft.cli.support.InputFile;
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.NativeProvider;
 import io.pbft.protocol.membership.RecoveredBatches;
+import io.pbft.replica.recovery.MergedHistory;
 import io.pbft.replica.server.disk.BackupFile;
 import io.pbft.replica.text.PlainText;
 import io.pbft.support.CliException;
@@ -98,7 +99,7 @@ public final class BackupCheck {
             return new VerificationResult(
                     false, List.of("This backup cannot be used: " + e.getMessage() + "."), document);
         }
-        JournalOutcomes outcomes = whole.journal().outcomes();
+        MergedHistory outcomes = whole.journal().history();
         long certified = whole.header().journal().batches().stream()
                 .filter(each -> outcomes.certifiedAt(each.certificate().seq()).isPresent())
                 .count();

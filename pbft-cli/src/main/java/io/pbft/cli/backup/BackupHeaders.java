@@ -2,7 +2,6 @@ package io.pbft.cli.backup;
 
 import io.pbft.checkpoint.StorageFailure;
 import io.pbft.checkpoint.durable.StateSnapshot;
-import io.pbft.checkpoint.journal.JournalEntry;
 import io.pbft.crypto.Ed25519;
 import io.pbft.protocol.ClusterConfig;
 import io.pbft.protocol.Era;
@@ -12,6 +11,7 @@ import io.pbft.protocol.message.CheckpointCertificate;
 import io.pbft.protocol.proof.EraHistory;
 import io.pbft.protocol.proof.EraProofChain;
 import io.pbft.replica.core.replicated.StoredSuccessions;
+import io.pbft.replica.journal.JournalContents;
 import io.pbft.replica.server.ReplicaFolder;
 import io.pbft.replica.server.config.JarServices;
 import io.pbft.replica.server.config.ServiceIdentity;
@@ -57,13 +57,13 @@ public final class BackupHeaders {
         return new BackupFile.Header(cluster, stable, state.entryCount(), history);
     }
 
-    /** Adds the batches of {@code era} that follow the checkpoint in the entries of the replica's journal. */
+    /** Adds the batches of {@code era} that follow the checkpoint in the replica's journal. */
     public static BackupFile.Header withJournal(
             BackupFile.Header head,
             ReplicaFolder folder,
             Era era,
             StateSnapshot state,
-            List<JournalEntry> entries,
+            JournalContents contents,
             BackupOrigin origin) {
         Optional<EraProofChain.ProofResponse> transition = new ProofFiles(folder.path())
                 .read(era.number())
@@ -71,11 +71,11 @@ public final class BackupHeaders {
                 .map(link ->
                         new EraProofChain.ProofResponse(List.of(link), StoredSuccessions.read(state::systemEntry)));
         BackupJournal journal = new BackupJournal(
-                BackupJournal.preparedAfter(head.checkpoint().seq(), era, entries),
+                contents.batches(),
                 List.copyOf(ServiceIdentity.read(folder).services().keySet()),
                 JarServices.recordedBuilds(folder).orElse(List.of()),
                 transition,
-                BackupJournal.outcomesAfter(head.checkpoint().seq(), entries),
+                contents.outcomes(),
                 Optional.of(origin));
         return new BackupFile.Header(
                 head.cluster(), head.checkpoint(), head.entryCount(), head.eraProofPages(), journal);

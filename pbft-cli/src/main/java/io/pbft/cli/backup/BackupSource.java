@@ -12,11 +12,11 @@ import io.pbft.protocol.Era;
 import io.pbft.protocol.message.CheckpointCertificate;
 import io.pbft.protocol.message.Signed;
 import io.pbft.protocol.repair.Repair;
+import io.pbft.replica.journal.JournalContents;
 import io.pbft.replica.server.ReplicaFolder;
 import io.pbft.replica.server.ReplicaStatus;
 import io.pbft.replica.server.admin.AdminEndpoint;
 import io.pbft.replica.server.disk.BackupFile;
-import io.pbft.replica.server.disk.BackupJournal;
 import io.pbft.replica.server.disk.BackupOrigin;
 import io.pbft.replica.server.disk.CertifiedCheckpoint;
 import io.pbft.replica.server.disk.CommitHorizon;
@@ -168,8 +168,8 @@ record BackupSource(int replica, BackupFile.Header header, StateSnapshot state, 
     /** A replica reports a checkpoint shortly before its journal has the certificate. */
     private static long journaledCheckpointSeq(ReplicaFolder replicaFolder, ClusterConfig cluster) {
         List<JournalEntry> entries = SegmentJournal.readWithoutLock(replicaFolder.path(), loss -> {});
-        return BackupJournal.stableCheckpoint(
-                        entries, replicaFolder.newest(cluster).era())
+        return JournalContents.read(entries, replicaFolder.newest(cluster).era())
+                .stable()
                 .seq();
     }
 
@@ -228,6 +228,10 @@ record BackupSource(int replica, BackupFile.Header header, StateSnapshot state, 
             }
             List<JournalEntry> entries = SegmentJournal.readWithoutLock(
                     replicaFolder.path(), loss -> risks.add("The journal may be incomplete: " + loss));
+            JournalContents journal = JournalContents.read(entries, era, id);
+            journal.problems().stream()
+                    .findFirst()
+                    .ifPresent(problem -> risks.add("The journal may be incomplete: " + problem));
             // The dropped batches stay in the backup, because the cluster may have continued without the repair.
             Optional<Repair> repair = new RepairStore(replicaFolder).findAccepted();
             BackupOrigin origin = new BackupOrigin(
@@ -237,7 +241,7 @@ record BackupSource(int replica, BackupFile.Header header, StateSnapshot state, 
                     repair.map(Repair::firstDroppedSeq).orElse(0L),
                     repair.map(Repair::resumeSeq).orElse(0L));
             risks.add(risk);
-            CheckpointCertificate stable = BackupJournal.stableCheckpoint(entries, era);
+            CheckpointCertificate stable = journal.stable();
             if (stable.seq() == 0) {
                 throw CliException.failed(
                         "replica " + id + " has no certified checkpoint. Start a quorum of the replicas and retry");
@@ -247,7 +251,7 @@ record BackupSource(int replica, BackupFile.Header header, StateSnapshot state, 
             if (state.isPresent()) {
                 BackupFile.Header head = BackupHeaders.of(replicaFolder, cluster, stable, state.get());
                 if (!running || replicaFolder.newest(cluster).era().equals(era)) {
-                    head = BackupHeaders.withJournal(head, replicaFolder, era, state.get(), entries, origin);
+                    head = BackupHeaders.withJournal(head, replicaFolder, era, state.get(), journal, origin);
                     return new BackupSource(id, head, state.get(), risks);
                 }
                 state.get().close();

@@ -8,9 +8,11 @@ import io.pbft.protocol.Era;
 import io.pbft.protocol.Verifier;
 import io.pbft.protocol.ledger.LedgerEntry;
 import io.pbft.protocol.membership.RecoveredBatches;
-import io.pbft.protocol.message.OutcomeCertificate;
 import io.pbft.protocol.message.PreparedBatch;
-import io.pbft.protocol.message.PreparedCertificate;
+import io.pbft.protocol.repair.OutcomeHistory;
+import io.pbft.replica.recovery.MergedHistory;
+import io.pbft.replica.recovery.RecoveryException;
+import io.pbft.replica.recovery.RestorePlan;
 import io.pbft.replica.server.disk.BackupFile;
 import io.pbft.replica.server.disk.BackupFile.InvalidBackupException;
 import io.pbft.replica.server.disk.BackupJournal;
@@ -22,18 +24,17 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
-import java.util.TreeMap;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
 /**
- * The verified batches that follow the checkpoint of a backup. As in a view change, the certificate with the highest view
- * decides each sequence number, so the journals of a quorum yield every committed batch.
+ * The {@link RestorePlan} of a set of backup files.
  *
  * @param era the configuration in which the batches prepared
  * @param journals the journals that have a batch or an outcome after the checkpoint
  * @param executed the batches to execute, without a gap. The last one is not a null request
  * @param omitted the batches after a gap or after the operator's limit
+ * @param history the merged journals, whose certificates are verified if the plan has any batch
  */
 public record JournalPlan(
         BackupFile.Header header,
@@ -41,6 +42,7 @@ public record JournalPlan(
         List<BackupJournal> journals,
         List<PreparedBatch> executed,
         List<PreparedBatch> omitted,
+        MergedHistory history,
         JournalCoverage coverage) {
     /**
      * Verifies the checkpoint and the journals.
@@ -66,16 +68,19 @@ public record JournalPlan(
         options.otherBackups.stream().distinct().forEach(file -> journals.add(readOther(file, header)));
         JournalCoverage coverage = JournalCoverage.of(header, trusted, journals);
         long checkpoint = header.checkpoint().seq();
-        journals.removeIf(journal -> new JournalOutcomes(List.of(journal), checkpoint).lastSeq() == 0
+        journals.removeIf(journal -> journal.outcomes().lastComputedSeq() <= checkpoint
+                && journal.outcomes().lastCertifiedSeq() <= checkpoint
                 && journal.batches().stream()
                         .allMatch(each -> each.certificate().seq() <= checkpoint));
         List<PreparedBatch> all = journals.stream()
                 .flatMap(journal -> journal.batches().stream())
                 .filter(prepared -> prepared.certificate().seq() > checkpoint)
                 .toList();
-        JournalOutcomes outcomes = new JournalOutcomes(journals, checkpoint);
+        List<OutcomeHistory> outcomes =
+                journals.stream().map(BackupJournal::outcomes).toList();
         if (all.isEmpty()) {
-            return new JournalPlan(header, header.cluster(), journals, List.of(), List.of(), coverage);
+            MergedHistory history = new MergedHistory(checkpoint, all, outcomes);
+            return new JournalPlan(header, header.cluster(), journals, List.of(), List.of(), history, coverage);
         }
         long number = Era.of(all.get(0).certificate().view());
         ClusterConfig era = new KnownEras(header.cluster(), trusted, List.of())
@@ -89,51 +94,23 @@ public record JournalPlan(
                 .orElseThrow(() -> new InvalidBackupException("its journal is from era " + number + ", which is"
                         + " unknown or does not follow its checkpoint. Use the cluster.json of that era"));
         Verifier verifier = new Verifier(era, new Ed25519(), 0);
-        for (OutcomeCertificate certificate : outcomes.certificates()) {
-            if (verifier.verify(certificate).isPresent()) {
-                throw notSigned("outcome", certificate.seq());
-            }
+        boolean hasCode = options.lastSeq.isPresent() || hasKnownCode(journals, checkpoint);
+        try {
+            RestorePlan plan = RestorePlan.of(
+                    checkpoint, all, outcomes, verifier, options.lastSeq.orElse(Long.MAX_VALUE), hasCode);
+            return new JournalPlan(header, era, journals, plan.executed(), plan.omitted(), plan.history(), coverage);
+        } catch (RecoveryException e) {
+            throw new InvalidBackupException(e.getMessage() + ". Check each backup with 'pbft verify --config'");
         }
-        TreeMap<Long, PreparedBatch> bySeq = new TreeMap<>();
-        for (PreparedBatch prepared : all) {
-            PreparedCertificate certificate = prepared.certificate();
-            if (verifier.verify(certificate).isPresent()
-                    || !certificate.digest().equals(prepared.batch().digest())) {
-                throw notSigned("batch", certificate.seq());
-            }
-            bySeq.merge(certificate.seq(), prepared, PreparedBatch::orHigherView);
-        }
-        long limit = options.lastSeq.orElseGet(() -> defaultLimit(journals, checkpoint));
-        List<PreparedBatch> ordered = List.copyOf(bySeq.values());
-        int count = 0;
-        for (int i = 0; bySeq.containsKey(checkpoint + i + 1); i++) {
-            // A certified outcome does not need the unknown code of an embedded replica.
-            if (checkpoint + i >= limit && (options.lastSeq.isPresent() || outcomes.needsService(ordered.get(i)))) {
-                break;
-            }
-            count = ordered.get(i).batch().isNull() ? count : i + 1;
-        }
-        return new JournalPlan(
-                header, era, journals, ordered.subList(0, count), ordered.subList(count, ordered.size()), coverage);
-    }
-
-    private static InvalidBackupException notSigned(String subject, long seq) {
-        return new InvalidBackupException("the replicas did not sign the " + subject + " that a journal has at sequence"
-                + " number " + seq + ". Check each backup with 'pbft verify --config'");
-    }
-
-    /** Returns the outcomes of the journals. Their certificates are verified if the plan has any batch. */
-    JournalOutcomes outcomes() {
-        return new JournalOutcomes(journals, header.checkpoint().seq());
     }
 
     /** The lists of services are not signed, so a single backup must not decide that all journals are left out. */
-    private static long defaultLimit(List<BackupJournal> journals, long checkpoint) {
+    private static boolean hasKnownCode(List<BackupJournal> journals, long checkpoint) {
         if (!isEmbedded(journals)) {
-            return Long.MAX_VALUE;
+            return true;
         }
         if (journals.stream().allMatch(journal -> isEmbedded(List.of(journal)))) {
-            return checkpoint;
+            return false;
         }
         throw CliException.usage("cannot decide whether to execute the journals, because only some backups claim to be"
                 + " from an embedded replica or a release before 0.3.0. If the replicas ran the built-in services and"

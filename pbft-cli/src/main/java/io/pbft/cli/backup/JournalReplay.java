@@ -16,6 +16,7 @@ import io.pbft.replica.StateMachine;
 import io.pbft.replica.driver.OperationFailure;
 import io.pbft.replica.driver.ReplayDriver;
 import io.pbft.replica.ledger.replay.ReplayBackup;
+import io.pbft.replica.recovery.MergedHistory;
 import io.pbft.replica.server.config.ServiceBuild;
 import io.pbft.replica.server.disk.BackupFile;
 import io.pbft.replica.server.disk.BackupJournal;
@@ -60,20 +61,20 @@ public final class JournalReplay {
     private final List<PreparedBatch> unchained = new ArrayList<>();
 
     private Optional<String> difference = Optional.empty();
-    private JournalOutcomes outcomes;
+    private MergedHistory outcomes;
     private @Nullable BiConsumer<Long, List<ReplayDriver.Details>> onBatch;
 
     public JournalReplay(JournalPlan plan, JournalOptions options, PrintWriter err) {
         this.plan = plan;
         this.options = options;
         this.err = err;
-        this.outcomes = plan.outcomes();
+        this.outcomes = plan.history();
     }
 
     /** Runs the service for every batch, regardless of the journaled outcomes, and reports the new outcomes. */
     void setBatchListener(BiConsumer<Long, List<ReplayDriver.Details>> listener) {
         onBatch = listener;
-        outcomes = new JournalOutcomes(List.of(), 0);
+        outcomes = new MergedHistory(0, List.of(), List.of());
     }
 
     /**
@@ -292,9 +293,9 @@ public final class JournalReplay {
         if (onBatch == null) {
             warnings.addAll(plan.coverage().warnings(plan.lastSeq()));
         }
-        if (outcomes.lastSeq() > plan.lastSeq()) {
+        if (outcomes.lastOutcomeSeq() > plan.lastSeq()) {
             warnings.add("The state ends at sequence number " + plan.lastSeq() + ", but a journal has outcomes up to "
-                    + outcomes.lastSeq() + ", which may have been acknowledged.");
+                    + outcomes.lastOutcomeSeq() + ", which may have been acknowledged.");
         }
         if (!uncertified.isEmpty() && onBatch == null) {
             warnings.add("The backups have no certified outcome for "

@@ -93,7 +93,7 @@ public record SuccessorState(
             JournalPlan plan = trusted.isPresent()
                     ? JournalPlan.verify(header, trusted, options)
                     : JournalPlan.of(header, List.of(header.cluster()), options);
-            if (trusted.isEmpty() && !plan.outcomes().certificates().isEmpty()) {
+            if (trusted.isEmpty() && !plan.history().outcomes().certificates().isEmpty()) {
                 // The keys that certify outcomes must have signed the checkpoint that the genesis names.
                 BackupFile.requireCertified(header, header.cluster());
             }

@@ -6,37 +6,24 @@ import io.pbft.checkpoint.journal.JournalEntry.Kind;
 import io.pbft.checkpoint.journal.SegmentJournal;
 import io.pbft.crypto.Ed25519;
 import io.pbft.protocol.ClusterConfig;
-import io.pbft.protocol.Era;
-import io.pbft.protocol.MalformedMessage;
+import io.pbft.protocol.ConfigException;
 import io.pbft.protocol.NodeId;
 import io.pbft.protocol.Verifier;
-import io.pbft.protocol.codec.Codec;
 import io.pbft.protocol.message.Checkpoint;
 import io.pbft.protocol.message.CheckpointCertificate;
-import io.pbft.protocol.message.Message;
-import io.pbft.protocol.message.NewView;
-import io.pbft.protocol.message.OutcomeCertificate;
-import io.pbft.protocol.message.OutcomeRecord;
-import io.pbft.protocol.message.PreparedCertificate;
-import io.pbft.protocol.message.Signed;
-import io.pbft.protocol.message.ViewChange;
 import io.pbft.protocol.validation.VerifierContext;
-import io.pbft.protocol.validation.VerifierResult;
-import io.pbft.replica.core.Reservation;
-import io.pbft.replica.journal.PromiseSealer;
+import io.pbft.replica.journal.JournalContents;
 import io.pbft.replica.server.ReplicaFolder;
 import io.pbft.replica.server.disk.RejoinMarker;
 import io.pbft.replica.server.files.DirectoryMarkers;
-import io.pbft.replica.server.files.EraStore;
 import io.pbft.replica.server.net.ReplicaIdentity;
 import java.util.ArrayList;
 import java.util.EnumMap;
 import java.util.List;
 import java.util.Map;
-import java.util.Optional;
 
 /**
- * The readable content of a stopped replica's data directory. Every journal entry is decoded and verified. Problems are
+ * The readable content of a stopped replica's data directory. Every binding journal entry is decoded and verified. Problems are
  * listed, and the remaining content is still reported.
  *
  * @param view the last view that the replica entered
@@ -80,10 +67,16 @@ public record DirectoryInspection(
         DirectoryMarkers.requireDirectory(folder);
         SegmentJournal.JournalSummary journal = SegmentJournal.inspect(folder.path());
         LmdbStateStore.StateSummary state = LmdbStateStore.inspect(folder.path());
-        JournalChecker reader = new JournalChecker(new EraStore(folder).newestConfig(cluster), id);
-        journal.entries().forEach(reader::checkEntry);
+        JournalContents contents = verify(journal.entries(), folder.newest(cluster), id);
+        long view =
+                contents.newView().map(entered -> entered.statement().view()).orElse(0L);
+        Map<Kind, EntryRange> ranges = new EnumMap<>(Kind.class);
+        EntryRange none = new EntryRange(0, Long.MAX_VALUE, 0);
+        for (JournalEntry entry : journal.entries()) {
+            ranges.put(entry.kind(), ranges.getOrDefault(entry.kind(), none).with(entry.seq()));
+        }
         List<String> damages = new ArrayList<>(journal.problems());
-        damages.addAll(reader.corruptions);
+        contents.problems().forEach(problem -> damages.add(problem.toString()));
         damages.addAll(state.problems());
         boolean neverStarted = DirectoryMarkers.hasNeverStarted(folder);
         boolean gone = !neverStarted && !SegmentJournal.exists(folder.path());
@@ -91,17 +84,23 @@ public record DirectoryInspection(
             damages.add(folder.path() + ": there is no journal, and the replica is not marked as new");
         }
         return new DirectoryInspection(
-                reader.view,
-                Math.max(reader.view, reader.requestedView),
-                reader.stable,
-                reader.entryRangesByKind,
-                reader.checkpoints,
+                view,
+                Math.max(
+                        view,
+                        contents.viewChange()
+                                .map(left -> left.statement().view())
+                                .orElse(0L)),
+                contents.lastStable(),
+                ranges,
+                contents.checkpoints(),
                 journal,
                 state,
                 new RejoinMarker(folder).isSet(),
                 neverStarted,
                 damages,
-                gone || (journal.votesLost() && !journal.unreadable()) || !reader.corruptions.isEmpty());
+                gone
+                        || (journal.votesLost() && !journal.unreadable())
+                        || !contents.problems().isEmpty());
     }
 
     /**
@@ -114,94 +113,27 @@ public record DirectoryInspection(
         ReplicaIdentity.requireKey(folder.newest(cluster), id, folder);
     }
 
-    /** Verifies and summarizes journal entries. */
-    private static final class JournalChecker {
-        private final NodeId self;
-        private final Verifier verifier;
-        private final EnumMap<Kind, EntryRange> entryRangesByKind = new EnumMap<>(Kind.class);
-        private final List<Checkpoint> checkpoints = new ArrayList<>();
-        private final List<String> corruptions = new ArrayList<>();
-        private final Era era;
-        private CheckpointCertificate stable;
-        private long view;
-        private long requestedView;
-
-        JournalChecker(ClusterConfig cluster, int id) {
-            this.self = NodeId.replica(id);
-            this.era = cluster.era();
-            this.stable = era.base();
-            Verifier known =
-                    new Verifier(VerifierContext.of(cluster).withSelf(self), new Ed25519(), VERIFIER_CACHE_ENTRIES);
-            this.verifier = (cluster.administrators().exist() ? known.withClientsInState(client -> List.of()) : known)
-                    .forLocalJournal();
+    /** Returns whether an intact journal only looks corrupt, because {@code cluster.json} was edited since the last start. */
+    boolean isConfigMismatch(int id, ReplicaFolder folder) {
+        try {
+            return promisesLost
+                    && !of(ClusterConfig.read(folder.lastCluster(), new Ed25519()), id, folder)
+                            .promisesLost();
+        } catch (ConfigException e) {
+            // The stored configuration may have been lost together with the journal.
+            return false;
         }
+    }
 
-        void checkEntry(JournalEntry entry) {
-            EntryRange none = new EntryRange(0, Long.MAX_VALUE, 0);
-            entryRangesByKind.put(
-                    entry.kind(),
-                    entryRangesByKind.getOrDefault(entry.kind(), none).with(entry.seq()));
-            String name = entry.describe();
-            try {
-                verifyEntry(entry)
-                        .ifPresent(rejected -> corruptions.add(name + " does not verify: " + rejected.reason()));
-            } catch (MalformedMessage | ClassCastException e) {
-                corruptions.add(name + " is not what this kind of entry holds: " + e.getMessage());
-            }
-        }
+    static String configMismatchAdvice(ReplicaFolder folder) {
+        return "Copy cluster.json from a peer, or undo the differences from " + folder.lastCluster()
+                + ". Do not use --rejoin";
+    }
 
-        /** Entries from earlier eras are no longer binding and are not verified. */
-        private Optional<VerifierResult.Rejected> verifyEntry(JournalEntry entry) {
-            switch (entry.kind()) {
-                case STABLE -> {
-                    CheckpointCertificate found = Codec.decodeCheckpointCertificate(entry.content());
-                    if (found.seq() <= era.base().seq() && era.number() > 0) {
-                        return Optional.empty();
-                    }
-                    stable = found;
-                    return verifier.verify(found);
-                }
-                case PREPARED -> {
-                    PreparedCertificate certificate = Codec.decodePreparedCertificate(entry.content());
-                    return Era.of(certificate.view()) < era.number() ? Optional.empty() : verifier.verify(certificate);
-                }
-                case OUTCOME -> {
-                    if (!entry.equals(PromiseSealer.outcomeEntry(OutcomeRecord.of(entry.content())))) {
-                        corruptions.add(entry.describe() + " does not match its digest");
-                    }
-                    return Optional.empty();
-                }
-                case CONFIRMED -> {
-                    OutcomeCertificate certificate = Codec.decodeOutcomeCertificate(entry.content());
-                    return certificate.seq() <= era.base().seq() ? Optional.empty() : verifier.verify(certificate);
-                }
-                case RESERVED -> {
-                    Reservation.decode(entry.content());
-                    return Optional.empty();
-                }
-                case NEW_VIEW, VIEW_CHANGE, CHECKPOINT, PROPOSAL, PREPARE, COMMIT -> {
-                    return verifyMessage(Codec.decode(entry.content()));
-                }
-            }
-            throw new IllegalStateException("unknown journal entry kind: " + entry.kind());
-        }
-
-        private Optional<VerifierResult.Rejected> verifyMessage(Message message) {
-            if (Era.of(message) < era.number()) {
-                return Optional.empty();
-            }
-            if (message instanceof Signed<?> signed) {
-                if (signed.statement() instanceof NewView newView) {
-                    view = newView.view();
-                } else if (signed.statement() instanceof ViewChange viewChange) {
-                    requestedView = viewChange.view();
-                } else if (signed.statement() instanceof Checkpoint checkpoint) {
-                    checkpoints.add(checkpoint);
-                }
-            }
-            return verifier.verify(self, message) instanceof VerifierResult.Rejected rejected
-                    ? Optional.of(rejected)
-                    : Optional.empty();
-        }
+    private static JournalContents verify(List<JournalEntry> entries, ClusterConfig cluster, int id) {
+        VerifierContext context = VerifierContext.of(cluster).withSelf(NodeId.replica(id));
+        Verifier known = new Verifier(context, new Ed25519(), VERIFIER_CACHE_ENTRIES);
+        Verifier verifier = cluster.administrators().exist() ? known.withClientsInState(client -> List.of()) : known;
+        return JournalContents.verify(entries, cluster.era(), id, verifier.forLocalJournal());
     }
 }

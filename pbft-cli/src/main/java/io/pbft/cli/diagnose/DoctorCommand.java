@@ -8,7 +8,6 @@ import io.pbft.checkpoint.io.DirectoryLock;
 import io.pbft.cli.cluster.ClusterDirOption;
 import io.pbft.cli.cluster.ClusterDirectory;
 import io.pbft.cli.cluster.StatusCollector;
-import io.pbft.crypto.Ed25519;
 import io.pbft.crypto.KeyFiles;
 import io.pbft.protocol.ClusterConfig;
 import io.pbft.protocol.ConfigException;
@@ -274,13 +273,12 @@ public final class DoctorCommand implements Callable<Integer> {
                         "If the error persists after a remount, the journal is lost. Then follow \"Recover from a lost"
                                 + " disk or journal\" in docs/how-to/troubleshoot.md."));
             }
-            if (found.promisesLost() && isJournalValidWithLastConfig(id, replicaFolder)) {
+            if (found.isConfigMismatch(id, replicaFolder)) {
                 return List.of(new Finding(
                         false,
                         Finding.Kind.CONFIG_MISMATCH.summary(id),
                         "Its journal is intact, but cannot be verified with " + directory.configFile() + ".",
-                        "Copy cluster.json from a peer, or undo the differences from " + replicaFolder.lastCluster()
-                                + ". Do not use --rejoin."));
+                        DirectoryInspection.configMismatchAdvice(replicaFolder) + "."));
             }
             if (found.promisesLost()) {
                 lostPromises.add(id);
@@ -303,17 +301,6 @@ public final class DoctorCommand implements Callable<Integer> {
                     e.getMessage() + ".",
                     "Run pbft doctor as the replica's user, who must own all files in " + replicaFolder.path()
                             + ". If the error remains, correct the file that it names."));
-        }
-    }
-
-    /** An edited {@code cluster.json} makes the signatures in an intact journal look corrupt. */
-    private static boolean isJournalValidWithLastConfig(int id, ReplicaFolder folder) {
-        try {
-            return !DirectoryInspection.of(ClusterConfig.read(folder.lastCluster(), new Ed25519()), id, folder)
-                    .promisesLost();
-        } catch (ConfigException e) {
-            // The stored configuration may have been lost together with the journal.
-            return false;
         }
     }
 

@@ -66,6 +66,10 @@ public final class InspectCommand implements Callable<Integer> {
         }
         ReplicaFolder folder = ReplicaFolder.of(clusterDirectory.path(), id);
         DirectoryInspection found = DirectoryInspection.of(cluster, id, folder);
+        if (found.isConfigMismatch(id, folder)) {
+            throw CliException.usage("the journal of replica " + id + " is intact, but cannot be verified with "
+                    + clusterDirectory.configFile() + ". " + DirectoryInspection.configMismatchAdvice(folder));
+        }
         long high = found.stableCheckpoint().seq() + cluster.parameters().window();
         // The journal records no view until the first view change of an era.
         long view = Math.max(found.view(), cluster.era().firstView());

@@ -6,8 +6,8 @@ import io.pbft.cli.support.CommandGroup;
 import io.pbft.crypto.Digest;
 import io.pbft.crypto.PublicKey;
 import io.pbft.protocol.ClusterConfig;
-import io.pbft.protocol.repair.Repair;
 import io.pbft.protocol.repair.RepairFile;
+import io.pbft.replica.recovery.ReplicaHistory;
 import io.pbft.replica.server.disk.RepairStore;
 import io.pbft.support.CliException;
 import io.pbft.support.Exit;
@@ -41,14 +41,14 @@ public final class RepairCommand extends CommandGroup {
                 description = "The ID of a replica on this machine (default: all replicas in D).")
         Optional<Integer> id = Optional.empty();
 
-        List<LocalHistory> read() {
+        List<LocalReplica> read() {
             ClusterDirectory directory = dir.clusterDirectory();
-            List<Integer> ids = id.map(List::of).orElseGet(() -> LocalHistory.localReplicas(directory));
+            List<Integer> ids = id.map(List::of).orElseGet(() -> LocalReplica.ids(directory));
             if (ids.isEmpty()) {
                 throw CliException.usage("no replica state found in " + directory.path()
                         + ". Run the command on a replica's machine, as the replica's user");
             }
-            return ids.stream().map(each -> LocalHistory.read(directory, each)).toList();
+            return ids.stream().map(each -> LocalReplica.read(directory, each)).toList();
         }
     }
 
@@ -91,21 +91,19 @@ public final class RepairCommand extends CommandGroup {
             return Exit.OK;
         }
 
-        private Runnable checkOffer(LocalHistory replica) {
+        private Runnable checkOffer(LocalReplica target) {
+            ReplicaHistory replica = target.history();
             RepairFile unsigned = RepairReview.read(repairFile, replica.cluster());
             RepairFile file = unsigned.withApprovals(Documents.approvals(
                     approvalFiles, repairFile, unsigned.repair().signingPayload()));
             requireApproved(file, replica.cluster());
-            RepairStore store = replica.repairs();
+            RepairStore store = target.repairs();
             PrintWriter out = spec.commandLine().getOut();
             if (replica.stable().seq() >= file.repair().resumeSeq() || store.hasAccepted(file)) {
                 return () -> out.println("Nothing was changed, because replica " + replica.id()
                         + " has already accepted the repair or has passed its end.");
             }
-            Optional<String> unpermittedLoss = replica.loss(file)
-                    .filter(any -> file.repair().permittedLoss() != Repair.Loss.KNOWN)
-                    .map(loss -> loss + ". If the cluster is still stopped, prepare the repair again on this replica");
-            replica.problem(file).or(() -> unpermittedLoss).ifPresent(problem -> {
+            replica.refusal(file).ifPresent(problem -> {
                 throw CliException.failed("replica " + replica.id() + " cannot accept the repair, because " + problem);
             });
             new RepairReview(file, List.of(replica)).printAndCheck(out);

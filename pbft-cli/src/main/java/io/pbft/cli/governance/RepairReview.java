@@ -18,9 +18,10 @@ import io.pbft.protocol.repair.KeptState;
 import io.pbft.protocol.repair.Repair;
 import io.pbft.protocol.repair.RepairFile;
 import io.pbft.protocol.service.Service;
-import io.pbft.replica.core.replicated.RepairRules;
 import io.pbft.replica.core.replicated.StoredSettings;
 import io.pbft.replica.core.replicated.SystemEntry;
+import io.pbft.replica.recovery.RepairEvidence;
+import io.pbft.replica.recovery.ReplicaHistory;
 import io.pbft.support.CliException;
 import java.io.IOException;
 import java.io.InputStream;
@@ -29,11 +30,8 @@ import java.nio.ByteBuffer;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
-import java.util.Map;
-import java.util.Objects;
 import java.util.Optional;
 import java.util.Set;
-import java.util.stream.Stream;
 
 /** Describes a repair, and compares its kept state with the states of the reviewer's own replicas. Single use. */
 final class RepairReview {
@@ -46,7 +44,7 @@ final class RepairReview {
     private Optional<String> obstacle = Optional.empty();
     private boolean compared;
 
-    RepairReview(RepairFile file, List<LocalHistory> replicas) {
+    RepairReview(RepairFile file, List<ReplicaHistory> replicas) {
         this.file = file;
         this.repair = file.repair();
         text.title("Repair with digest", repair.digest());
@@ -66,12 +64,12 @@ final class RepairReview {
                                 + " suspended.");
         describePermission();
         listDropped();
-        for (LocalHistory replica : replicas) {
+        for (ReplicaHistory replica : replicas) {
             String refusal = "Replica " + replica.id() + " cannot accept this repair, because ";
             String onLoss = repair.permittedLoss() == Repair.Loss.KNOWN ? "The repair loses data, because " : refusal;
-            replica.problem(file).ifPresent(problem -> text.risk(refusal + problem + "."));
+            replica.acceptance().problem(file).ifPresent(problem -> text.risk(refusal + problem + "."));
             replica.loss(file).ifPresent(loss -> text.risk(onLoss + loss + "."));
-            if (RepairRules.needsEveryMember(repair, replica.outcomes())) {
+            if (replica.acceptance().needsEveryMember(repair)) {
                 text.warn("Every replica must apply this repair, because any of them"
                         + " may have acknowledged a dropped batch.");
             }
@@ -125,8 +123,8 @@ final class RepairReview {
     static Signable signable(Path path, ClusterDirectory directory, boolean reviewedElsewhere) {
         ClusterConfig cluster = directory.readNewestConfig();
         RepairFile file = read(path, cluster);
-        List<LocalHistory> replicas = LocalHistory.localReplicas(directory).stream()
-                .map(id -> LocalHistory.read(directory, id))
+        List<ReplicaHistory> replicas = LocalReplica.ids(directory).stream()
+                .map(id -> LocalReplica.read(directory, id).history())
                 .toList();
         RepairReview review = new RepairReview(file, replicas);
         String remedy = replicas.isEmpty()
@@ -205,12 +203,12 @@ final class RepairReview {
                 : "client " + client + ", session " + session + ", operation " + number;
     }
 
-    private void compare(KeptState kept, LocalHistory replica) {
+    private void compare(KeptState kept, ReplicaHistory replica) {
         Optional<Checkpoint> vote = replica.signed().stream()
                 .filter(each -> each.seq() == kept.seq())
                 .findFirst();
-        KeptState own =
-                vote.flatMap(signed -> replica.state(signed, file.base())).orElse(null);
+        KeptState own = vote.flatMap(signed -> replica.states().changes(signed, file.base()))
+                .orElse(null);
         if (own == null) {
             return;
         }
@@ -224,12 +222,12 @@ final class RepairReview {
         }
         text.line("Differences from the state of replica " + replica.id()
                 + ", whose replies to clients they may contradict");
-        differingKeys(kept.application(), own.application()).forEach(key -> describeKey(key, kept, own));
-        differingKeys(kept.system(), own.system()).forEach(key -> {
+        RepairEvidence.differingKeys(kept.application(), own.application()).forEach(key -> describeKey(key, kept, own));
+        RepairEvidence.differingKeys(kept.system(), own.system()).forEach(key -> {
             Optional<Bytes> unchanged =
                     kept.system().containsKey(key) && own.system().containsKey(key)
                             ? Optional.empty()
-                            : replica.systemEntry(file.base(), key);
+                            : replica.states().systemEntry(file.base(), key);
             describeSystemKey(
                     key,
                     kept.system().getOrDefault(key, unchanged),
@@ -244,9 +242,10 @@ final class RepairReview {
     }
 
     /** The approvals cover the entries only through the frontier, so a file could show the reviewer different ones. */
-    private boolean entriesLeadTo(KeptState kept, LocalHistory replica) {
+    private boolean entriesLeadTo(KeptState kept, ReplicaHistory replica) {
         Bytes key = SystemEntry.LEDGER_FRONTIER.key();
-        LedgerFrontier base = replica.systemEntry(file.base(), key)
+        LedgerFrontier base = replica.states()
+                .systemEntry(file.base(), key)
                 .map(LedgerFrontier::decode)
                 .orElse(LedgerFrontier.EMPTY);
         LedgerFrontier reached = base;
@@ -254,13 +253,6 @@ final class RepairReview {
             reached = reached.append(next.entry().leafHash());
         }
         return kept.system().getOrDefault(key, Optional.of(base.encode())).equals(Optional.of(reached.encode()));
-    }
-
-    static Stream<Bytes> differingKeys(Map<Bytes, Optional<Bytes>> kept, Map<Bytes, Optional<Bytes>> own) {
-        return Stream.concat(kept.keySet().stream(), own.keySet().stream())
-                .distinct()
-                .sorted()
-                .filter(key -> !Objects.equals(kept.get(key), own.get(key)));
     }
 
     private void describeKey(Bytes key, KeptState kept, KeptState own) {

@@ -32,12 +32,12 @@ import io.pbft.protocol.service.WorkLimits;
 import io.pbft.replica.core.replicated.RepairRules;
 import io.pbft.replica.core.replicated.SystemEntry;
 import io.pbft.replica.driver.ReplayDriver;
+import io.pbft.replica.journal.JournalContents;
 import io.pbft.replica.kv.KvStateMachine;
 import io.pbft.replica.server.ReplicaFolder;
 import io.pbft.replica.server.ReplicaServer;
 import io.pbft.replica.server.ReplicaStatus;
-import io.pbft.replica.server.disk.BackupJournal;
-import io.pbft.replica.server.disk.ExecutedBatches;
+import io.pbft.replica.server.disk.ExecutedBatchesFile;
 import io.pbft.support.Exit;
 import io.pbft.support.jar.ServiceFiles;
 import java.io.IOException;
@@ -124,6 +124,8 @@ class RepairCommandTest {
                 .contains("does not report a stuck call");
         assertThat(failure("repair", "prepare", "--dir", dir, "--id", 0, "--suspend", "ecko", "--keep", repair))
                 .contains("runs no service ecko");
+        // The replicas detect the divergence only at the checkpoint that this attempt requests.
+        run("repair", "prepare", "--dir", dir, "--id", 0, "--keep", temp.resolve("first"));
         long next = replicas.get(0).status().stableCheckpoint() + 1;
         assertThat(failure("repair", "prepare", "--dir", dir, "--id", 0, "--at", next, repair))
                 .contains("would drop batches that were executed");
@@ -450,7 +452,7 @@ class RepairCommandTest {
     private Optional<Integer> replicaInCall(String text) {
         return replicas.keySet().stream()
                 .filter(id -> preparedSeq(id, text)
-                        .flatMap(ExecutedBatches.read(ReplicaFolder.of(dir, id))::unfinishedCall)
+                        .flatMap(ExecutedBatchesFile.read(ReplicaFolder.of(dir, id))::unfinishedCall)
                         .isPresent())
                 .findFirst();
     }
@@ -528,7 +530,7 @@ class RepairCommandTest {
 
     private Optional<Long> preparedSeq(int id, String text) {
         List<JournalEntry> journal = SegmentJournal.readWithoutLock(dir.resolve("replica-" + id), loss -> {});
-        return BackupJournal.preparedAfter(0, cluster.era(), journal).stream()
+        return JournalContents.read(journal, cluster.era()).batches().stream()
                 .filter(each -> Bytes.wrap(Codec.encode(each.batch()))
                         .toHex()
                         .contains(Bytes.utf8(text).toHex()))

@@ -8,6 +8,7 @@ import io.pbft.protocol.Verifier;
 import io.pbft.protocol.message.NewView;
 import io.pbft.protocol.message.ProposedBatch;
 import io.pbft.replica.core.Recovered;
+import io.pbft.replica.recovery.ExecutedBatches;
 import java.util.List;
 import java.util.SortedMap;
 
@@ -42,4 +43,7 @@ interface ProcessHost {
 
     /** Decides on an offered repair, and adds the pending one, as a server does at startup. */
     Recovered withRepair(Recovered recovered, Verifier verifier);
+
+    /** Returns the record for rule 7 of spec/repair.md. It survives crashes, because that rule excludes power failures. */
+    ExecutedBatches executedBatches();
 }

@@ -2,14 +2,12 @@ package io.pbft.simulator.node;
 
 import io.pbft.checkpoint.StateView;
 import io.pbft.checkpoint.StorageFailure;
-import io.pbft.checkpoint.journal.JournalEntry;
 import io.pbft.checkpoint.store.StateStore;
 import io.pbft.crypto.PublicKey;
 import io.pbft.protocol.Link;
 import io.pbft.protocol.NodeId;
 import io.pbft.protocol.Sealer;
 import io.pbft.protocol.Verifier;
-import io.pbft.protocol.codec.Codec;
 import io.pbft.protocol.membership.AdminResult;
 import io.pbft.protocol.message.Message;
 import io.pbft.protocol.message.NewView;
@@ -22,7 +20,9 @@ import io.pbft.replica.core.Config;
 import io.pbft.replica.core.Input;
 import io.pbft.replica.core.Recovered;
 import io.pbft.replica.core.ReplicaReport;
-import io.pbft.replica.core.replicated.RepairRules;
+import io.pbft.replica.journal.JournalContents;
+import io.pbft.replica.recovery.ExecutedBatches;
+import io.pbft.replica.recovery.RepairAcceptance;
 import io.pbft.replica.service.MissingJarError;
 import io.pbft.simulator.SimOptions;
 import io.pbft.simulator.check.CoverageProbes;
@@ -77,6 +77,7 @@ public final class ReplicaNode implements SimNetwork.Endpoint, ProcessHost {
     private @Nullable SimProcess process;
     private Optional<RepairFile> offeredRepair = Optional.empty();
     private Optional<RepairFile> acceptedRepair = Optional.empty();
+    private ExecutedBatches executedBatches = ExecutedBatches.inMemory();
     private boolean byzantine;
     private boolean paused;
 
@@ -326,6 +327,7 @@ public final class ReplicaNode implements SimNetwork.Endpoint, ProcessHost {
         world.trace().recordEvent("reinstall", name, startCount, now.number(), "");
         journalDisk.wipe();
         stateDisk.loseDisk();
+        executedBatches = ExecutedBatches.inMemory();
         ledger.reinstall();
         runObserver.onReinstalled(index);
         startupFiles.reinstall(key, now);
@@ -415,10 +417,10 @@ public final class ReplicaNode implements SimNetwork.Endpoint, ProcessHost {
     @Override
     public Recovered withRepair(Recovered recovered, Verifier verifier) {
         acceptedRepair = offeredRepair
-                .filter(file -> file.approved().isSigned(world.clusterId(), world.scheme())
-                        && RepairRules.refusal(
-                                        config(), recovered, verifier, file, acceptedRepair.map(RepairFile::repair))
-                                .isEmpty())
+                .filter(file -> RepairAcceptance.of(
+                                config(), recovered, verifier, acceptedRepair.map(RepairFile::repair), executedBatches)
+                        .refusalAtStartup(file, config(), recovered, world.clusterId(), world.scheme())
+                        .isEmpty())
                 .or(() -> acceptedRepair);
         offeredRepair = Optional.empty();
         return acceptedRepair
@@ -426,9 +428,14 @@ public final class ReplicaNode implements SimNetwork.Endpoint, ProcessHost {
                 .orElse(recovered);
     }
 
-    /** Opens the durable state of a replica that is down. */
-    public StateStore openStoppedState() {
-        return stateDisk.open(diskHealth, this::onDiskFailure);
+    @Override
+    public ExecutedBatches executedBatches() {
+        return executedBatches;
+    }
+
+    /** Opens the durable state, without disturbing a running process. */
+    public StateStore openDurableState() {
+        return stateDisk.openCopy();
     }
 
     /** Returns the configuration for the next start. */
@@ -443,16 +450,8 @@ public final class ReplicaNode implements SimNetwork.Endpoint, ProcessHost {
 
     /** Returns the end of the log window. No replica that relied on this replica's vote has executed beyond it. */
     public long highWatermarkOnDisk() {
-        long highest = 0;
-        for (JournalEntry entry : journalDisk.entries()) {
-            highest = Math.max(highest, entry.seq());
-            if (entry.kind() == JournalEntry.Kind.STABLE) {
-                highest = Math.max(
-                        highest,
-                        Codec.decodeCheckpointCertificate(entry.content()).seq());
-            }
-        }
-        return highest + startupFiles.config().parameters().window();
+        return JournalContents.read(journalDisk.entries(), config().era()).highestSeq()
+                + startupFiles.config().parameters().window();
     }
 
     /** Kills the process. Data that is not durable is lost. */
@@ -513,6 +512,7 @@ public final class ReplicaNode implements SimNetwork.Endpoint, ProcessHost {
         runObserver.onDiskLost(index);
         journalDisk.wipe();
         stateDisk.loseDisk();
+        executedBatches = ExecutedBatches.inMemory();
         ledger.loseDisk();
         // The operator may restore any earlier cluster.json that still lists the replica's current key.
         if (startupFiles.hasOlderConfig()

@@ -182,4 +182,9 @@ public final class SimLedger {
     public LedgerSource durableContent() {
         return LedgerSource.of(files.synced);
     }
+
+    /** Returns the files as a different process on the same machine sees them. */
+    public LedgerFiles currentFiles() {
+        return files.current;
+    }
 }

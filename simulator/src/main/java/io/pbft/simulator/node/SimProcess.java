@@ -38,7 +38,9 @@ import io.pbft.simulator.model.StepRecorder;
 import io.pbft.simulator.world.SimJournal;
 import java.util.List;
 import java.util.Map;
+import java.util.OptionalLong;
 import java.util.TreeMap;
+import java.util.function.BiPredicate;
 import java.util.function.Consumer;
 
 /**
@@ -60,6 +62,7 @@ final class SimProcess {
     private Map<Integer, PublicKey> clientKeys = Map.of();
 
     private final LostVoteDetector lostVoteDetector;
+    private final BiPredicate<Effect.Execute, OptionalLong> executionRecorder;
     private final ReplicaDriver driver;
     private final MessageCounters counters = new MessageCounters();
     private final Map<Integer, Equivocation> evidence = new TreeMap<>();
@@ -85,6 +88,7 @@ final class SimProcess {
                         config, resources.journal(), resources.store(), journalVerifier, host.name(), rejoin),
                 journalVerifier);
         host.correctProofs(recovered.system());
+        this.executionRecorder = host.executedBatches().recorder(recovered);
         this.lostVoteDetector = new LostVoteDetector(host.index(), recovered);
         boolean isMember = config.era().members().has(host.index());
         if (isMember && era.number() > 0) {
@@ -253,6 +257,11 @@ final class SimProcess {
     }
 
     private final class Listener implements DriverListener {
+        @Override
+        public boolean onBatchExecuted(Effect.Execute batch, OptionalLong checksum) {
+            return executionRecorder.test(batch, checksum);
+        }
+
         @Override
         public void onCoreEvent(Effect.ReportEvent note) {
             counters.countEvent(note.event());

@@ -35,6 +35,10 @@ public final class SimStateDisk {
         return new MemoryStateStore(disk, write -> scheduleWrite(self, health, write, failed));
     }
 
+    StateStore openCopy() {
+        return new MemoryStateStore(disk.copy());
+    }
+
     private void scheduleWrite(long by, DiskHealth health, Runnable write, Consumer<Throwable> failed) {
         SimOptions.Disk latency = world.options().disk();
         long micros = health.writeLatencyMicros(

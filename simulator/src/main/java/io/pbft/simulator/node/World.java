@@ -376,7 +376,7 @@ public final class World {
     }
 
     /** Returns the shared verifier for replicas with this configuration. */
-    Verifier verifier(Config config) {
+    public Verifier verifier(Config config) {
         if (hasReplicatedRegistry()) {
             return eras.verifierFor(config.era().number(), Map.of());
         }

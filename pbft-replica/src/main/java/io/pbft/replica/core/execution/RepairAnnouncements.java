@@ -1,7 +1,7 @@
 package io.pbft.replica.core.execution;
 
 import io.pbft.protocol.message.OutcomeVote;
-import io.pbft.protocol.repair.Repair;
+import io.pbft.protocol.message.Signed;
 import io.pbft.protocol.repair.RepairFile;
 import io.pbft.replica.core.Concern;
 import io.pbft.replica.core.CoreEvent;
@@ -37,25 +37,18 @@ public final class RepairAnnouncements {
     public void recover(Recovered recovered) {
         recovered.repair().map(RepairFile::repair).ifPresent(repair -> {
             announcement = new OutcomeVote(repair.era(), repair.resumeSeq(), repair.digest(), state.self);
-            isNeeded = RepairRules.needsEveryMember(repair, recovered.outcomes())
-                    || (repair.permittedLoss() == Repair.Loss.NONE && exchangesRepairedBatch(repair, recovered));
+            isNeeded = RepairRules.needsEveryMember(
+                    repair,
+                    recovered.outcomes(),
+                    recovered.checkpoints().stream().map(Signed::statement).toList(),
+                    state.config.era(),
+                    state.config.parameters());
             for (int id = 0; isNeeded && id < state.members.idLimit(); id++) {
                 if (state.members.has(id) && id != state.self) {
                     awaitedMembers.add(id);
                 }
             }
         });
-    }
-
-    /** An earlier repair may have executed a batch that never committed, and a peer may know that its end is stable. */
-    private boolean exchangesRepairedBatch(Repair repair, Recovered recovered) {
-        boolean hasSignedEarlierRepair = recovered.checkpoints().stream()
-                .mapToLong(vote -> vote.statement().seq())
-                .anyMatch(seq -> seq > repair.baseSeq() && seq < repair.resumeSeq() && !state.config.isCheckpoint(seq));
-        return hasSignedEarlierRepair
-                && recovered.outcomes().records().stream()
-                        .anyMatch(own -> own.seq() > repair.baseSeq()
-                                && repair.baseSeq() + 1 + repair.batches().indexOf(own.batch()) != own.seq());
     }
 
     Set<Integer> awaitedMembers() {

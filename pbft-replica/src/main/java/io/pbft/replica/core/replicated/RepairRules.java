@@ -11,7 +11,6 @@ import io.pbft.protocol.message.CheckpointCertificate;
 import io.pbft.protocol.message.OutcomeRecord;
 import io.pbft.protocol.message.PreparedBatch;
 import io.pbft.protocol.message.PreparedCertificate;
-import io.pbft.protocol.message.Signed;
 import io.pbft.protocol.repair.ApprovedRepair;
 import io.pbft.protocol.repair.KeptState;
 import io.pbft.protocol.repair.OutcomeHistory;
@@ -20,14 +19,13 @@ import io.pbft.protocol.repair.RepairFile;
 import io.pbft.replica.core.Config;
 import io.pbft.replica.core.ExecutionParameters;
 import io.pbft.replica.core.NewViewPlan;
-import io.pbft.replica.core.Recovered;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.TreeMap;
 
-/** Decides whether a replica may accept a repair. See spec/repair.md for the argument. */
+/** The individual rules for accepting and executing a repair. See spec/repair.md for the argument. */
 public final class RepairRules {
     /** The reason why a repair has no effect if its signers lack the authority. */
     public static final String NOT_APPROVED =
@@ -35,26 +33,9 @@ public final class RepairRules {
 
     private RepairRules() {}
 
-    /**
-     * Returns why a replica that is starting must not accept the repair. The caller verifies the signatures of the approvals.
-     *
-     * @param accepted the repair that the replica has accepted last
-     */
-    public static Optional<String> refusal(
-            Config config, Recovered recovered, Verifier verifier, RepairFile file, Optional<Repair> accepted) {
-        if (recovered.rejoining() || !config.era().members().has(config.self())) {
-            return Optional.of("this replica does not vote. It will fetch the repaired state from its peers");
-        }
-        if (!loadRegistry(config, recovered.system()).isApproved(file.approved())) {
-            return Optional.of(NOT_APPROVED);
-        }
-        List<Checkpoint> signed =
-                recovered.checkpoints().stream().map(Signed::statement).toList();
-        CheckpointCertificate stable = Recovered.lastStable(recovered.stable(), recovered.newView());
-        return fileProblem(file, config.era(), config.parameters(), verifier)
-                .or(() -> journalProblem(file, stable.seq(), recovered.prepared(), signed))
-                .or(() -> accepted.flatMap(earlier -> replacementProblem(file.repair(), earlier)))
-                .or(() -> outcomeProblem(file.repair(), recovered.outcomes()));
+    /** Returns whether the state with these system entries authorizes the signers. The caller verifies their signatures. */
+    public static boolean isApproved(Config config, List<StateView.Entry> system, ApprovedRepair approved) {
+        return loadRegistry(config, system).isApproved(approved);
     }
 
     /** Peers rely on a replica to abstain up to the end of an announced repair, and to sign no other state there. */
@@ -65,17 +46,18 @@ public final class RepairRules {
                         + ". Prepare it again on this replica");
     }
 
-    /** Checks the repair against the certificates in a replica's journal (rule: repair keeps confirmed outcomes). */
-    public static Optional<String> outcomeProblem(Repair repair, OutcomeHistory own) {
-        return repair.permittedLoss() == Repair.Loss.KNOWN || !repair.dropsOutcome(own.lastCertifiedSeq())
-                ? Optional.empty()
-                : Optional.of("it drops the results of sequence number " + own.lastCertifiedSeq()
-                        + ", which this replica may have sent to clients. Prepare it again on this replica");
-    }
-
     /** Returns whether a replica with this journal signs the repaired state only after every member has accepted the repair. */
-    public static boolean needsEveryMember(Repair repair, OutcomeHistory own) {
-        return repair.permittedLoss() == Repair.Loss.NONE && repair.dropsOutcome(own.lastComputedSeq());
+    public static boolean needsEveryMember(
+            Repair repair, OutcomeHistory own, List<Checkpoint> signed, Era era, ProtocolParameters parameters) {
+        // An earlier repair may have executed a batch that never committed, and a peer may know that its end is stable.
+        boolean hasSignedEarlierRepair = signed.stream()
+                .mapToLong(Checkpoint::seq)
+                .anyMatch(seq -> seq > repair.baseSeq() && seq < repair.resumeSeq() && mayEndAt(seq, era, parameters));
+        boolean exchangesBatch = own.records().stream()
+                .anyMatch(each -> each.seq() > repair.baseSeq()
+                        && repair.baseSeq() + 1 + repair.batches().indexOf(each.batch()) != each.seq());
+        return repair.permittedLoss() == Repair.Loss.NONE
+                && (repair.dropsOutcome(own.lastComputedSeq()) || (hasSignedEarlierRepair && exchangesBatch));
     }
 
     /** Returns the first outcome from which a replica has held all its replies, or {@link Long#MAX_VALUE}. */
@@ -173,7 +155,7 @@ public final class RepairRules {
      */
     public static Optional<String> keptStateProblem(
             Config config, ApprovedRepair approved, List<StateView.Entry> base) {
-        if (!loadRegistry(config, base).isApproved(approved)) {
+        if (!isApproved(config, base, approved)) {
             return Optional.of(NOT_APPROVED);
         }
         KeptState kept = approved.repair().kept().orElseThrow();

@@ -1,11 +1,10 @@
 package io.pbft.replica.server.config;
 
 import io.pbft.checkpoint.StorageFailure;
-import io.pbft.checkpoint.journal.JournalEntry;
 import io.pbft.checkpoint.journal.SegmentJournal;
 import io.pbft.protocol.ClusterConfig;
-import io.pbft.protocol.codec.Codec;
 import io.pbft.replica.core.ExecutionParameters;
+import io.pbft.replica.journal.JournalContents;
 import io.pbft.replica.server.ReplicaFolder;
 import io.pbft.replica.server.files.DirectoryMarkers;
 import java.nio.file.Files;
@@ -52,7 +51,7 @@ public final class ExecutionParametersChange {
      *
      * @param cluster the configuration with which the replicas last ran
      * @param folders the data directories of all replicas on this machine
-     * @throws StorageFailure if a replica is running or its directory cannot be read
+     * @throws StorageFailure if a replica is running, its journal is corrupt, or its directory cannot be read
      */
     public ExecutionParametersChange(ClusterConfig cluster, List<ReplicaFolder> folders) {
         this.cluster = cluster;
@@ -69,16 +68,17 @@ public final class ExecutionParametersChange {
         if (DirectoryMarkers.hasNeverStarted(folder)) {
             return 0;
         }
-        long highest = 0;
-        for (JournalEntry entry : SegmentJournal.inspect(folder.path()).entries()) {
-            highest = Math.max(highest, entry.seq());
-            if (entry.kind() == JournalEntry.Kind.STABLE) {
-                highest = Math.max(
-                        highest,
-                        Codec.decodeCheckpointCertificate(entry.content()).seq());
-            }
+        SegmentJournal.JournalSummary journal = SegmentJournal.inspect(folder.path());
+        JournalContents contents =
+                JournalContents.read(journal.entries(), folder.newest(cluster).era());
+        if (journal.votesLost() || !contents.problems().isEmpty() || !SegmentJournal.exists(folder.path())) {
+            throw StorageFailure.damaged(
+                    StorageFailure.Part.JOURNAL,
+                    "cannot determine how far the replica in " + folder.path() + " has executed, because its journal is"
+                            + " corrupt or missing. Follow the advice of 'pbft doctor', and retry once"
+                            + " the replica has caught up");
         }
-        return highest + cluster.parameters().window();
+        return contents.highestSeq() + cluster.parameters().window();
     }
 
     /** Derives the execution parameters. The client count is 0 if the replicated state defines the clients. */

@@ -1,18 +1,12 @@
 package io.pbft.replica.server.disk;
 
-import io.pbft.checkpoint.journal.JournalEntry;
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Digest;
-import io.pbft.protocol.Era;
 import io.pbft.protocol.Limits;
 import io.pbft.protocol.codec.Codec;
 import io.pbft.protocol.message.Batch;
-import io.pbft.protocol.message.CheckpointCertificate;
-import io.pbft.protocol.message.OutcomeCertificate;
-import io.pbft.protocol.message.OutcomeRecord;
 import io.pbft.protocol.message.PreparedBatch;
 import io.pbft.protocol.message.PreparedCertificate;
-import io.pbft.protocol.message.ProposedBatch;
 import io.pbft.protocol.proof.EraHistory;
 import io.pbft.protocol.proof.EraProofChain;
 import io.pbft.protocol.repair.OutcomeHistory;
@@ -23,11 +17,8 @@ import java.io.DataInputStream;
 import java.io.DataOutputStream;
 import java.io.IOException;
 import java.util.ArrayList;
-import java.util.HashMap;
 import java.util.List;
-import java.util.Map;
 import java.util.Optional;
-import java.util.TreeMap;
 
 /**
  * The batches that a replica's journal holds after the checkpoint of a backup. Nothing in it is verified.
@@ -47,56 +38,6 @@ public record BackupJournal(
         Optional<BackupOrigin> origin) {
     public static final BackupJournal EMPTY = new BackupJournal(
             List.of(), List.of(), List.of(), Optional.empty(), OutcomeHistory.EMPTY, Optional.empty());
-
-    /** Returns the last stable checkpoint in the entries of a journal, or the one at which {@code era} starts. */
-    public static CheckpointCertificate stableCheckpoint(List<JournalEntry> entries, Era era) {
-        return entries.stream()
-                .filter(entry -> entry.kind() == JournalEntry.Kind.STABLE)
-                .map(entry -> Codec.decodeCheckpointCertificate(entry.content()))
-                .filter(stable -> stable.seq() > era.base().seq() || era.number() == 0)
-                .findFirst()
-                .orElse(era.base());
-    }
-
-    /** Returns the prepared batch with the highest view for each sequence number of {@code era} above {@code seq}. */
-    public static List<PreparedBatch> preparedAfter(long seq, Era era, List<JournalEntry> entries) {
-        Map<Digest, Batch> proposed = new HashMap<>();
-        List<PreparedCertificate> certificates = new ArrayList<>();
-        for (JournalEntry entry : entries) {
-            if (entry.seq() <= seq || Era.of(entry.view()) != era.number()) {
-                continue;
-            }
-            if (entry.kind() == JournalEntry.Kind.PROPOSAL) {
-                Batch batch = ((ProposedBatch) Codec.decode(entry.content())).batch();
-                proposed.put(batch.digest(), batch);
-            } else if (entry.kind() == JournalEntry.Kind.PREPARED) {
-                certificates.add(Codec.decodePreparedCertificate(entry.content()));
-            }
-        }
-        Map<Long, PreparedBatch> prepared = new TreeMap<>();
-        for (PreparedCertificate certificate : certificates) {
-            // Only a corrupt journal lacks the batch, and its reader has reported that.
-            Batch batch = proposed.get(certificate.digest());
-            if (batch != null) {
-                prepared.merge(certificate.seq(), new PreparedBatch(certificate, batch), PreparedBatch::orHigherView);
-            }
-        }
-        return List.copyOf(prepared.values());
-    }
-
-    /** Returns the outcomes and their certificates above {@code seq}. */
-    public static OutcomeHistory outcomesAfter(long seq, List<JournalEntry> entries) {
-        List<OutcomeRecord> records = new ArrayList<>();
-        List<OutcomeCertificate> certificates = new ArrayList<>();
-        for (JournalEntry entry : entries) {
-            if (entry.seq() > seq && entry.kind() == JournalEntry.Kind.OUTCOME) {
-                records.add(OutcomeRecord.of(entry.content()));
-            } else if (entry.seq() > seq && entry.kind() == JournalEntry.Kind.CONFIRMED) {
-                certificates.add(Codec.decodeOutcomeCertificate(entry.content()));
-            }
-        }
-        return new OutcomeHistory(records, certificates);
-    }
 
     void write(DataOutputStream out) throws IOException {
         out.writeUTF(String.join(",", services));

@@ -7,14 +7,11 @@ import io.pbft.crypto.Ed25519;
 import io.pbft.crypto.io.DurableFiles;
 import io.pbft.protocol.MalformedMessage;
 import io.pbft.protocol.Verifier;
-import io.pbft.protocol.message.Checkpoint;
-import io.pbft.protocol.message.PreparedBatch;
-import io.pbft.protocol.message.Signed;
 import io.pbft.protocol.repair.Repair;
 import io.pbft.protocol.repair.RepairFile;
 import io.pbft.replica.core.Config;
 import io.pbft.replica.core.Recovered;
-import io.pbft.replica.core.replicated.RepairRules;
+import io.pbft.replica.recovery.RepairAcceptance;
 import io.pbft.replica.server.ReplicaFolder;
 import io.pbft.replica.server.files.DurableFile;
 import java.io.IOException;
@@ -33,9 +30,6 @@ import org.slf4j.LoggerFactory;
 public record RepairStore(ReplicaFolder folder) {
     private static final Logger LOG = LoggerFactory.getLogger(RepairStore.class);
 
-    public static final String DROPS_EXECUTED_BATCHES =
-            "it would drop batches that were executed, and that may have been acknowledged";
-
     private Path offered() {
         return folder.path().resolve("repair.offered");
     }
@@ -46,39 +40,6 @@ public record RepairStore(ReplicaFolder folder) {
 
     private Path rejected() {
         return folder.path().resolve("repair.rejected");
-    }
-
-    /** Returns the last executed batch that release 0.6.0 recorded, or 0. */
-    private long executedBeforeUpgrade() {
-        try {
-            return Long.parseLong(
-                    Files.readString(folder.path().resolve("repair.executed")).strip());
-        } catch (IOException | NumberFormatException e) {
-            return 0;
-        }
-    }
-
-    /**
-     * Returns how the repair loses results that are not chained (rule: repair keeps executed batches).
-     *
-     * @param signed the CHECKPOINTs of this replica
-     * @param heldSeq see {@link RepairRules#firstHeldSeq}
-     */
-    public Optional<String> loss(RepairFile file, List<Checkpoint> signed, long heldSeq) {
-        ExecutedBatches executed = ExecutedBatches.read(folder);
-        long earlier = executedBeforeUpgrade();
-        // If the repair drops the held outcome too, any peer that has confirmed it rejects the repair.
-        if (file.dropped().stream()
-                .map(PreparedBatch::certificate)
-                .takeWhile(each -> each.seq() != heldSeq)
-                .anyMatch(each -> each.seq() <= earlier || executed.contains(each.seq(), each.digest()))) {
-            return Optional.of(DROPS_EXECUTED_BATCHES);
-        }
-        return file.repair()
-                .kept()
-                .filter(kept -> signed.stream().anyMatch(vote -> vote.state().equals(kept.root())))
-                .filter(kept -> executed.firstRecomputedCheckpoint(file.base().seq(), kept.seq()) <= kept.seq())
-                .map(kept -> "it would keep results that changed when a restart executed their batches again");
     }
 
     public void offer(RepairFile file) {
@@ -137,10 +98,8 @@ public record RepairStore(ReplicaFolder folder) {
         Optional<String> refusal;
         try {
             RepairFile file = RepairFile.decode(Bytes.wrap(Files.readAllBytes(offered())));
-            refusal = file.approved().isSigned(clusterId, new Ed25519())
-                    ? RepairRules.refusal(config, recovered, verifier, file, findAccepted())
-                            .or(() -> unpermittedLoss(config, file, recovered))
-                    : Optional.of("it is for a different cluster or has an invalid signature");
+            refusal = RepairAcceptance.of(config, recovered, verifier, findAccepted(), ExecutedBatchesFile.read(folder))
+                    .refusalAtStartup(file, config, recovered, clusterId, new Ed25519());
         } catch (MalformedMessage e) {
             refusal = Optional.of(String.valueOf(e.getMessage()));
         }
@@ -150,16 +109,6 @@ public record RepairStore(ReplicaFolder folder) {
             LOG.error("replica {} rejects the offered repair, because {}", config.self(), refusal.get());
             DurableFiles.rename(offered(), rejected());
         }
-    }
-
-    private Optional<String> unpermittedLoss(Config config, RepairFile file, Recovered recovered) {
-        List<Checkpoint> signed =
-                recovered.checkpoints().stream().map(Signed::statement).toList();
-        long heldSeq = RepairRules.firstHeldSeq(
-                recovered.outcomes(), recovered.stable().seq(), signed, config.era(), config.parameters());
-        return loss(file, signed, heldSeq)
-                .filter(any -> file.repair().permittedLoss() != Repair.Loss.KNOWN)
-                .map(loss -> loss + ". If the cluster is still stopped, prepare the repair again on this replica");
     }
 
     private static RepairFile read(Path file) {

@@ -5,10 +5,11 @@ import io.pbft.replica.core.Input;
 import io.pbft.replica.driver.ReplicaDriver;
 import io.pbft.replica.ledger.VoterLedger;
 import io.pbft.replica.limits.ServiceCallTracker;
+import io.pbft.replica.recovery.ExecutedBatches;
 import io.pbft.replica.server.ReplicaFolder;
 import io.pbft.replica.server.ServerOptions;
 import io.pbft.replica.server.admin.RecentEvents;
-import io.pbft.replica.server.disk.ExecutedBatches;
+import io.pbft.replica.server.disk.ExecutedBatchesFile;
 import io.pbft.replica.server.net.Inbox;
 import io.pbft.replica.server.net.MessageCounters;
 import io.pbft.replica.server.status.LocalStatus;
@@ -84,7 +85,7 @@ final class EraContext {
 
     /** Runs when the replica stops or is stuck, because an operator may then reset the machine. */
     void syncExecutedBatches() {
-        executedBatches.ifPresent(ExecutedBatches::sync);
+        executedBatches.ifPresent(ExecutedBatchesFile::sync);
     }
 
     /** Starts to report and record the service calls of the core's thread. */

@@ -19,7 +19,6 @@ import io.pbft.replica.driver.DriverListener;
 import io.pbft.replica.driver.OperationFailure;
 import io.pbft.replica.driver.Stage;
 import io.pbft.replica.server.disk.EvidenceStore;
-import io.pbft.replica.server.disk.ExecutedBatches;
 import io.pbft.replica.server.files.EraStore;
 import io.pbft.replica.server.net.ConnectionFlow;
 import io.pbft.replica.server.net.TransportOutbox;
@@ -27,6 +26,7 @@ import io.pbft.replica.server.status.HaltCause;
 import java.util.List;
 import java.util.Map;
 import java.util.OptionalLong;
+import java.util.function.BiPredicate;
 import java.util.function.Consumer;
 import java.util.function.Supplier;
 
@@ -43,8 +43,7 @@ final class EraListener implements DriverListener {
     private final Supplier<EraMonitoring> monitoring;
     private final Consumer<Link> eraEndHandler;
     private final FailureLog failureLog;
-    private final long signedSeqAtStart;
-    private final long repairEndSeq;
+    private final BiPredicate<Effect.Execute, OptionalLong> executionRecorder;
 
     /**
      * @param monitoring supplies the monitoring, which is created after the driver
@@ -71,22 +70,12 @@ final class EraListener implements DriverListener {
         this.monitoring = monitoring;
         this.eraEndHandler = eraEndHandler;
         this.failureLog = new FailureLog(context.id, System::nanoTime);
-        this.signedSeqAtStart = recovered.checkpoints().stream()
-                .mapToLong(vote -> vote.statement().seq())
-                .max()
-                .orElse(0);
-        this.repairEndSeq =
-                recovered.repair().map(file -> file.repair().resumeSeq()).orElse(0L);
+        this.executionRecorder = context.executedBatches.orElseThrow().recorder(recovered);
     }
 
     @Override
     public boolean onBatchExecuted(Effect.Execute batch, OptionalLong checksum) {
-        ExecutedBatches executed = context.executedBatches.orElseThrow();
-        executed.recordEndOfCalls(batch.seq());
-        // No client sees an outcome that a pending repair computes for the first time.
-        return checksum.isEmpty()
-                || (batch.seq() < repairEndSeq && !executed.contains(batch.seq(), batch.orderedDigest()))
-                || executed.recordOutcome(batch.seq(), batch.orderedDigest(), checksum.getAsLong(), signedSeqAtStart);
+        return executionRecorder.test(batch, checksum);
     }
 
     @Override

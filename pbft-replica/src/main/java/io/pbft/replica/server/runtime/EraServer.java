@@ -29,7 +29,7 @@ import io.pbft.replica.server.admin.RecentEvents;
 import io.pbft.replica.server.config.JarServices;
 import io.pbft.replica.server.config.PeerConfigTracker;
 import io.pbft.replica.server.config.PeerJars;
-import io.pbft.replica.server.disk.ExecutedBatches;
+import io.pbft.replica.server.disk.ExecutedBatchesFile;
 import io.pbft.replica.server.disk.RepairStore;
 import io.pbft.replica.server.disk.Storage;
 import io.pbft.replica.server.files.EraStore;
@@ -163,7 +163,7 @@ public final class EraServer implements AutoCloseable {
         // After an era change, this process has already checked the earlier proofs.
         long fromEra = followsEra ? config.era().number() : 1;
         new EraStore(context.directory).correctProofs(recovered.system(), fromEra);
-        context.executedBatches = Optional.of(ExecutedBatches.open(context.directory));
+        context.executedBatches = Optional.of(ExecutedBatchesFile.open(context.directory));
         return new RepairStore(context.directory).recover(config, recovered, verifier, context.cluster.clusterId());
     }
 

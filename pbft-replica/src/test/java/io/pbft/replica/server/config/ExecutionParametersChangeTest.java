@@ -3,7 +3,6 @@ package io.pbft.replica.server.config;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import io.pbft.checkpoint.journal.JournalEntry;
 import io.pbft.checkpoint.journal.SegmentJournal;
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Digest;
@@ -11,7 +10,9 @@ import io.pbft.protocol.ClusterConfig;
 import io.pbft.protocol.ClusterConfig.ReplicaInfo;
 import io.pbft.protocol.NodeId;
 import io.pbft.protocol.ProtocolParameters;
+import io.pbft.protocol.message.OutcomeRecord;
 import io.pbft.replica.core.ExecutionParameters;
+import io.pbft.replica.journal.PromiseSealer;
 import io.pbft.replica.server.ReplicaFolder;
 import io.pbft.replica.server.TestCluster;
 import java.io.IOException;
@@ -77,7 +78,8 @@ class ExecutionParametersChangeTest {
                 SegmentJournal.openWithoutThread(folders.get(id).path(), Runnable::run, failure -> {
                     throw failure;
                 });
-        journal.append(() -> List.of(new JournalEntry(JournalEntry.Kind.PREPARE, seq, 0, Bytes.EMPTY)), () -> {});
+        OutcomeRecord outcome = OutcomeRecord.of(seq, Digest.ZERO, Digest.ZERO, out -> {});
+        journal.append(() -> List.of(PromiseSealer.outcomeEntry(outcome)), () -> {});
         journal.close();
     }
 
@@ -137,5 +139,14 @@ class ExecutionParametersChangeTest {
                     .hasMessageContaining("use 640 on all machines");
         }
         assertThat(after()).as("no directory was changed").containsOnly(640L);
+    }
+
+    @Test
+    void lostJournalPreventsAChange() throws IOException {
+        Files.move(folders.get(0).journal(), directory.resolve("lost"));
+
+        assertThatThrownBy(() -> change(folders.subList(0, 1), 0))
+                .hasMessageContaining("its journal is corrupt or missing");
+        assertThat(after()).containsOnly(0L);
     }
 }

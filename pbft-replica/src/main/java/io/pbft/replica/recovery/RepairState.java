@@ -1,31 +1,19 @@
-package io.pbft.cli.governance;
+package io.pbft.replica.recovery;
 
-import io.pbft.cli.cluster.LocalAdminClient;
 import io.pbft.crypto.Digest;
 import io.pbft.protocol.message.Checkpoint;
 import io.pbft.protocol.message.CheckpointCertificate;
 import io.pbft.protocol.repair.KeptState;
 import io.pbft.protocol.repair.RepairFile;
-import io.pbft.replica.server.admin.AdminEndpoint;
-import io.pbft.support.CliException;
-import io.pbft.support.text.Phrases;
-import java.io.IOException;
-import java.io.PrintWriter;
-import java.nio.file.NoSuchFileException;
-import java.time.Duration;
 import java.util.Collections;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Optional;
 import java.util.Set;
-import java.util.TreeSet;
 
 /** The state that a repair keeps after a divergence without confirmed outcomes, with the ledger's entries since its base. */
 record RepairState(CheckpointCertificate base, KeptState state, List<RepairFile.KeptEntry> entries) {
-    private static final Duration CHECKPOINT_WAIT = Duration.ofSeconds(60);
-    private static final long POLL_MILLIS = 500;
-
-    private record Candidate(LocalHistory replica, Checkpoint vote) {
+    private record Candidate(ReplicaHistory replica, Checkpoint vote) {
         boolean isRecomputed() {
             return replica.executed().firstRecomputedCheckpoint(replica.stable().seq(), vote.seq()) <= vote.seq();
         }
@@ -33,7 +21,8 @@ record RepairState(CheckpointCertificate base, KeptState state, List<RepairFile.
         Optional<RepairState> read() {
             CheckpointCertificate base = replica.stable();
             return replica.entries(vote, base)
-                    .flatMap(entries -> replica.state(vote, base).map(state -> new RepairState(base, state, entries)));
+                    .flatMap(entries ->
+                            replica.states().changes(vote, base).map(state -> new RepairState(base, state, entries)));
         }
     }
 
@@ -58,7 +47,7 @@ record RepairState(CheckpointCertificate base, KeptState state, List<RepairFile.
                         .thenComparingInt(each -> -Collections.frequency(roots, each.vote.state())))
                 .flatMap(each -> each.read().stream())
                 .findFirst()
-                .orElseThrow(() -> CliException.failed("cannot keep the state of replica " + evidence.latest.id()
+                .orElseThrow(() -> new RecoveryException("cannot keep the state of replica " + evidence.latest.id()
                         + ", because it has no checkpoint after the stable one. Use a different replica"));
     }
 
@@ -67,7 +56,7 @@ record RepairState(CheckpointCertificate base, KeptState state, List<RepairFile.
         Set<String> suspects = RepairEvidence.differingServices(evidence.replicas.stream()
                 .flatMap(replica -> replica.signed().stream()
                         .filter(vote -> vote.seq() == state.seq())
-                        .flatMap(vote -> replica.state(vote, base).stream()))
+                        .flatMap(vote -> replica.states().changes(vote, base).stream()))
                 .map(KeptState::application)
                 .toList());
         if (suspects.isEmpty()) {
@@ -75,35 +64,5 @@ record RepairState(CheckpointCertificate base, KeptState state, List<RepairFile.
             evidence.requestsAfter(base.seq()).forEach(seq -> suspects.addAll(evidence.suspectsAt(seq)));
         }
         return suspects;
-    }
-
-    /** The effects of the batches after the last checkpoint exist only in memory, so running replicas must store them. */
-    static void awaitCheckpoints(RepairCommand.ReplicaOptions local, PrintWriter err) throws InterruptedException {
-        long deadline = System.nanoTime() + CHECKPOINT_WAIT.toNanos();
-        Set<String> problems = new TreeSet<>();
-        while (local.read().stream().anyMatch(replica -> requestCheckpoint(replica, problems))
-                && System.nanoTime() - deadline < 0) {
-            Thread.sleep(POLL_MILLIS);
-        }
-        problems.forEach(problem -> err.println("pbft: warning: " + problem));
-    }
-
-    private static boolean requestCheckpoint(LocalHistory replica, Set<String> problems) {
-        long needed = replica.lastRequestSeq();
-        if (needed == replica.stable().seq()
-                || needed >= replica.firstHeldSeq()
-                || replica.signed().stream().anyMatch(vote -> vote.seq() >= needed)) {
-            return false;
-        }
-        try {
-            LocalAdminClient.getText(
-                    AdminEndpoint.readAddress(replica.folder().admin()).port(), "/checkpoint", CHECKPOINT_WAIT);
-            return true;
-        } catch (IOException e) {
-            // Another replica may have the state. The command rejects a state that lacks batches.
-            String cause = e instanceof NoSuchFileException ? "it is not running" : Phrases.describeFileError(e);
-            problems.add("cannot request a checkpoint from replica " + replica.id() + ": " + cause);
-            return false;
-        }
     }
 }

@@ -1,23 +1,22 @@
-package io.pbft.cli.governance;
+package io.pbft.replica.recovery;
 
 import io.pbft.crypto.Bytes;
 import io.pbft.protocol.Administrators;
 import io.pbft.protocol.ledger.FiredTimer;
+import io.pbft.protocol.message.Checkpoint;
 import io.pbft.protocol.message.CheckpointCertificate;
-import io.pbft.protocol.message.OutcomeCertificate;
-import io.pbft.protocol.message.OutcomeRecord;
 import io.pbft.protocol.message.PreparedBatch;
 import io.pbft.protocol.message.PreparedCertificate;
 import io.pbft.protocol.message.Signed;
 import io.pbft.protocol.message.client.Request;
 import io.pbft.protocol.repair.KeptState;
 import io.pbft.protocol.repair.OutcomeHistory;
+import io.pbft.protocol.repair.Repair;
 import io.pbft.protocol.repair.RepairFile;
+import io.pbft.replica.core.replicated.RepairRules;
 import io.pbft.replica.limits.ServiceCallTracker;
 import io.pbft.replica.outcome.BatchOutcome;
-import io.pbft.replica.server.ReplicaStatus;
-import io.pbft.replica.server.disk.ExecutedBatches.UnfinishedCall;
-import io.pbft.replica.server.disk.RepairStore;
+import io.pbft.replica.recovery.ExecutedBatches.UnfinishedCall;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.Comparator;
@@ -36,52 +35,69 @@ import java.util.stream.Stream;
  * Combines the local disks, earlier repairs and the peers' reports to find the cause of a stopped cluster. Wrong evidence
  * can make a repair fail, but each replica checks the repair for loss against its own disk.
  */
-final class RepairEvidence {
-    final List<LocalHistory> replicas;
-    final List<ReplicaStatus> reports;
+public final class RepairEvidence {
+    final List<ReplicaHistory> replicas;
+    final List<ReportedStatus> reports;
 
     /** The local replica with the latest history. */
-    final LocalHistory latest;
+    final ReplicaHistory latest;
 
     final CheckpointCertificate stable;
-    final TreeMap<Long, PreparedBatch> batches = new TreeMap<>();
+    final TreeMap<Long, PreparedBatch> batches;
     final OutcomeHistory outcomes;
-    private final List<RepairFile> earlier;
 
-    /** @param earlier repairs whose certificates the caller has verified */
-    RepairEvidence(List<LocalHistory> replicas, List<RepairFile> earlier, List<ReplicaStatus> reports) {
+    /** The pending repairs. The next repair continues the first of them. */
+    final List<RepairFile> earlier;
+
+    /**
+     * @param given a pending repair that the operator has named
+     * @param received the repairs that the local replicas have received, of which only the pending ones count
+     */
+    public RepairEvidence(
+            List<ReplicaHistory> replicas,
+            Optional<RepairFile> given,
+            List<RepairFile> received,
+            List<ReportedStatus> reports) {
         this.replicas = replicas;
-        this.earlier = earlier;
         this.reports = reports;
         this.latest = latestOf(replicas);
+        this.earlier = Stream.concat(
+                        given.stream(),
+                        received.stream()
+                                .sorted(Comparator.comparingLong(
+                                        file -> -file.repair().resumeSeq())))
+                .filter(file -> whyNotPending(file, latest).isEmpty())
+                .toList();
         this.stable = Stream.concat(Stream.of(latest.stable()), earlier.stream().map(RepairFile::base))
                 .max(Comparator.comparingLong(CheckpointCertificate::seq))
                 .orElseThrow();
-        List<OutcomeRecord> records = new ArrayList<>();
-        List<OutcomeCertificate> certificates = new ArrayList<>();
-        for (LocalHistory replica : replicas) {
-            replica.bySeq().forEach((seq, batch) -> batches.merge(seq, batch, PreparedBatch::orHigherView));
-            records.addAll(replica.outcomes().records());
-            certificates.addAll(replica.outcomes().certificates());
+        List<PreparedBatch> prepared = new ArrayList<>();
+        List<OutcomeHistory> sources = new ArrayList<>();
+        for (ReplicaHistory replica : replicas) {
+            prepared.addAll(replica.journal().batches());
+            sources.add(replica.journal().outcomes());
         }
         for (RepairFile file : earlier) {
-            file.batches().forEach((seq, batch) -> batches.merge(seq, batch, PreparedBatch::orHigherView));
-            records.addAll(file.outcomes().certifiedRecords());
-            certificates.addAll(file.outcomes().certificates());
+            prepared.addAll(file.batches().values());
+            sources.add(new OutcomeHistory(
+                    file.outcomes().certifiedRecords(), file.outcomes().certificates()));
         }
-        this.outcomes = new OutcomeHistory(
-                records.stream().filter(each -> each.seq() > stable.seq()).toList(),
-                certificates.stream()
-                        .filter(each -> each.seq() > stable.seq())
-                        .distinct()
-                        .toList());
+        MergedHistory merged = new MergedHistory(stable.seq(), prepared, sources);
+        this.batches = merged.batches;
+        this.outcomes = merged.outcomes();
     }
 
-    static LocalHistory latestOf(List<LocalHistory> replicas) {
+    public static Optional<String> whyNotPending(RepairFile file, ReplicaHistory replica) {
+        return file.repair().resumeSeq() <= replica.stable().seq()
+                ? Optional.of("the cluster has passed its end")
+                : RepairRules.certificateProblem(file, replica.cluster().era(), replica.verifier());
+    }
+
+    public static ReplicaHistory latestOf(List<ReplicaHistory> replicas) {
         return Collections.max(
                 replicas,
-                Comparator.comparingLong((LocalHistory each) -> each.stable().seq())
-                        .thenComparingLong(LocalHistory::lastRequestSeq));
+                Comparator.comparingLong((ReplicaHistory each) -> each.stable().seq())
+                        .thenComparingLong(ReplicaHistory::lastRequestSeq));
     }
 
     /** Returns the last sequence number whose results a quorum is known to share. */
@@ -98,9 +114,11 @@ final class RepairEvidence {
 
     /** Returns the last batch that is certified, or that a local replica has executed without needing a certificate. */
     long lastRevealedSeq() {
+        List<RepairAcceptance> disks =
+                replicas.stream().map(ReplicaHistory::acceptance).toList();
         return batches.values().stream()
                 .map(PreparedBatch::certificate)
-                .filter(batch -> replicas.stream()
+                .filter(batch -> disks.stream()
                         .filter(each -> batch.seq() < each.firstHeldSeq() || each.firstHeldSeq() <= certifiedSeq())
                         .anyMatch(each -> each.executed().contains(batch.seq(), batch.digest())))
                 .map(PreparedCertificate::seq)
@@ -128,9 +146,11 @@ final class RepairEvidence {
     /** Returns the call that a replica is stuck in, or else the last call during which a process has ended. */
     Optional<UnfinishedCall> unfinishedCall() {
         List<UnfinishedCall> reported =
-                reports.stream().flatMap(RepairEvidence::stuckCall).toList();
+                reports.stream().flatMap(status -> status.stuckCall().stream()).toList();
         Stream<UnfinishedCall> stuck = Stream.concat(
-                replicas.stream().flatMap(each -> each.status().stream()).flatMap(RepairEvidence::stuckCall),
+                replicas.stream()
+                        .flatMap(each -> each.status().stream())
+                        .flatMap(status -> status.stuckCall().stream()),
                 reported.stream()
                         .filter(call -> Collections.frequency(reported, call)
                                 >= latest.cluster().quorum().weak()));
@@ -144,14 +164,6 @@ final class RepairEvidence {
 
     private Optional<UnfinishedCall> last(Stream<UnfinishedCall> calls) {
         return calls.filter(call -> call.seq() > certifiedSeq()).max(Comparator.comparingLong(UnfinishedCall::seq));
-    }
-
-    /** A migration runs the next jar, so the active jar is not its cause. */
-    private static Stream<UnfinishedCall> stuckCall(ReplicaStatus status) {
-        return Stream.ofNullable(status.stuck())
-                .map(call -> new UnfinishedCall(
-                        call.kind().equals("query") ? call.seq() + 1 : call.seq(),
-                        call.kind().equals("migration") ? "" : call.service()));
     }
 
     /** One disk cannot show why the end of a repair is not stable, so its uncertified outcomes count as different. */
@@ -225,7 +237,14 @@ final class RepairEvidence {
 
     /** Returns the services with a key that does not have the same value in all of these sets of changes. */
     static Set<String> differingServices(List<Map<Bytes, Optional<Bytes>>> changes) {
-        return servicesOf(changes.stream().flatMap(each -> RepairReview.differingKeys(changes.get(0), each)));
+        return servicesOf(changes.stream().flatMap(each -> differingKeys(changes.get(0), each)));
+    }
+
+    public static Stream<Bytes> differingKeys(Map<Bytes, Optional<Bytes>> kept, Map<Bytes, Optional<Bytes>> own) {
+        return Stream.concat(kept.keySet().stream(), own.keySet().stream())
+                .distinct()
+                .sorted()
+                .filter(key -> !Objects.equals(kept.get(key), own.get(key)));
     }
 
     static Set<String> servicesOf(Stream<Bytes> keys) {
@@ -238,7 +257,7 @@ final class RepairEvidence {
         // A diverged cluster keeps executing, and a call that is stuck here may have returned in a different state.
         if (file.repair().dropsOutcome(outcomes.lastCertifiedSeq())
                 || (kept.isPresent() && !isHeldAfter(file.repair().firstDroppedSeq() - 1))) {
-            return Optional.of(RepairStore.DROPS_EXECUTED_BATCHES);
+            return Optional.of(RepairAcceptance.DROPS_EXECUTED_BATCHES);
         }
         return replicas.stream()
                 .flatMap(each -> each.loss(file).stream())
@@ -251,7 +270,7 @@ final class RepairEvidence {
     /** Returns f + 1 or more replicas that share a different state than the kept one, and so could acknowledge its results. */
     private Optional<List<Integer>> groupWithOtherState(KeptState kept) {
         Map<Integer, String> roots = new TreeMap<>();
-        for (LocalHistory replica : replicas) {
+        for (ReplicaHistory replica : replicas) {
             replica.signedRoot(kept.seq()).ifPresent(root -> {
                 roots.put(replica.id(), root.toHex());
                 reports.stream()
@@ -270,12 +289,36 @@ final class RepairEvidence {
     }
 
     /** Returns the members that do not respond, or that are rejoining for a different reason than a repair. */
-    List<Integer> absentMembers() {
+    public List<Integer> absentMembers() {
         return latest.cluster().era().members().ids().stream()
                 .filter(id -> reports.stream()
-                        .noneMatch(peer -> peer.id() == id
-                                && (!peer.state().equals("REJOINING")
-                                        || peer.events().getOrDefault("REPAIR", 0L) > 0)))
+                        .noneMatch(peer -> peer.id() == id && (!peer.isRejoining() || peer.hasRepair())))
                 .toList();
+    }
+
+    /** Returns whether a replica is known to wait for every member before it signs the repaired state. */
+    public boolean needsEveryMember(Repair repair) {
+        List<Checkpoint> signed =
+                replicas.stream().flatMap(each -> each.signed().stream()).toList();
+        return RepairRules.needsEveryMember(
+                repair,
+                outcomes,
+                signed,
+                latest.cluster().era(),
+                latest.cluster().parameters());
+    }
+
+    /** Returns whether the local replicas only lag behind. Faulty peers are too few to cause this result. */
+    boolean hasClusterPassed(Repair repair, boolean isChosenByOperator) {
+        long stableLater = reports.stream()
+                .filter(peer -> repair.dropsOutcome(peer.stableSeq()))
+                .count();
+        long healthy = reports.stream()
+                .filter(peer -> peer.isHealthy() && peer.lastExecuted() >= repair.firstDroppedSeq())
+                .count();
+        boolean isGuess =
+                !isChosenByOperator && earlier.isEmpty() && repair.kept().isEmpty() && !hasDiverged();
+        return stableLater >= latest.cluster().quorum().weak()
+                || (isGuess && healthy >= latest.cluster().quorum().quorum());
     }
 }

@@ -1,34 +1,24 @@
-package io.pbft.replica.server.disk;
+package io.pbft.replica.recovery;
 
-import io.pbft.checkpoint.StorageFailure;
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Digest;
 import io.pbft.protocol.Limits;
+import io.pbft.replica.core.Effect;
+import io.pbft.replica.core.Recovered;
 import io.pbft.replica.limits.ServiceCallTracker;
-import io.pbft.replica.server.ReplicaFolder;
-import io.pbft.replica.server.files.DurableFile;
-import java.io.IOException;
-import java.io.UncheckedIOException;
 import java.nio.ByteBuffer;
-import java.nio.MappedByteBuffer;
-import java.nio.channels.FileChannel;
-import java.nio.file.Files;
-import java.nio.file.Path;
-import java.nio.file.StandardOpenOption;
-import java.util.Arrays;
 import java.util.Optional;
+import java.util.OptionalLong;
+import java.util.function.BiPredicate;
 import java.util.stream.LongStream;
-import org.slf4j.Logger;
-import org.slf4j.LoggerFactory;
 
 /**
  * Records the running call of each recent batch and, unless the journal has the batch's outcome, the checksum of its first
- * execution. The file is mapped into memory, so it survives the process without a system call per batch, but a power
- * failure can lose its last changes. Not thread-safe.
+ * execution. Not thread-safe.
+ *
+ * @param seqBeforeUpgrade the last executed batch that release 0.6.0 recorded, or 0
  */
-public final class ExecutedBatches {
-    private static final Logger LOG = LoggerFactory.getLogger(ExecutedBatches.class);
-
+public record ExecutedBatches(ByteBuffer slots, long seqBeforeUpgrade) {
     // Each sequence number of the window has a slot with these offsets.
     private static final int SEQ = 0;
     private static final int BATCH = 8;
@@ -38,56 +28,13 @@ public final class ExecutedBatches {
     private static final int CALL_TARGET = 40;
     private static final int TARGET_BYTES = 34;
     private static final int SLOT_BYTES = 80;
-    private static final int FILE_BYTES = Limits.WINDOW_MAX * SLOT_BYTES;
+    public static final int BYTES = Limits.WINDOW_MAX * SLOT_BYTES;
 
     /** A call that has not returned. The service is empty for the unnamed service and for a migration. */
     public record UnfinishedCall(long seq, String service) {}
 
-    private final ByteBuffer slots;
-
-    private ExecutedBatches(ByteBuffer slots) {
-        this.slots = slots;
-    }
-
-    private static Path file(ReplicaFolder folder) {
-        return folder.path().resolve("repair.batches");
-    }
-
-    /** Opens the record for the replica that has locked the directory. A full disk must not prevent its start. */
-    public static ExecutedBatches open(ReplicaFolder folder) {
-        Path file = file(folder);
-        try {
-            // A write to a hole in a mapped file could fail at any time, so all blocks are allocated now.
-            if (!Files.exists(file) || Files.size(file) != FILE_BYTES) {
-                DurableFile.write(file, new byte[FILE_BYTES]);
-            }
-            try (FileChannel channel = FileChannel.open(file, StandardOpenOption.READ, StandardOpenOption.WRITE)) {
-                return new ExecutedBatches(channel.map(FileChannel.MapMode.READ_WRITE, 0, FILE_BYTES));
-            }
-        } catch (IOException | StorageFailure e) {
-            LOG.warn("cannot open {}, so a repair may not detect a loss: {}. Check the disk", file, e.toString());
-            return read(folder);
-        }
-    }
-
-    /** Returns a copy of the record, which is empty if the file is unreadable. The replica may be running. */
-    public static ExecutedBatches read(ReplicaFolder folder) {
-        try {
-            return new ExecutedBatches(ByteBuffer.wrap(Arrays.copyOf(Files.readAllBytes(file(folder)), FILE_BYTES)));
-        } catch (IOException e) {
-            return new ExecutedBatches(ByteBuffer.allocate(FILE_BYTES));
-        }
-    }
-
-    /** Writes the record to the disk. Thread-safe. */
-    public void sync() {
-        try {
-            if (slots instanceof MappedByteBuffer mapped) {
-                mapped.force();
-            }
-        } catch (UncheckedIOException e) {
-            LOG.warn("cannot store the executed batches for a repair: {}", e.getMessage());
-        }
+    public static ExecutedBatches inMemory() {
+        return new ExecutedBatches(ByteBuffer.allocate(BYTES), 0);
     }
 
     private static int slot(long seq) {
@@ -105,8 +52,21 @@ public final class ExecutedBatches {
         }
     }
 
-    public void recordEndOfCalls(long seq) {
-        slots.putLong(slot(seq) + CALL_SEQ, 0);
+    /** Returns the implementation of {@code DriverListener.onBatchExecuted} for a process that starts from {@code recovered}. */
+    public BiPredicate<Effect.Execute, OptionalLong> recorder(Recovered recovered) {
+        long signedSeq = recovered.checkpoints().stream()
+                .mapToLong(vote -> vote.statement().seq())
+                .max()
+                .orElse(0);
+        long repairEndSeq =
+                recovered.repair().map(file -> file.repair().resumeSeq()).orElse(0L);
+        return (batch, checksum) -> {
+            slots.putLong(slot(batch.seq()) + CALL_SEQ, 0);
+            // No client sees an outcome that a pending repair computes for the first time.
+            return checksum.isEmpty()
+                    || (batch.seq() < repairEndSeq && !contains(batch.seq(), batch.orderedDigest()))
+                    || recordOutcome(batch.seq(), batch.orderedDigest(), checksum.getAsLong(), signedSeq);
+        };
     }
 
     public Optional<UnfinishedCall> unfinishedCall(long seq) {
@@ -117,7 +77,7 @@ public final class ExecutedBatches {
                 : Optional.empty();
     }
 
-    public boolean contains(long seq, Digest batch) {
+    boolean contains(long seq, Digest batch) {
         return slots.getLong(slot(seq) + SEQ) == seq && slots.getLong(slot(seq) + BATCH) == batch.prefix();
     }
 
@@ -126,7 +86,7 @@ public final class ExecutedBatches {
      *
      * @param signedSeq the last checkpoint that an earlier process has signed
      */
-    public boolean recordOutcome(long seq, Digest batch, long checksum, long signedSeq) {
+    private boolean recordOutcome(long seq, Digest batch, long checksum, long signedSeq) {
         int slot = slot(seq);
         if (!contains(seq, batch)) {
             slots.putLong(slot + CHECKSUM, checksum).putLong(slot + RECOMPUTED_FROM, Long.MAX_VALUE);
@@ -139,7 +99,7 @@ public final class ExecutedBatches {
     }
 
     /** Returns the first checkpoint that may contain a changed outcome of the batches in a range, or {@link Long#MAX_VALUE}. */
-    public long firstRecomputedCheckpoint(long afterSeq, long lastSeq) {
+    long firstRecomputedCheckpoint(long afterSeq, long lastSeq) {
         return LongStream.rangeClosed(afterSeq + 1, lastSeq)
                 .filter(seq -> slots.getLong(slot(seq) + SEQ) == seq)
                 .map(seq -> slots.getLong(slot(seq) + RECOMPUTED_FROM))
