@@ -1,10 +1,12 @@
-package io.pbft.audit.observer;
+package io.pbft.cli.observer;
 
 import static io.pbft.cli.ClusterFixture.run;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import com.fasterxml.jackson.databind.JsonNode;
+import io.pbft.audit.observer.Observer;
+import io.pbft.audit.observer.ObserverEndpoint;
 import io.pbft.cli.CommandRun;
 import io.pbft.cli.Eventually;
 import io.pbft.cli.ledger.ExampleLedger;

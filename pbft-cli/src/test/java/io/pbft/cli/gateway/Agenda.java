@@ -1,4 +1,4 @@
-package io.pbft.gateway;
+package io.pbft.cli.gateway;
 
 import io.pbft.crypto.Bytes;
 import io.pbft.protocol.service.Command;

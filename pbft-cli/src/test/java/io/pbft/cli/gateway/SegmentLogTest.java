@@ -1,4 +1,4 @@
-package io.pbft.gateway;
+package io.pbft.cli.gateway;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
@@ -8,6 +8,7 @@ import io.pbft.checkpoint.StorageFailure;
 import io.pbft.cli.process.FailingDisk;
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Digest;
+import io.pbft.gateway.SegmentLog;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;

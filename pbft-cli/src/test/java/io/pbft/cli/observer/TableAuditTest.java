@@ -1,9 +1,12 @@
-package io.pbft.audit.observer;
+package io.pbft.cli.observer;
 
 import static io.pbft.cli.ClusterFixture.run;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.pbft.audit.observer.Lookups;
+import io.pbft.audit.observer.Observer;
+import io.pbft.audit.observer.ObserverEndpoint;
 import io.pbft.checkpoint.State;
 import io.pbft.checkpoint.StateView;
 import io.pbft.cli.CommandRun;

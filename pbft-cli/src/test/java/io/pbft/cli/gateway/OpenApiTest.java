@@ -1,10 +1,11 @@
-package io.pbft.gateway;
+package io.pbft.cli.gateway;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import io.pbft.cli.ClusterFixture;
 import io.pbft.cli.service.TestJars;
+import io.pbft.gateway.SchemaNames;
 import io.pbft.protocol.service.Command;
 import io.pbft.protocol.service.Page;
 import io.pbft.protocol.service.Query;

@@ -1,4 +1,4 @@
-package io.pbft.gateway;
+package io.pbft.cli.gateway;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assumptions.assumeThat;

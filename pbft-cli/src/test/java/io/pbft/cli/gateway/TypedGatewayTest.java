@@ -1,4 +1,4 @@
-package io.pbft.gateway;
+package io.pbft.cli.gateway;
 
 import static io.pbft.cli.ClusterFixture.run;
 import static org.assertj.core.api.Assertions.assertThat;
@@ -9,6 +9,8 @@ import io.pbft.cli.CommandRun;
 import io.pbft.cli.Main;
 import io.pbft.cli.PbftProcess;
 import io.pbft.cli.service.TestJars;
+import io.pbft.gateway.Access;
+import io.pbft.gateway.Gateway;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
@@ -148,7 +150,7 @@ class TypedGatewayTest {
     void generatedTypeScriptClientCompilesAndCallsTheGateway(@TempDir Path dir) throws Exception {
         assumeThat(shell(TOOLS + "/swagger-typescript-api --version").exit()).isZero();
         Files.writeString(dir.resolve("agenda.json"), run("service", "openapi", TestJars.pinned(dir, Agenda.class)));
-        Files.copy(Path.of("src/test/resources/io/pbft/gateway/agenda.ts"), dir.resolve("main.ts"));
+        Files.copy(Path.of("src/test/resources/io/pbft/cli/gateway/agenda.ts"), dir.resolve("main.ts"));
         PbftProcess.Result result = shell("cd " + dir + " && " + TOOLS
                 + "/swagger-typescript-api generate --silent --path agenda.json --output . --generate-union-enums && "
                 + TOOLS + "/tsc --strict --noPropertyAccessFromIndexSignature --skipLibCheck --target es2022"

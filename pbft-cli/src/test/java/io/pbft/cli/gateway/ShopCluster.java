@@ -1,4 +1,4 @@
-package io.pbft.gateway;
+package io.pbft.cli.gateway;
 
 import static io.pbft.cli.ClusterFixture.run;
 
@@ -10,6 +10,7 @@ import io.pbft.cli.cluster.ClusterDirectory;
 import io.pbft.client.ClientConfig;
 import io.pbft.client.PbftClient;
 import io.pbft.crypto.Bytes;
+import io.pbft.gateway.Payloads;
 import io.pbft.protocol.ClusterConfig;
 import io.pbft.protocol.service.Rejection;
 import io.pbft.replica.Operation;

@@ -1,4 +1,4 @@
-package io.pbft.gateway;
+package io.pbft.cli.gateway;
 
 import static io.pbft.cli.ClusterFixture.run;
 import static org.assertj.core.api.Assertions.assertThat;
@@ -13,7 +13,11 @@ import io.pbft.client.Receipt;
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Digest;
 import io.pbft.crypto.Signature;
+import io.pbft.gateway.Access;
+import io.pbft.gateway.Gateway;
+import io.pbft.gateway.KeyInheritance;
 import io.pbft.gateway.KeyInheritance.Choice;
+import io.pbft.gateway.SegmentLog;
 import io.pbft.protocol.ClusterConfig;
 import io.pbft.protocol.Outcome;
 import io.pbft.protocol.Predecessor;

@@ -1,4 +1,4 @@
-package io.pbft.gateway;
+package io.pbft.cli.gateway;
 
 import static io.pbft.cli.ClusterFixture.run;
 import static org.assertj.core.api.Assertions.assertThat;
@@ -15,6 +15,13 @@ import io.pbft.client.PbftClient;
 import io.pbft.client.Reply;
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Digest;
+import io.pbft.gateway.Access;
+import io.pbft.gateway.Answer;
+import io.pbft.gateway.Gateway;
+import io.pbft.gateway.KeyInheritance;
+import io.pbft.gateway.KeyedOperations;
+import io.pbft.gateway.Payloads;
+import io.pbft.gateway.Routes;
 import io.pbft.protocol.Place;
 import io.pbft.protocol.message.client.Request;
 import io.pbft.support.text.Json;

@@ -1,7 +1,8 @@
-package io.pbft.audit.observer;
+package io.pbft.cli.observer;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.pbft.audit.observer.VoterSources;
 import io.pbft.cli.ClusterFixture;
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Digest;

@@ -1,4 +1,4 @@
-package io.pbft.gateway;
+package io.pbft.cli.gateway;
 
 import static io.pbft.cli.ClusterFixture.run;
 import static org.assertj.core.api.Assertions.assertThat;
@@ -26,7 +26,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 @Tag("slow")
 @Timeout(PbftProcess.TIMEOUT_SECONDS)
 class GatewayClientsIT {
-    private static final String SCRIPTS = "src/test/resources/io/pbft/gateway/";
+    private static final String SCRIPTS = "src/test/resources/io/pbft/cli/gateway/";
     private static final List<Integer> PORTS = FreePorts.reserveOn("127.0.0.1", 2);
     private static final int PORT = PORTS.get(0);
     private static final int PROXY_PORT = PORTS.get(1);

@@ -1,8 +1,10 @@
-package io.pbft.audit.determinism;
+package io.pbft.cli.determinism;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.fasterxml.jackson.databind.JsonNode;
+import io.pbft.audit.determinism.JvmComparison;
+import io.pbft.audit.determinism.Workload;
 import io.pbft.checkpoint.State;
 import io.pbft.checkpoint.StateView;
 import io.pbft.cli.CommandRun;

@@ -1,7 +1,9 @@
-package io.pbft.audit.observer;
+package io.pbft.cli.observer;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.pbft.audit.observer.Observer;
+import io.pbft.audit.observer.ObserverEndpoint;
 import io.pbft.cli.ClusterFixture;
 import io.pbft.cli.Eventually;
 import io.pbft.crypto.Ed25519;

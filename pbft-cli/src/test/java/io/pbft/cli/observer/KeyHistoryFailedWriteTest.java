@@ -1,8 +1,9 @@
-package io.pbft.audit.observer;
+package io.pbft.cli.observer;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
+import io.pbft.audit.observer.KeyHistory;
 import io.pbft.cli.process.FailingDisk;
 import io.pbft.crypto.Bytes;
 import java.io.IOException;
