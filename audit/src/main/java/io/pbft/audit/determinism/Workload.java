@@ -46,7 +46,7 @@ public final class Workload {
 
     final List<String> setup = new ArrayList<>();
     final List<Step> steps = new ArrayList<>();
-    final List<String> warnings = new ArrayList<>();
+    public final List<String> warnings = new ArrayList<>();
     private final List<String> organizations;
     private List<HandlerCoverage> handlers = List.of();
     private int calls;

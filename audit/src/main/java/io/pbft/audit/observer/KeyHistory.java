@@ -48,7 +48,7 @@ import java.util.zip.CRC32C;
  * change   digest of service and key, and as bytes: seq, time, client, caller, operation, optional value
  * </pre>
  */
-final class KeyHistory implements AutoCloseable {
+public final class KeyHistory implements AutoCloseable {
     static final int CHANGES_PER_PAGE = 25;
 
     /** Of a longer operation or value, only the size is kept. */
@@ -73,13 +73,13 @@ final class KeyHistory implements AutoCloseable {
     private long offset;
     private long prunedSegments;
 
-    KeyHistory(Path dir) {
+    public KeyHistory(Path dir) {
         FailedWrites.discardInNewestFiles(Stream.of(dir.toFile()));
         this.dir = dir;
         this.files = DiskLedgerFiles.unreadableForOthers(dir);
     }
 
-    void record(long entry, List<ExecutedOperation> operations) {
+    public void record(long entry, List<ExecutedOperation> operations) {
         if (LedgerLayout.segmentOf(entry) != segment) {
             files.close();
             segment = LedgerLayout.segmentOf(entry);
@@ -133,7 +133,7 @@ final class KeyHistory implements AutoCloseable {
      *
      * @param before the field {@code older} of the previous page, or {@link Long#MAX_VALUE}
      */
-    ObjectNode search(String service, Bytes key, long entries, long before) {
+    public ObjectNode search(String service, Bytes key, long entries, long before) {
         Digest wanted = digest(service, key);
         ObjectNode page = Json.object();
         ArrayNode changes = page.putArray("changes");

@@ -20,7 +20,7 @@ import java.util.concurrent.ExecutionException;
 import java.util.concurrent.Semaphore;
 
 /** Turns the requests for keys and receipts into proofs, and describes those proofs as JSON. Thread-safe. */
-final class Lookups {
+public final class Lookups {
     /** Building a proof can hold a whole batch in memory, so only a few are built at once. */
     private static final int CONCURRENT_PROOFS_MAX = 4;
 
@@ -33,13 +33,13 @@ final class Lookups {
     private final Observer observer;
     private final LedgerSource source;
 
-    Lookups(Observer observer, LedgerSource source) {
+    public Lookups(Observer observer, LedgerSource source) {
         this.observer = observer;
         this.source = source;
     }
 
     /** Proves the key in the parameter {@code hex}, within the optional {@code service}. */
-    KeyLookup key(Map<String, String> query) throws InterruptedException {
+    public KeyLookup key(Map<String, String> query) throws InterruptedException {
         return lookUp(query.getOrDefault("service", ""), requestedKey(query));
     }
 
@@ -70,7 +70,7 @@ final class Lookups {
     }
 
     /** Lists the newest changes of that key, or those {@code before} the end of an earlier response. */
-    ObjectNode history(Map<String, String> query) throws InterruptedException {
+    public ObjectNode history(Map<String, String> query) throws InterruptedException {
         String before = query.get("before");
         if (before != null && !before.matches("[0-9]{1,18}")) {
             throw new RequestException(400, "before must be the field older of an earlier response");

@@ -76,7 +76,7 @@ public final class Observer implements AutoCloseable {
      * @param data the observer's directory, which contains the ledger and the replay's state
      * @param directory the ledger, which must have a genesis
      */
-    Observer(
+    public Observer(
             ClusterConfig genesis,
             Path data,
             LedgerDirectory directory,
@@ -292,7 +292,7 @@ public final class Observer implements AutoCloseable {
     }
 
     /** Describes the newest head and the progress of both threads. */
-    ObjectNode status() {
+    public ObjectNode status() {
         ObjectNode status = Json.object().put("clusterId", genesis.clusterId().toHex());
         genesis.era().predecessor().ifPresent(old -> status.put("predecessor", old.describe()));
         ArrayNode organizations = status.putArray("organizations");

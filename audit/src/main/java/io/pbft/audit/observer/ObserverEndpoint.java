@@ -53,12 +53,12 @@ public final class ObserverEndpoint implements AutoCloseable {
     private static final int DISK_THREADS = 4;
 
     /** The amount of data that any request may hold while it waits for its client. */
-    static final int CHUNK_BYTES = 128 << 10;
+    public static final int CHUNK_BYTES = 128 << 10;
 
     private static final Duration REQUEST_TIMEOUT = Duration.ofSeconds(30);
 
     /** The number of lookups that may hold a receipt or value above {@link #CHUNK_BYTES}. Further ones get 503. */
-    static final int LARGE_LOOKUPS_MAX = 32;
+    public static final int LARGE_LOOKUPS_MAX = 32;
 
     private static final Pattern RANGE = Pattern.compile("bytes=([0-9]{1,18})-([0-9]{0,18})");
     private static final String BINARY = "application/octet-stream";
@@ -68,7 +68,7 @@ public final class ObserverEndpoint implements AutoCloseable {
             Map.of("page.html", "text/html", "page.js", "text/javascript", "page.css", "text/css");
 
     /** Ends a request with a status and a reason of one line. */
-    static final class RequestException extends RuntimeException {
+    public static final class RequestException extends RuntimeException {
         private static final long serialVersionUID = 1L;
         private final int status;
 

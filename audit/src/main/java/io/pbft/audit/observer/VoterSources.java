@@ -77,7 +77,7 @@ public final class VoterSources implements AutoCloseable {
     }
 
     /** Reconnects if {@code proven} is a later era with different replicas. No read may be in flight. */
-    void moveTo(ClusterConfig proven) {
+    public void moveTo(ClusterConfig proven) {
         if (proven.era().number() > cluster.era().number()) {
             boolean same = proven.replicas().equals(cluster.replicas());
             cluster = proven;
@@ -100,7 +100,7 @@ public final class VoterSources implements AutoCloseable {
      * Returns the newest era with the administrators of the operator's file. A faulty source may have omitted a key change
      * from the proofs so far, and the replicas send only the changes after the configuration that a search starts from.
      */
-    ClusterConfig searchStart() {
+    public ClusterConfig searchStart() {
         return cluster.charter().exists() ? cluster : cluster.with(trustedAdministrators);
     }
 

@@ -36,7 +36,7 @@ public record Answer(Kind kind, String error, Optional<Reply> reply) {
         LOST("unknown", 502);
 
         final String outcome;
-        final int status;
+        public final int status;
 
         Kind(String outcome, int status) {
             this.outcome = outcome;

@@ -161,7 +161,7 @@ public final class Gateway implements AutoCloseable {
         return port;
     }
 
-    boolean isIdle() {
+    public boolean isIdle() {
         return routes.idle().isDone();
     }
 

@@ -25,7 +25,7 @@ public record KeyInheritance(Optional<Predecessor> predecessor, Optional<Choice>
     /** The time that a successor may need from its genesis until its gateways run. */
     private static final Duration FOUNDING_MAX = Duration.ofDays(30);
 
-    static Digest owner(Digest clusterId, int client) {
+    public static Digest owner(Digest clusterId, int client) {
         return Digest.ofBoth(clusterId.toBytes(), Bytes.utf8("client-" + client));
     }
 
@@ -45,7 +45,7 @@ public record KeyInheritance(Optional<Predecessor> predecessor, Optional<Choice>
      *
      * @throws CliException if the keys may belong to an unrelated cluster
      */
-    Predicate<Receipt> inheritedReceipts(Path directory, Digest storedOwner, int client) {
+    public Predicate<Receipt> inheritedReceipts(Path directory, Digest storedOwner, int client) {
         if (predecessor.isPresent()
                 && storedOwner.equals(owner(predecessor.get().clusterId(), client))) {
             return receipt -> isInherited(receipt, predecessor.get());

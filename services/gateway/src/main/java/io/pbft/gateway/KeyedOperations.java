@@ -42,7 +42,7 @@ import org.slf4j.LoggerFactory;
  * logged outcome. After a restart, the requests without an outcome are sent again unchanged, and the replicas either
  * execute them or return the results that they retained. A key is released only if its operation can never execute.
  */
-final class KeyedOperations implements AutoCloseable {
+public final class KeyedOperations implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(KeyedOperations.class);
 
     /**
@@ -152,7 +152,7 @@ final class KeyedOperations implements AutoCloseable {
     private boolean closing;
 
     /** Loads the keys from a directory that the caller has locked, and connects to the cluster. */
-    KeyedOperations(
+    public KeyedOperations(
             ClientConfig config,
             KeyInheritance inheritance,
             Path directory,
@@ -304,7 +304,7 @@ final class KeyedOperations implements AutoCloseable {
     }
 
     /** Returns the client, which also serves the calls that have no key. */
-    PbftClient client() {
+    public PbftClient client() {
         return client;
     }
 
@@ -321,7 +321,7 @@ final class KeyedOperations implements AutoCloseable {
     }
 
     /** Returns a future that fails if the log cannot be written or a client has stopped. */
-    CompletableFuture<Void> failure() {
+    public CompletableFuture<Void> failure() {
         return log.failure();
     }
 
@@ -332,7 +332,7 @@ final class KeyedOperations implements AutoCloseable {
      *     0.5.0 may have stored each form as a separate key
      * @throws RequestException if the key belongs to a different operation, or no further key can be stored
      */
-    CompletableFuture<Answer> submit(List<String> spellings, Bytes operation) {
+    public CompletableFuture<Answer> submit(List<String> spellings, Bytes operation) {
         return submit(spellings, operation, true).orElseThrow();
     }
 

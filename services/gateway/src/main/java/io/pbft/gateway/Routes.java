@@ -33,11 +33,11 @@ import org.slf4j.LoggerFactory;
  * Serves the gateway's routes, which {@code docs/reference/http-routes.md} specifies. Every step of a call runs on the
  * event loop, and no thread waits for its outcome.
  */
-final class Routes {
+public final class Routes {
     private static final Logger LOG = LoggerFactory.getLogger(Routes.class);
 
     /** A replica holds 64 event queries of a client, and a subscription can have two. */
-    static final int STREAMS_MAX = 32;
+    public static final int STREAMS_MAX = 32;
 
     /** An unsent operation is rejected at its deadline, and that answer is more useful than "unknown". */
     private static final long DEADLINE_MARGIN_MILLIS = 500;

@@ -9,11 +9,11 @@ import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
 /** Gives each schema the shortest name that no other schema could have, so the order of the handlers has no effect. */
-final class SchemaNames {
+public final class SchemaNames {
     private SchemaNames() {}
 
     /** Maps the keys of {@link io.pbft.protocol.service.TypedOperations.Schemas#definitions} to names. */
-    static Map<String, String> of(Set<String> keys) {
+    public static Map<String, String> of(Set<String> keys) {
         List<String> all = keys.stream().flatMap(key -> candidates(key, keys)).toList();
         return keys.stream()
                 .collect(Collectors.toMap(

@@ -44,7 +44,7 @@ import java.util.zip.CRC32C;
  * The synced length is updated after each fsync. An invalid record beyond it is an interrupted write and is discarded.
  * An invalid record before it is corruption, and the log refuses to open. The last segment names the current owner.
  */
-final class SegmentLog implements AutoCloseable {
+public final class SegmentLog implements AutoCloseable {
     private static final Bytes MAGIC = Bytes.utf8("PBFTKEY1");
     private static final int LENGTH_OFFSET = 40;
     private static final int HEADER_BYTES = 56;
@@ -74,7 +74,7 @@ final class SegmentLog implements AutoCloseable {
      * @param firstOwner supplies the owner if the log does not exist yet, or throws to prevent its creation
      * @throws StorageFailure if the log is corrupt
      */
-    SegmentLog(
+    public SegmentLog(
             Path directory,
             Supplier<Digest> firstOwner,
             Duration retention,
@@ -174,7 +174,7 @@ final class SegmentLog implements AutoCloseable {
     }
 
     /** Appends a record and returns its position. It survives the process immediately, and a power failure after a sync. */
-    synchronized long append(Bytes content) {
+    public synchronized long append(Bytes content) {
         long now = clock.getAsLong();
         ByteBuffer record = ByteBuffer.allocate(RECORD_HEADER_BYTES + content.size());
         record.putInt(content.size()).putInt(0).putLong(now).put(content.asReadOnlyBuffer());
@@ -191,7 +191,7 @@ final class SegmentLog implements AutoCloseable {
     }
 
     /** Returns a future that completes once all earlier records are durable. Concurrent calls share an fsync. */
-    synchronized CompletableFuture<Void> sync() {
+    public synchronized CompletableFuture<Void> sync() {
         if (failure.isDone()) {
             return failure;
         }
@@ -248,12 +248,12 @@ final class SegmentLog implements AutoCloseable {
         syncedEnd = end;
     }
 
-    synchronized Digest owner() {
+    public synchronized Digest owner() {
         return owner;
     }
 
     /** Makes all records durable, and only then the new owner. No {@link #sync} may be in progress. */
-    synchronized void changeOwner(Digest next) {
+    public synchronized void changeOwner(Digest next) {
         owner = next;
         try {
             roll(clock.getAsLong());
@@ -263,7 +263,7 @@ final class SegmentLog implements AutoCloseable {
     }
 
     /** Returns the content of the record at a position. */
-    Bytes read(long position) {
+    public Bytes read(long position) {
         long base = segmentOf(position);
         try (RandomAccessFile in = new RandomAccessFile(file(base).toFile(), "r")) {
             in.seek(position - base);
@@ -284,7 +284,7 @@ final class SegmentLog implements AutoCloseable {
      * @param firstNeeded supplies the position of the first record that must be retained regardless of its age
      * @return the position at which the log now starts
      */
-    synchronized long deleteExpired(LongSupplier firstNeeded) {
+    public synchronized long deleteExpired(LongSupplier firstNeeded) {
         while (segments.size() > 1) {
             Map.Entry<Long, Long> oldest = segments.firstEntry();
             if (clock.getAsLong() - oldest.getValue() <= retentionMillis
