@@ -34,8 +34,8 @@ import org.slf4j.event.Level;
  * out of memory is not blamed on the frame. It is passed to {@code onFailure}, or propagates on the core's thread. A
  * sender whose own signature is invalid or whose votes conflict is blocked briefly; see {@link Admission}.
  *
- * <p>Votes that are no longer needed are not verified; see {@link io.pbft.replica.driver.ObsoleteVoteFilter}. If the core's thread
- * verifies, that filter is always up to date.
+ * <p>Votes that are no longer needed are not verified; see {@link io.pbft.replica.driver.ObsoleteVoteFilter}.
+ * If the core's thread verifies, that filter is always up to date.
  *
  * <p>Only a faulty primary or one of release 0.4.0 proposes a batch with more approvals than the limit. Such a batch can be valid
  * and take seconds to verify, so a background thread verifies it, and the sender's later frames overtake it.

@@ -1,8 +1,8 @@
 package io.pbft.protocol.service.rules;
 
 /**
- * Names the behaviors that a pinned jar has only if it was activated at a certain feature level or later. The jar keeps that level
- * when the cluster's level rises. Code outside a pinned jar's call has none of these behaviors.
+ * Names the behaviors that a pinned jar has only if it was activated at a certain feature level or later. The jar keeps
+ * that level when the cluster's level rises. Code outside a pinned jar's call has none of these behaviors.
  *
  * <p>Each behavior decides replicated results. To change one, add a constant with the level under development.
  */
