@@ -1,5 +1,6 @@
 package io.pbft.cli.service;
 
+import io.pbft.protocol.membership.FeatureLevel;
 import static io.pbft.cli.ClusterFixture.run;
 import static org.assertj.core.api.Assertions.assertThat;
 
@@ -404,6 +405,28 @@ class RepairCommandTest {
         run("repair", "prepare", "--dir", dir, "--id", 0, repair);
         assertThat(prepared().firstDroppedSeq()).isEqualTo(seq);
         apply(3, approve());
+        completeRepair();
+    }
+
+    @Test
+    @Tag("long")
+    void writesBetweenADivergenceAndAnActivationSurviveWithoutPermission() throws IOException {
+        start(FeatureLevel.NEWEST, false, false);
+        run("call", "--dir", dir, "--service", "echo", "--encoding", "text", "store");
+        run("call", "--dir", dir, "--service", "echo", "--encoding", "text", "differ");
+        run("put", "--dir", dir, "acknowledged", "kept");
+        List<Bytes> keys = List.of(KeyFiles.readPrivate(dir.resolve("admin-0/key.pem")));
+        try (AdminConnection admin = new AdminConnection(cluster, keys, ClientConfig.DEADLINE)) {
+            JarChanges changes = new JarChanges(admin);
+            var change = changes.activation(ServiceFiles.readPinned(nextJar).version());
+            var unused = CompletableFuture.runAsync(() -> changes.apply(change, false));
+            Eventually.holds(
+                    "the divergence", () -> replicas.keySet().stream().allMatch(id -> events(id, "STATES_DIFFER") > 0));
+        }
+
+        run("repair", "prepare", "--dir", dir, repair);
+        assertThat(prepared().kept()).isPresent();
+        assertThat(prepared().permittedLoss()).isEqualTo(Repair.Loss.NONE);
         completeRepair();
     }
 

@@ -1,0 +1,132 @@
+package io.pbft.simulator;
+
+import io.pbft.simulator.CharterCluster.Violation;
+import io.pbft.crypto.Bytes;
+import io.pbft.replica.Operation;
+import io.pbft.checkpoint.StateView;
+import io.pbft.checkpoint.State;
+import io.pbft.replica.StateMachine;
+import io.pbft.replica.service.ServiceProvider;
+import io.pbft.protocol.service.Service;
+import io.pbft.protocol.governance.Action;
+import io.pbft.protocol.membership.FeatureLevel;
+import io.pbft.simulator.world.SplitMix64;
+import java.util.stream.LongStream;
+import java.util.Random;
+import static io.pbft.simulator.OutcomeCheck.require;
+import static io.pbft.simulator.RepairCluster.CORRECT;
+import static io.pbft.simulator.RepairCluster.SERVICE;
+
+/**
+ * Replaces a jar without confirmation while replicas restart. In odd seeds, that jar has diverged unnoticed. No correct
+ * replica may then run the new jar, and each must sign a state with all acknowledged writes, which a repair can keep.
+ */
+public final class JarChangeScenario {
+    private final Random random;
+    private final RepairCluster cluster;
+    private boolean hasMigrated;
+    private long writtenSeq;
+
+    JarChangeScenario(long seed, int featureLevel) {
+        random = new Random(SplitMix64.mix(seed, 2));
+        cluster = new RepairCluster("--disk-latency 1ms..20ms --seed " + seed, featureLevel, Provider::new);
+    }
+
+    /** Returns the first violation as {@code CHECK: TEXT}, or an empty string if the run passed. */
+    public static String firstViolation(long seed) {
+        try {
+            new JarChangeScenario(seed, FeatureLevel.NEWEST).run(seed % 2 == 1);
+            return "";
+        } catch (Violation violation) {
+            return violation.getMessage();
+        }
+    }
+
+    private void run(boolean withDivergence) {
+        long session = proposeAfterWrites(withDivergence);
+        for (int left = random.nextInt(4); left > 0; left--) {
+            cluster.sleep(random.nextInt(100));
+            cluster.restart(random.nextInt(4));
+        }
+        if (withDivergence) {
+            cluster.runUntil("the checkpoints", () -> hasMigrated || CORRECT.stream().allMatch(this::hasSignedWrites));
+            cluster.sleep(2_000);
+            require(!hasMigrated, "a replica changes a jar in a state that no quorum shares");
+        } else {
+            long seq = cluster.await(session).seq();
+            require(hasMigrated && isStableUpTo(seq - 1), "a jar changes without a stable checkpoint");
+            for (int left = cluster.genesis.parameters().window(); left > 0; left--) {
+                write("");
+            }
+        }
+    }
+
+    /** Returns whether the change of a correct jar waits for a checkpoint of the earlier writes. */
+    boolean waitsForCheckpoint() {
+        cluster.await(proposeAfterWrites(false));
+        return isStableUpTo(writtenSeq);
+    }
+
+    private long proposeAfterWrites(boolean withDivergence) {
+        cluster.start(0);
+        cluster.enact(upgradeTo(2).withoutConfirmation());
+        for (int left = random.nextInt(12); left > 0; left--) {
+            write("");
+        }
+        write(withDivergence ? "differ" : "");
+        return cluster.propose(upgradeTo(3));
+    }
+
+    private boolean isStableUpTo(long seq) {
+        return CORRECT.stream().anyMatch(id -> cluster.stableSeq(id) >= seq);
+    }
+
+    private boolean hasSignedWrites(int id) {
+        return LongStream.range(0, cluster.genesis.parameters().window())
+                .anyMatch(offset -> cluster.signed(id, writtenSeq + offset).isPresent());
+    }
+
+    private void write(String payload) {
+        writtenSeq = cluster.await(cluster.submit(0, "client", Service.prefix(SERVICE).concat(Bytes.utf8(payload)))).seq();
+    }
+
+    private Action.ChangeJar upgradeTo(int version) {
+        return new Action.ChangeJar(cluster.jar(version, "").version(), cluster.jar(version - 1, "").version().digest());
+    }
+
+    private final class Provider implements ServiceProvider, StateMachine {
+        private final int version;
+        private final String node;
+
+        Provider(int version, String node) {
+            this.version = version;
+            this.node = node;
+        }
+
+        @Override
+        public String name() {
+            return SERVICE;
+        }
+
+        @Override
+        public StateMachine create() {
+            return this;
+        }
+
+        @Override
+        public void migrate(State state) {
+            hasMigrated |= version == 3;
+        }
+
+        @Override
+        public Bytes apply(Operation operation, State state) {
+            state.put(Bytes.utf8("key"), Bytes.utf8(operation.payload().isEmpty() ? "same" : node));
+            return Bytes.EMPTY;
+        }
+
+        @Override
+        public Bytes query(Operation operation, StateView state) {
+            return Bytes.EMPTY;
+        }
+    }
+}
