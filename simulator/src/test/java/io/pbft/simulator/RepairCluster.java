@@ -1,5 +1,6 @@
 package io.pbft.simulator;
 
+import io.pbft.protocol.message.client.ReadReply;
 import static io.pbft.simulator.RepairScenario.require;
 
 import io.pbft.checkpoint.journal.JournalEntry;
@@ -100,6 +101,7 @@ final class RepairCluster {
     /** The last batch for which each replica has sent a reply. */
     final long[] repliedSeqs = new long[4];
 
+    final List<ReadReply> readReplies = new ArrayList<>();
     final OutcomeCheck outcomeCheck = new OutcomeCheck();
     long registrationSeq;
 
@@ -231,6 +233,8 @@ final class RepairCluster {
         if (message instanceof Reply reply) {
             require(!hasDivergenceProof[replica], "replica " + replica + " replies after a proven divergence");
             reply.items().forEach(item -> onReply(replica, item.leaf()));
+        } else if (message instanceof ReadReply read) {
+            readReplies.add(read);
         } else if (message instanceof Signed<?> any
                 && any.statement() instanceof OutcomeVote vote
                 && replicas.get(replica).acceptedRepair().stream()
