@@ -130,6 +130,9 @@ public sealed interface Input {
     /** The executing batch is chained, and has this outcome. The input precedes the batch's {@link Executed}. */
     record OutcomeChained(OutcomeRecord outcome) implements Input {}
 
+    /** After the running batch, no jar may change until the state is stable (rule: checkpoint before a jar change). */
+    record UnconfirmedJarActive(long seq) implements Input {}
+
     /** The running batch is not chained, and an earlier execution of it had a different outcome. */
     record OutcomeDiffered(long seq) implements Input {}
 

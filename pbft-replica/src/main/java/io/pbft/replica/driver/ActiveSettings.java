@@ -146,7 +146,11 @@ final class ActiveSettings {
 
     /** Returns whether an active jar requires the confirmation of outcomes. */
     boolean confirmsOutcomes() {
-        return jars().stream().anyMatch(jar -> !jar.isRetired() && storedSettings.confirmsOutcomes(jar.service()));
+        return storedSettings.confirmsOutcomes();
+    }
+
+    boolean needsCheckpointBeforeJarChange() {
+        return storedSettings.needsCheckpointBeforeJarChange();
     }
 
     /** Returns every value of this class that the last batch may have changed, as system entries. */

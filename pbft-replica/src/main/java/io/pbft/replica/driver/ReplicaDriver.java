@@ -508,7 +508,11 @@ public final class ReplicaDriver {
         agreedTimeMillis = batch.timeMillis();
         batch.calls().forEach(call -> readThrottle.markActive(call.client()));
         dependencies.listener().onStageEntered(batch.seq(), Stage.REPLY);
-        if (mayHaveUnsyncedOutcome && (batch.isNull() || config.isCheckpoint(batch.seq()))) {
+        boolean hasUnconfirmedJar = settings.needsCheckpointBeforeJarChange();
+        if (hasUnconfirmedJar) {
+            handle(new Input.UnconfirmedJarActive(batch.seq()));
+        }
+        if (mayHaveUnsyncedOutcome && (hasUnconfirmedJar || batch.isNull() || config.isCheckpoint(batch.seq()))) {
             // A checkpoint may follow, and a restarted replica votes for its chain (rule: outcome before vote).
             mayHaveUnsyncedOutcome = false;
             dependencies.journal().append(List::of, () -> handle(finished.executed()));

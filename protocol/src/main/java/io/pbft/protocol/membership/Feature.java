@@ -63,7 +63,9 @@ public enum Feature {
     /** The activation of a pinned jar records the feature level, which selects the jar's costs, messages and API. */
     JAR_LEVELS(Release.V0_7),
     /** Replicas journal and compare the outcomes of batches before they reveal them, if a pinned jar requires that. */
-    CONFIRMED_OUTCOMES(Release.V0_7);
+    CONFIRMED_OUTCOMES(Release.V0_7),
+    /** If no active jar confirms outcomes, a change of a jar waits for a checkpoint, which earlier releases would not sign. */
+    JAR_CHANGE_CHECKPOINTS(Release.V0_8);
 
     private final Release release;
     private final String reportedName;

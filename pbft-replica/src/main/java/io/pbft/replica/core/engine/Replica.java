@@ -234,6 +234,8 @@ public final class Replica implements Core {
             execution.onExecuted(executed, out);
         } else if (input instanceof Input.OutcomeChained chained) {
             state.outcomes.append(chained.outcome());
+        } else if (input instanceof Input.UnconfirmedJarActive active) {
+            state.jarBarrier.enableAfter(active.seq());
         } else if (input instanceof Input.OutcomeDiffered differed) {
             execution.onOutcomeDiffered(differed.seq(), out);
         } else if (input instanceof Input.ConfirmationDurable durable) {

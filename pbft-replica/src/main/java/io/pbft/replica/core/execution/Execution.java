@@ -160,6 +160,12 @@ public final class Execution {
         if (batch == null || committed == null) {
             return;
         }
+        if (state.jarBarrier.onNextBatch(batch) && !throttle.hasCheckpointOfCurrentState()) {
+            takeExtraSnapshot(out);
+        }
+        if (state.jarBarrier.isWaiting()) {
+            return;
+        }
         // Null requests write nothing and hurry to a checkpoint, so they are not delayed.
         if (!batch.isNull() && !throttle.tryAdmitBatch()) {
             return;
@@ -518,6 +524,7 @@ public final class Execution {
         state.clientTable.setFeatureLevel(StoredSettings.featureLevelIn(system));
         state.eventLog.load(system);
         state.outcomes.load(system);
+        state.jarBarrier.load(seq, system);
         ledger.load(seq, system);
         state.eventLog.setRetention(
                 ExecutionParameters.activeAt(state.config.terms(), seq + 1).eventBytesMax(), seq + 1);

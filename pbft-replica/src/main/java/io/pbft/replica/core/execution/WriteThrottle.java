@@ -54,6 +54,12 @@ final class WriteThrottle {
         return !unwrittenCheckpoints.isEmpty();
     }
 
+    /** Returns whether a checkpoint after the last executed batch is durable or being written. */
+    boolean hasCheckpointOfCurrentState() {
+        long seq = state.lastExecuted();
+        return unwrittenCheckpoints.contains(seq) || state.localCheckpoints.root(seq) != null;
+    }
+
     private void dropFinishedCheckpoints() {
         while (!checkpointStartTicks.isEmpty()
                 && checkpointStartTicks.firstKey() <= state.lowWaterMark()

@@ -108,12 +108,13 @@ public final class PrimaryMonitor {
     }
 
     /**
-     * Returns whether the checkpoint of a full log is being written. No primary can propose meanwhile (rule: slow
-     * links).
+     * Returns whether a full log or the change of a jar waits for a checkpoint. No primary can make progress meanwhile
+     * (rule: slow links).
      */
     private boolean awaitsCheckpoint() {
-        return state.log.logSize().isFull(0)
-                && state.lastExecuted() >= state.config.checkpointFrom(state.lowWaterMark() + 1)
+        boolean isLogFull = state.log.logSize().isFull(0)
+                && state.lastExecuted() >= state.config.checkpointFrom(state.lowWaterMark() + 1);
+        return (isLogFull || state.jarBarrier.isWaiting())
                 && state.currentTick() - state.progress.lastProgressTick()
                         < LAGGING_TIMEOUT_FACTOR
                                 * state.progress.backoffTimeoutTicks(state.parameters.requestTimeoutMillis());

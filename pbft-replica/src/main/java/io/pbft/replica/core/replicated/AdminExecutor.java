@@ -1,5 +1,6 @@
 package io.pbft.replica.core.replicated;
 
+import io.pbft.protocol.governance.Action;
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.PublicKey;
 import io.pbft.protocol.MalformedMessage;
@@ -214,6 +215,18 @@ final class AdminExecutor {
                     : Optional.empty();
         } catch (MalformedMessage e) {
             return Optional.empty();
+        }
+    }
+
+    boolean isApprovedJarChange(long seq, Bytes operation, long timeMillis) {
+        try {
+            AdminOperation decoded = AdminOperation.decode(operation);
+            return decoded instanceof AdminOperation.SubmitProposal submit
+                    ? submit.approved().proposal().actions().stream().anyMatch(Action.ChangeJar.class::isInstance)
+                            && proposals.judge(submit.approved(), timeMillis) == AdminResult.Verdict.DONE
+                    : decoded instanceof AdminOperation.ChangeJar && isRunByStateMachine(seq, operation, timeMillis);
+        } catch (MalformedMessage e) {
+            return false;
         }
     }
 

@@ -49,7 +49,7 @@ final class ProposalExecutor {
         this.clients = clients;
     }
 
-    private Verdict judge(Proposal.Approved approved, long timeMillis) {
+    Verdict judge(Proposal.Approved approved, long timeMillis) {
         Proposal proposal = approved.proposal();
         Verdict verdict = reconfiguration.charter().judge(clusterId, approved);
         if (verdict == Verdict.FOREIGN_CLUSTER) {

@@ -298,6 +298,11 @@ public final class Registry {
         return executor.admitToStateMachine(seq, operation, timeMillis);
     }
 
+    /** Returns whether {@link #admitToStateMachine} would admit the change of a jar. */
+    public boolean isApprovedJarChange(long seq, Bytes operation, long timeMillis) {
+        return executor.isApprovedJarChange(seq, operation, timeMillis);
+    }
+
     /** Returns the administrative operations that apply the quotas of earlier proposals, for the start of a batch. */
     public List<Bytes> drainQuotaChanges() {
         return clients.drainQuotaChanges();

@@ -126,6 +126,19 @@ public record StoredSettings(
         return own != null && own.confirmsOutcomes();
     }
 
+    /** Returns whether an active jar requires the confirmation of outcomes. */
+    public boolean confirmsOutcomes() {
+        return jars.stream().anyMatch(jar -> !jar.isRetired() && confirmsOutcomes(jar.service()));
+    }
+
+    /** Returns whether a jar may have diverged unnoticed (rule: checkpoint before a jar change). */
+    public boolean needsCheckpointBeforeJarChange() {
+        return !jars.isEmpty()
+                && featureLevel >= Feature.JAR_CHANGE_CHECKPOINTS.release().generation()
+                && !confirmsOutcomes()
+                && !jars.stream().allMatch(JarVersion::isRetired);
+    }
+
     public StoredSettings withLayerChecks() {
         return new StoredSettings(settings, nextUnmeasuredKey, true, jars, featureLevel, rules, suspended);
     }

@@ -75,10 +75,10 @@ public final class DivergenceRecovery {
 
     /**
      * Returns whether {@code seq} can have a checkpoint, either a regular one or an extra one in the last interval of
-     * the window.
+     * the window, at the end of a repair or before the change of a jar.
      */
     public static boolean mayHaveCheckpoint(ReplicaState state, long seq) {
-        return state.config.isCheckpoint(seq) || seq > orderingLimitSeq(state) || state.isEndOfRepair(seq);
+        return state.config.isCheckpoint(seq) || seq > orderingLimitSeq(state) || state.isEndOfRepair(seq) || state.jarBarrier.isEnabled();
     }
 
     /**

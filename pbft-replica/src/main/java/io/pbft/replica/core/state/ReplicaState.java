@@ -67,6 +67,7 @@ public final class ReplicaState {
     public final HeldReports heldReports = new HeldReports();
     public final MessageLog log;
     public final OutcomeLog outcomes;
+    public final JarChangeBarrier jarBarrier = new JarChangeBarrier(this);
     public final LocalCheckpoints localCheckpoints = new LocalCheckpoints();
     public final ViewProgress progress = new ViewProgress(this);
     public final Connections connections = new Connections(this);

@@ -1,0 +1,68 @@
+package io.pbft.replica.core.state;
+
+import io.pbft.protocol.Administrators;
+import io.pbft.protocol.message.Batch;
+import io.pbft.replica.core.replicated.StoredSettings;
+import io.pbft.checkpoint.StateView;
+import java.util.List;
+
+/**
+ * Delays the change of a jar until the state before it is stable, if a jar without confirmation has produced that state
+ * (rule: checkpoint before a jar change). Only replicated state selects the batch, so all replicas that share a state take
+ * the same checkpoint. See spec/outcomes.md. Not thread-safe.
+ */
+public final class JarChangeBarrier {
+    private final ReplicaState state;
+
+    /** The last sequence number whose state needs a checkpoint before a jar changes, or -1. */
+    private long enabledSeq = -1;
+
+    /** The last batch that was found to change a jar in such a state, or 0. */
+    private long changeSeq;
+
+    JarChangeBarrier(ReplicaState state) {
+        this.state = state;
+    }
+
+    public void load(long seq, List<StateView.Entry> system) {
+        boolean isEnabled = system.stream()
+                .filter(entry -> entry.key().equals(StoredSettings.KEY))
+                .anyMatch(entry -> StoredSettings.decode(entry.value()).needsCheckpointBeforeJarChange());
+        enabledSeq = isEnabled ? seq : -1;
+        changeSeq = 0;
+    }
+
+    public void enableAfter(long seq) {
+        enabledSeq = seq;
+    }
+
+    boolean isEnabled() {
+        return enabledSeq >= state.lastExecuted();
+    }
+
+    /** Examines the next committed batch, and returns true once if the current state needs a checkpoint before it. */
+    public boolean onNextBatch(Batch batch) {
+        long seq = state.lastExecuted() + 1;
+        if (!isEnabled() || changeSeq == seq || !changesJar(seq, batch)) {
+            return false;
+        }
+        changeSeq = seq;
+        return true;
+    }
+
+    private boolean changesJar(long seq, Batch batch) {
+        long timeMillis = Math.max(state.agreedTimeMillis(), batch.timeMillis());
+        return batch.requests().stream()
+                .filter(request -> request.statement().client() >= Administrators.FIRST_ID)
+                .flatMap(request -> request.statement().operations().stream())
+                .anyMatch(operation -> state.registry.isApprovedJarChange(seq, operation, timeMillis));
+    }
+
+    /** Returns whether the next batch must wait. Peers discard the awaited proof once a later checkpoint is stable. */
+    public boolean isWaiting() {
+        long seq = state.lastExecuted();
+        return changeSeq == seq + 1
+                && state.highestKnownStableSeq() <= seq
+                && (state.lowWaterMark() < seq || state.localCheckpoints.root(seq) == null);
+    }
+}
