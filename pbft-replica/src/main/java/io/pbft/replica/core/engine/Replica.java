@@ -276,7 +276,12 @@ public final class Replica implements Core {
         // No further batch could be confirmed, and a repair must list each one. Execution continues for the sake of
         // peers.
         if (!inBurst && confirmer.divergence().isEmpty()) {
-            proposer.propose(out);
+            if (confirmer.awaitsRecoveredOutcomes()) {
+                // A rejoining peer may need a checkpoint before it votes, and a repair need not list null requests.
+                proposer.proposeNullRequests(out);
+            } else {
+                proposer.propose(out);
+            }
         }
     }
 

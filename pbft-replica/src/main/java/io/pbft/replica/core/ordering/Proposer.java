@@ -83,7 +83,7 @@ public final class Proposer {
         }
     }
 
-    private void proposeNullRequests(Effects out) {
+    public void proposeNullRequests(Effects out) {
         while (mayProposeInWindow() && isLogFull() && !hasProposedUpToCheckpoint()) {
             propose(Batch.NULL, out);
         }

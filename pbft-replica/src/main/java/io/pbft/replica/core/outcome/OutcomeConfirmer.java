@@ -37,6 +37,9 @@ public final class OutcomeConfirmer {
     /** The last outcome of the current chain whose certificate was passed to the journal. */
     private long certifiedSeq;
 
+    /** The last outcome that an earlier process left without a certificate, or 0 if a quorum has outvoted it. */
+    private long recoveredSeq;
+
     private long confirmedSeqAtLastInterval;
     private int stalledIntervals;
     private CheckpointVotes.@Nullable Divergence divergence;
@@ -46,6 +49,8 @@ public final class OutcomeConfirmer {
         this.checkpoints = checkpoints;
         this.votes = new OutcomeVotes(2 * state.parameters.window());
         this.forwarder = new DecisionForwarder(state, votes);
+        long computedSeq = recovered.outcomes().lastComputedSeq();
+        this.recoveredSeq = computedSeq > recovered.outcomes().lastCertifiedSeq() ? computedSeq : 0;
         recovered
                 .outcomes()
                 .certificates()
@@ -141,12 +146,19 @@ public final class OutcomeConfirmer {
             CheckpointVotes.Divergence signers = votes.signersAt(seq);
             if (signers.largestGroupSize() >= state.quorum.quorum()) {
                 checkpoints.awaited.setAwaitedCheckpoint(seq);
+                recoveredSeq = seq >= recoveredSeq ? 0 : recoveredSeq;
                 first = null;
             } else if (first == null && signers.preventsQuorum(state.quorum, stalledIntervals < TIMEOUT_INTERVALS)) {
                 first = signers;
             }
         }
         return first;
+    }
+
+    /** Returns whether the replica may have restarted during a divergence (rule: pause survives a restart). */
+    public boolean awaitsRecoveredOutcomes() {
+        return recoveredSeq > state.lowWaterMark()
+                && (state.lastExecuted() < recoveredSeq || state.outcomes.firstUnconfirmedSeq() <= recoveredSeq);
     }
 
     /** Returns the votes for the first batch without a quorum, as of the last status interval. */
