@@ -26,6 +26,11 @@ public interface Core {
         return Long.MAX_VALUE;
     }
 
+    /** Returns the oldest state that a stale read may see (rule: stale reads of confirmed state). */
+    default long oldestReadableSeq() {
+        return Long.MAX_VALUE;
+    }
+
     /** Returns this replica's outcome of the first batch for which no outcome has a quorum, if there is such a batch. */
     default Optional<OutcomeRecord> divergentOutcome() {
         return Optional.empty();

@@ -178,7 +178,11 @@ public sealed interface Effect {
             Bytes result,
             boolean fullResult) {}
 
-    /** Runs a query on the current state and sends the {@link io.pbft.protocol.message.client.ReadReply}. */
+    /**
+     * Runs a query on the current state and sends the {@link io.pbft.protocol.message.client.ReadReply}.
+     *
+     * @param upToDate false if the query may run on the last confirmed state instead
+     */
     record RunQuery(
             int client,
             long nonce,
@@ -187,7 +191,8 @@ public sealed interface Effect {
             boolean fullResult,
             Bytes operation,
             Rights permissions,
-            Ownership ownership)
+            Ownership ownership,
+            boolean upToDate)
             implements Effect {
         public RunQuery(
                 int client,
@@ -197,12 +202,18 @@ public sealed interface Effect {
                 boolean fullResult,
                 Bytes operation,
                 Rights permissions) {
-            this(client, nonce, seq, timeMillis, fullResult, operation, permissions, Ownership.NONE);
+            this(client, nonce, seq, timeMillis, fullResult, operation, permissions, Ownership.NONE, true);
         }
 
         public RunQuery(int client, long nonce, long seq, long timeMillis, boolean fullResult, Bytes operation) {
             this(client, nonce, seq, timeMillis, fullResult, operation, Rights.ALL);
         }
+
+        /** Returns this query for a different state. */
+        public RunQuery at(long otherSeq, long otherMillis, Rights rights, Ownership owners) {
+            return new RunQuery(client, nonce, otherSeq, otherMillis, fullResult, operation, rights, owners, upToDate);
+        }
+
     }
 
     /**

@@ -25,6 +25,11 @@ public interface WrappedCore extends Core {
     }
 
     @Override
+    default long oldestReadableSeq() {
+return delegate().oldestReadableSeq();
+}
+
+@Override
     default long firstHeldSeq() {
         return delegate().firstHeldSeq();
     }

@@ -49,6 +49,7 @@ record BatchRunner(OperationRunner operations, StateStore store, ActiveSettings 
     private Input.Executed apply(BatchOutcome outcome) {
         for (BatchOutcome.CallWrites call : outcome.calls()) {
             store.setUndoMark();
+            call.writes().keySet().forEach(operations.beforeWrite);
             OperationRunner.write(store.state(), call.writes());
         }
         settings.applyOutcomeEntries(outcome.settings());

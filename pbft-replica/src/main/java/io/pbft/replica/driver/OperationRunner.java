@@ -1,5 +1,6 @@
 package io.pbft.replica.driver;
 
+import io.pbft.checkpoint.StateView;
 import io.pbft.checkpoint.SizeLimit;
 import io.pbft.checkpoint.State;
 import io.pbft.checkpoint.StorageFailure;
@@ -63,6 +64,9 @@ final class OperationRunner {
     private final StateStore store;
     private final ActiveSettings settings;
     private final Consumer<OperationFailure> onFailure;
+
+    /** Receives each key that a batch is about to write. */
+    Consumer<Bytes> beforeWrite = key -> {};
 
     /** The sequence number of the current batch or query. */
     private long seq;
@@ -422,6 +426,7 @@ final class OperationRunner {
 
     private void recordOutcome(OperationView view) {
         List<BatchOutcome.CallWrites> calls = outcomeWrites;
+        view.notifyBeforeWrites(beforeWrite);
         view.reportKeptWrites(writes -> {
             if (calls == null) {
                 checksum.addWrites(writes);
@@ -456,10 +461,14 @@ final class OperationRunner {
 
     /** Runs a query against the current state. */
     Input.Result query(Effect.RunQuery query) {
+ return query(query, store.state());
+}
+
+Input.Result query(Effect.RunQuery query, StateView state) {
         ServiceCallTracker tracker = ServiceCallTracker.ofThisThread();
         tracker.begin(ServiceCallTracker.Kind.QUERY, query.client(), query.seq(), query.operation());
         try {
-            Input.Result result = runQuery(query);
+            Input.Result result = runQuery(query, state);
             tracker.onResult(result.outcome());
             return result;
         } catch (VirtualMachineError e) {
@@ -470,7 +479,7 @@ final class OperationRunner {
         }
     }
 
-    private Input.Result runQuery(Effect.RunQuery query) {
+    private Input.Result runQuery(Effect.RunQuery query, StateView state) {
         seq = query.seq();
         versions.useActiveJars();
         CallWork.ofThisThread().reset();
@@ -486,6 +495,7 @@ final class OperationRunner {
                 settings.disabledBehindLayers(),
                 query.ownership());
         OperationView view = new OperationView(store, false, new OperationView.EventBudget());
+view.readFrom(state);
         Input.Result result = runCatching(OperationFailure.Kind.QUERY, query.client(), () -> {
             requireAvailable(operation);
             return stateMachine.query(operation, withTimers(view, query.client()));

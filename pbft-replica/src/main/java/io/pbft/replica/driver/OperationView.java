@@ -1,5 +1,6 @@
 package io.pbft.replica.driver;
 
+import io.pbft.checkpoint.StateView;
 import io.pbft.checkpoint.SizeLimit;
 import io.pbft.checkpoint.State;
 import io.pbft.checkpoint.store.StateStore;
@@ -42,6 +43,8 @@ public final class OperationView implements State {
     private @Nullable TreeMap<Bytes, StateWrite> writes;
     private final TreeMap<Bytes, Optional<Bytes>> finalValues = new TreeMap<>();
     private Consumer<SortedMap<Bytes, Optional<Bytes>>> onKept = values -> {};
+    private Consumer<Bytes> beforeWrite = key -> {};
+    private StateView source;
     private int emittedBytes;
     private @Nullable RuntimeException storeFailure;
     private @Nullable Error storeError;
@@ -63,6 +66,7 @@ public final class OperationView implements State {
         this.growthMeter = growthMeter;
         this.store = store;
         this.state = store.state();
+        this.source = state;
         this.writable = writable;
         this.eventBudget = eventBudget;
         if (writable) {
@@ -76,7 +80,7 @@ public final class OperationView implements State {
         if (!WriteLimits.isValidKey(key)) {
             return Optional.empty();
         }
-        Optional<Bytes> value = accessStore(() -> state.get(key));
+        Optional<Bytes> value = accessStore(() -> source.get(key));
         work.addAccess(value.isPresent() ? value.get().size() : 0);
         return value;
     }
@@ -103,7 +107,7 @@ public final class OperationView implements State {
     }
 
     private List<Entry> scanStore(Bytes prefix, Bytes from, int limit) {
-        List<Entry> entries = accessStore(() -> state.scan(prefix, from, limit));
+        List<Entry> entries = accessStore(() -> source.scan(prefix, from, limit));
         work.addAccess(0);
         entries.forEach(entry -> work.addAccess(entry.value().size()));
         return entries;
@@ -118,6 +122,7 @@ public final class OperationView implements State {
             growthMeter.recordWrite(key, get(key), Optional.of(value));
         }
         accessStore(() -> {
+            beforeWrite.accept(key);
             state.put(key, value);
             return true;
         });
@@ -130,7 +135,10 @@ public final class OperationView implements State {
         if (growthMeter != null && growthMeter.recordsWrites()) {
             growthMeter.recordWrite(key, get(key), Optional.empty());
         }
-        return accessStore(() -> state.delete(key));
+        return accessStore(() -> {
+beforeWrite.accept(key);
+return state.delete(key);
+});
     }
 
     /** Starts to collect the {@link #writes}, which costs a lookup for each key. */
@@ -141,6 +149,15 @@ public final class OperationView implements State {
     /** Reports the final value of each written key, if the operation writes any and is not rolled back. */
     void reportKeptWrites(Consumer<SortedMap<Bytes, Optional<Bytes>>> listener) {
         onKept = listener;
+    }
+
+    void notifyBeforeWrites(Consumer<Bytes> listener) {
+        beforeWrite = listener;
+    }
+
+    /** Selects the state that a query reads. */
+    void readFrom(StateView selected) {
+        source = selected;
     }
 
     private void trackWrite(Bytes key, Optional<Bytes> value) {

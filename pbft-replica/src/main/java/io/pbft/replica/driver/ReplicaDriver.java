@@ -1,5 +1,7 @@
 package io.pbft.replica.driver;
 
+import io.pbft.replica.outcome.ConfirmedState;
+import io.pbft.checkpoint.StateView;
 import io.pbft.checkpoint.journal.Journal;
 import io.pbft.checkpoint.store.StateStore;
 import io.pbft.crypto.Bytes;
@@ -113,6 +115,7 @@ public final class ReplicaDriver {
     private final Sealer learnerSealer;
     private final ActiveSettings settings;
     private final OperationRunner operationRunner;
+    private final ConfirmedState confirmedState;
     private final QueryMeter queryMeter;
     private final OperationRunner queryRunner;
     private final ReadThrottle readThrottle;
@@ -179,6 +182,8 @@ public final class ReplicaDriver {
                 dependencies.store(),
                 settings,
                 dependencies.listener()::onOperationFailed);
+        this.confirmedState = new ConfirmedState(dependencies.store());
+operationRunner.beforeWrite = confirmedState::beforeWrite;
         this.queryMeter = new QueryMeter(dependencies.stateMachine());
         this.queryRunner = new OperationRunner(
                 queryMeter, dependencies.store(), settings, dependencies.listener()::onOperationFailed);
@@ -335,6 +340,7 @@ public final class ReplicaDriver {
     private void onStateInstalled(Input.StateInstalled state) {
         SystemEntry.requireKnown(state.systemEntries());
         settings.reload(state.systemEntries());
+confirmedState.onStateLoaded();
         obsoleteVotes.setCertifiedOutcomeSeq(0);
         dependencies.listener().onStateInstalled(state.systemEntries());
         dependencies.listener().onVersionsMayHaveChanged();
@@ -477,6 +483,7 @@ public final class ReplicaDriver {
     private void executeBatch(Effect.Execute batch) {
         obsoleteVotes.onExecuted(batch.seq(), batch.orderedDigest());
         dependencies.listener().onStageEntered(batch.seq(), Stage.EXECUTE);
+confirmedState.onBatchStarted(batch.seq(), batch.timeMillis(), settings.confirmsOutcomes(), core.firstHeldSeq());
         BatchRunner.Finished finished = new BatchRunner(operationRunner, dependencies.store(), settings).run(batch);
         recentBatches.retainDisputed(peerVotes.differingOutcomeSeq());
         recentBatches.add(finished.outcome(), batch, core.firstHeldSeq());
@@ -560,15 +567,7 @@ public final class ReplicaDriver {
     /** Runs a queued query against the current state, with the client's current permissions and owner. */
     private int runQueuedQuery(Effect.RunQuery query) {
         return core.mayRead(query.client())
-                .map(rights -> runQuery(new Effect.RunQuery(
-                        query.client(),
-                        query.nonce(),
-                        executedSeq,
-                        agreedTimeMillis,
-                        query.fullResult(),
-                        query.operation(),
-                        rights,
-                        core.ownership())))
+                .map(rights -> runQuery(query.at(executedSeq, agreedTimeMillis, rights, core.ownership())))
                 .orElse(0);
     }
 
@@ -576,9 +575,17 @@ public final class ReplicaDriver {
      * Returns the cost in bytes: the operation, and either its result or its work, whichever is larger.
      */
     private int runQuery(Effect.RunQuery query) {
+        long heldSeq = core.firstHeldSeq();
+        ConfirmedState.View view = query.upToDate() || heldSeq <= core.oldestReadableSeq() ? null : confirmedState.before(heldSeq).orElse(null);
+        return view == null
+                ? runQuery(query, dependencies.store().state())
+                : runQuery(query.at(view.seq(), view.timeMillis(), query.permissions(), query.ownership()), view.state());
+    }
+
+    private int runQuery(Effect.RunQuery query, StateView state) {
         Input.Result result;
         try {
-            result = queryRunner.query(query);
+            result = queryRunner.query(query, state);
         } catch (MissingJarError e) {
             // The replica does not halt, because a state transfer may take it past the version that it lacks.
             return MISSING_JAR_COST_BYTES;

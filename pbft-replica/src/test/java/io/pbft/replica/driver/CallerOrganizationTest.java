@@ -79,7 +79,7 @@ class CallerOrganizationTest {
     @Test
     void queuedReadRunsWithTheOwnerInTheStateThatItReads() {
         List<Effect> reads =
-                Collections.nCopies(30, new Effect.RunQuery(1, 0, 4, 400, true, PAYLOAD, Rights.ALL, BEFORE));
+                Collections.nCopies(30, new Effect.RunQuery(1, 0, 4, 400, true, PAYLOAD, Rights.ALL, BEFORE, true));
         DriverFixture bench =
                 new DriverFixture(input -> input instanceof Input.ConnectionChanged ? reads : List.of(), recorder);
         bench.driver.handle(new Input.ConnectionChanged(1, true));

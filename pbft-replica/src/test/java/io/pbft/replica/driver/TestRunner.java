@@ -29,7 +29,7 @@ public final class TestRunner {
     }
 
     public void query(int client, Bytes payload) {
-        runner.query(new Effect.RunQuery(client, 0, seq, seq, true, payload, Rights.ALL, Ownership.NONE));
+        runner.query(new Effect.RunQuery(client, 0, seq, seq, true, payload));
     }
 
     public void activate(String service, int from, int to) {

@@ -1,5 +1,9 @@
 package io.pbft.simulator.check;
 
+import io.pbft.replica.core.Promise;
+import io.pbft.replica.core.Effect;
+import java.util.HashSet;
+import java.util.Set;
 import io.pbft.crypto.Digest;
 import io.pbft.protocol.message.client.ReadReply;
 import java.util.HashMap;
@@ -9,7 +13,10 @@ import java.util.TreeSet;
 /**
  * Checks that a correct replica computed each fast read's result from a state that includes every batch that a correct
  * member had executed when the read started. The history of calls would reveal a violation only if a missed batch changed
- * the key and a client had seen that change. Not thread-safe.
+ * the key and a client had seen that change.
+ *
+ * <p>In a cluster that confirms outcomes, an immediate query reads the last confirmed state. That state must include every
+ * batch that a correct replica had revealed. Not thread-safe.
  */
 final class FastReadCheck {
     private record ResultId(long nonce, Digest digest) {}
@@ -17,6 +24,10 @@ final class FastReadCheck {
     private final ViolationCollector findings;
     private final Map<Long, Long> executedSeqByCall = new HashMap<>();
     private final Map<ResultId, TreeSet<Long>> seqsByResult = new HashMap<>();
+    private final Map<Long, Long> revealedSeqByCall = new HashMap<>();
+    private final Set<Long> immediateNonces = new HashSet<>();
+    private boolean confirmsOutcomes;
+    private long highestRevealedSeq;
     private long highestExecutedSeq;
 
     FastReadCheck(ViolationCollector findings) {
@@ -29,9 +40,23 @@ final class FastReadCheck {
 
     void onStarted(long callNumber) {
         executedSeqByCall.put(callNumber, highestExecutedSeq);
+        revealedSeqByCall.put(callNumber, highestRevealedSeq);
+    }
+
+    void onEffect(Effect effect) {
+        if (effect instanceof Effect.RunQuery query && !query.upToDate()) {
+            immediateNonces.add(query.nonce());
+        } else if (effect instanceof Effect.JournalAndSend send) {
+            confirmsOutcomes |= send.promise() instanceof Promise.SendOutcome;
+        }
+    }
+
+    void onRevealed(long seq) {
+        highestRevealedSeq = Math.max(highestRevealedSeq, seq);
     }
 
     void onCorrectReply(ReadReply reply) {
+onRevealed(reply.seq());
         seqsByResult
                 .computeIfAbsent(new ResultId(reply.nonce(), reply.digest()), id -> new TreeSet<>())
                 .add(reply.seq());
@@ -49,7 +74,8 @@ final class FastReadCheck {
     }
 
     void onCompleted(int client, long callNumber, long nonce, Digest result) {
-        long required = executedSeqByCall.getOrDefault(callNumber, 0L);
+boolean mayOmitUnconfirmed = confirmsOutcomes && immediateNonces.contains(nonce);
+        long required = (mayOmitUnconfirmed ? revealedSeqByCall : executedSeqByCall).getOrDefault(callNumber, 0L);
         TreeSet<Long> seqs = seqsByResult.get(new ResultId(nonce, result));
         Long seq = seqs == null ? null : seqs.last();
         if (seq == null || seq < required) {

@@ -1,5 +1,6 @@
 package io.pbft.simulator.check;
 
+import io.pbft.protocol.message.client.Reply;
 import io.pbft.checkpoint.journal.JournalEntry;
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Digest;
@@ -372,6 +373,7 @@ public final class RunCheckers implements RunObserver {
     public void onEffect(int replica, Effect effect) {
         certificateCheck(replica).onEffect(replica, effect);
         forkTable.onEffect(effect);
+fastReadCheck.onEffect(effect);
         accessCheck.onEffect(replica, effect);
         if (hasEraChanges && effect instanceof Effect.RunQuery query) {
             boundaryCheck.checkReadReply(replica, replicas.apply(replica).config(), query);
@@ -484,6 +486,8 @@ public final class RunCheckers implements RunObserver {
     public void onSent(int replica, Message message) {
         if (message instanceof ReadReply reply) {
             fastReadCheck.onCorrectReply(reply);
+} else if (message instanceof Reply reply) {
+reply.items().forEach(item -> fastReadCheck.onRevealed(item.leaf().seq()));
         }
         promiseCheck.onSent(replica, message);
         handoverCheck.onSent(replica, message);

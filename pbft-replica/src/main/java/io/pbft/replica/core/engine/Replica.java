@@ -460,6 +460,11 @@ public final class Replica implements Core {
     }
 
     @Override
+    public long oldestReadableSeq() {
+return state.oldestReadableSeq();
+}
+
+@Override
     public long firstHeldSeq() {
         return checkpoints.divergenceRecovery.isProven() ? 0 : state.outcomes.firstUnconfirmedSeq();
     }

@@ -116,7 +116,8 @@ public final class ReadHandler {
                 request.fullResult(),
                 request.operation(),
                 state.registry.permissions(reader),
-                state.registry.ownership()));
+                state.registry.ownership(),
+request.upToDate()));
     }
 
     /** Implements {@link io.pbft.replica.core.Core#mayRead}, consistently with {@link #onRead} and {@link #runQuery}. */

@@ -96,6 +96,7 @@ public final class ReplicaState {
 
     private long lastExecuted;
     private long executedBeforeRollback;
+    private long lastAdminSeq;
     private long agreedTimeMillis;
     private long nextTimerMillis = Input.Executed.NO_TIMER;
 
@@ -419,6 +420,16 @@ public final class ReplicaState {
     /** Returns the highest sequence number that this process has executed, even if it has since rolled back. */
     public long highestExecuted() {
         return Math.max(lastExecuted, executedBeforeRollback);
+    }
+
+    /** Records that the running batch may change jars, settings or permissions, whose old values no replica retains. */
+    public void markAdminBatch() {
+        lastAdminSeq = lastExecuted + 1;
+    }
+
+    /** Excludes the states before a rollback, because the replica may already have revealed a later one. */
+    public long oldestReadableSeq() {
+        return Math.max(lastAdminSeq, executedBeforeRollback);
     }
 
     public long agreedTimeMillis() {
