@@ -13,7 +13,8 @@ public enum ReadMode {
     /**
      * At least f + 1 replicas, and therefore one correct replica, reply from committed state. The result was current at
      * some point, but it may be stale, and a later read may return an older state. {@link Reply#seq()} is a lower bound
-     * for the state that was read. Without f + 1 matching replies, the read falls back to ordering.
+     * for the state that was read. Without f + 1 matching replies, the read falls back to ordering, which needs a quorum. With a
+     * pinned jar, replicas reply from their last confirmed state, but not while an administrative request is unconfirmed.
      */
     STALE,
     /**

@@ -1,5 +1,6 @@
 package io.pbft.simulator.planted;
 
+import io.pbft.simulator.JarChangeScenario;
 import io.pbft.protocol.membership.FeatureLevel;
 import io.pbft.simulator.BatchBudgetScenario;
 import io.pbft.simulator.CharterScenario;
@@ -42,6 +43,7 @@ public final class BugSearch implements LongFunction<String> {
     private final boolean repair;
     private final boolean outcomes;
     private final boolean exclusion;
+    private final boolean jarChange;
     private final AttackPlan attack;
     private final int attackSeconds;
     private final Pattern aim;
@@ -55,7 +57,7 @@ public final class BugSearch implements LongFunction<String> {
      *     {@code timers} selects the service of {@link TimerScenario}, which {@code rollout} then upgrades,
      *     {@code work} selects {@link BatchBudgetScenario},
      *     {@code repair} selects {@link RepairScenario}, {@code outcomes} selects {@link OutcomeScenario},
-     *     {@code exclusion} selects {@link ConfirmationDelay}, and
+     *     {@code exclusion} selects {@link ConfirmationDelay}, {@code jar-change} selects {@link JarChangeScenario}, and
      *     {@code attack} runs the {@link AttackPlan} after it, for the seconds after that or ten minutes
      * @param aim a regular expression; runs whose command line does not match it are skipped
      */
@@ -71,6 +73,7 @@ public final class BugSearch implements LongFunction<String> {
         repair = words.remove("repair");
         outcomes = words.remove("outcomes");
         exclusion = words.remove("exclusion");
+        jarChange = words.remove("jar-change");
         if ((rollout || timers) && !words.contains("--organizations")) {
             // A campaign does not vary the level of a user's service either.
             words.addAll(List.of("--feature-level", Integer.toString(FeatureLevel.NEWEST)));
@@ -109,6 +112,9 @@ public final class BugSearch implements LongFunction<String> {
         if (exclusion) {
             return ConfirmationDelay.firstViolation(seed);
         }
+        if (jarChange) {
+return JarChangeScenario.firstViolation(seed);
+}
         if (charter) {
             return CharterScenario.firstViolation(seed);
         }

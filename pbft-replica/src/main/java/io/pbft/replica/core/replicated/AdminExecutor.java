@@ -218,16 +218,21 @@ final class AdminExecutor {
         }
     }
 
-    boolean isApprovedJarChange(long seq, Bytes operation, long timeMillis) {
+    static boolean isJarChange(Bytes operation) {
         try {
             AdminOperation decoded = AdminOperation.decode(operation);
             return decoded instanceof AdminOperation.SubmitProposal submit
                     ? submit.approved().proposal().actions().stream().anyMatch(Action.ChangeJar.class::isInstance)
-                            && proposals.judge(submit.approved(), timeMillis) == AdminResult.Verdict.DONE
-                    : decoded instanceof AdminOperation.ChangeJar && isRunByStateMachine(seq, operation, timeMillis);
+                    : decoded instanceof AdminOperation.ChangeJar;
         } catch (MalformedMessage e) {
             return false;
         }
+    }
+
+    boolean isApprovedJarChange(long seq, Bytes change, long timeMillis) {
+        return AdminOperation.decode(change) instanceof AdminOperation.SubmitProposal submit
+                ? proposals.judge(submit.approved(), timeMillis) == AdminResult.Verdict.DONE
+                : isRunByStateMachine(seq, change, timeMillis);
     }
 
     boolean isRunByStateMachine(long seq, Bytes operation, long timeMillis) {

@@ -1,5 +1,6 @@
 package io.pbft.replica.core.replicated;
 
+import java.util.stream.Stream;
 import io.pbft.checkpoint.StateView;
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.PublicKey;
@@ -298,9 +299,16 @@ public final class Registry {
         return executor.admitToStateMachine(seq, operation, timeMillis);
     }
 
-    /** Returns whether {@link #admitToStateMachine} would admit the change of a jar. */
-    public boolean isApprovedJarChange(long seq, Bytes operation, long timeMillis) {
-        return executor.isApprovedJarChange(seq, operation, timeMillis);
+    /** Returns the administrative operations that request the change of a jar, whether or not they are approved. */
+    public static Stream<Bytes> jarChanges(Batch batch) {
+        return batch.requests().stream()
+                .filter(request -> request.statement().client() >= Administrators.FIRST_ID)
+                .flatMap(request -> request.statement().operations().stream())
+                .filter(AdminExecutor::isJarChange);
+    }
+
+    public boolean hasApprovedJarChange(long seq, Batch batch, long timeMillis) {
+        return jarChanges(batch).anyMatch(change -> executor.isApprovedJarChange(seq, change, timeMillis));
     }
 
     /** Returns the administrative operations that apply the quotas of earlier proposals, for the start of a batch. */

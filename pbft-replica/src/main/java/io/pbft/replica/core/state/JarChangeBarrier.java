@@ -43,19 +43,12 @@ public final class JarChangeBarrier {
     /** Examines the next committed batch, and returns true once if the current state needs a checkpoint before it. */
     public boolean onNextBatch(Batch batch) {
         long seq = state.lastExecuted() + 1;
-        if (!isEnabled() || changeSeq == seq || !changesJar(seq, batch)) {
+long timeMillis = Math.max(state.agreedTimeMillis(), batch.timeMillis());
+if (!isEnabled() || changeSeq == seq || !state.registry.hasApprovedJarChange(seq, batch, timeMillis)) {
             return false;
         }
         changeSeq = seq;
         return true;
-    }
-
-    private boolean changesJar(long seq, Batch batch) {
-        long timeMillis = Math.max(state.agreedTimeMillis(), batch.timeMillis());
-        return batch.requests().stream()
-                .filter(request -> request.statement().client() >= Administrators.FIRST_ID)
-                .flatMap(request -> request.statement().operations().stream())
-                .anyMatch(operation -> state.registry.isApprovedJarChange(seq, operation, timeMillis));
     }
 
     /** Returns whether the next batch must wait. Peers discard the awaited proof once a later checkpoint is stable. */
