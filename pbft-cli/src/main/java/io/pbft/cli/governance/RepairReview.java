@@ -181,7 +181,7 @@ final class RepairReview {
     private void listDropped() {
         if (!file.dropped().isEmpty()) {
             text.line("Dropped operations. A client that is still waiting sends them again, and any earlier reply"
-                    + " is void");
+                    + " is void. Do not resubmit them, because both copies could execute");
         }
         for (PreparedBatch dropped : file.dropped()) {
             if (dropped.batch().requests().isEmpty()) {

@@ -218,7 +218,7 @@ final class ClusterRepair {
                 // The activation retries the endless timer, which can use up the timers' budget of this batch.
                 service.call(new BuggyService.Read(bug));
             } else {
-                // The application submits the dropped command again.
+                // The dropped command can no longer execute, because its client has closed.
                 service.call(new BuggyService.Increment(bug));
             }
             expectCount(service, bug, 1);
