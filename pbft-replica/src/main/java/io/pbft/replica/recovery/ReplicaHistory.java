@@ -14,6 +14,7 @@ import io.pbft.protocol.repair.Repair;
 import io.pbft.protocol.repair.RepairFile;
 import io.pbft.protocol.service.JarVersion;
 import io.pbft.replica.core.Concern;
+import io.pbft.replica.core.replicated.Registry;
 import io.pbft.replica.core.replicated.StoredSettings;
 import io.pbft.replica.journal.JournalContents;
 import io.pbft.replica.ledger.HeadFrames;
@@ -85,7 +86,16 @@ public record ReplicaHistory(
         long needed = lastRequestSeq();
         return needed > stable().seq()
                 && needed < acceptance().firstHeldSeq()
-                && signed().stream().noneMatch(vote -> vote.seq() >= needed);
+                && signed().stream().noneMatch(vote -> vote.seq() >= needed || awaitsJarChangeAt(vote.seq()));
+    }
+
+    /** Returns whether execution has stopped at this unstable checkpoint (rule: checkpoint before a jar change). */
+    boolean awaitsJarChangeAt(long seq) {
+        PreparedBatch next = bySeq().get(seq + 1);
+        return next != null
+                && signedRoot(seq).isPresent()
+                && !executed.contains(seq + 1, next.certificate().digest())
+                && Registry.jarChanges(next.batch()).findAny().isPresent();
     }
 
     Optional<Digest> signedRoot(long seq) {
