@@ -1,21 +1,22 @@
 package io.pbft.simulator;
 
-import io.pbft.simulator.CharterCluster.Violation;
-import io.pbft.crypto.Bytes;
-import io.pbft.replica.Operation;
-import io.pbft.checkpoint.StateView;
-import io.pbft.checkpoint.State;
-import io.pbft.replica.StateMachine;
-import io.pbft.replica.service.ServiceProvider;
-import io.pbft.protocol.service.Service;
-import io.pbft.protocol.governance.Action;
-import io.pbft.protocol.membership.FeatureLevel;
-import io.pbft.simulator.world.SplitMix64;
-import java.util.stream.LongStream;
-import java.util.Random;
 import static io.pbft.simulator.OutcomeCheck.require;
 import static io.pbft.simulator.RepairCluster.CORRECT;
 import static io.pbft.simulator.RepairCluster.SERVICE;
+
+import io.pbft.checkpoint.State;
+import io.pbft.checkpoint.StateView;
+import io.pbft.crypto.Bytes;
+import io.pbft.protocol.governance.Action;
+import io.pbft.protocol.membership.FeatureLevel;
+import io.pbft.protocol.service.Service;
+import io.pbft.replica.Operation;
+import io.pbft.replica.StateMachine;
+import io.pbft.replica.service.ServiceProvider;
+import io.pbft.simulator.CharterCluster.Violation;
+import io.pbft.simulator.world.SplitMix64;
+import java.util.Random;
+import java.util.stream.LongStream;
 
 /**
  * Replaces a jar without confirmation while replicas restart. In odd seeds, that jar has diverged unnoticed. No correct
@@ -49,7 +50,8 @@ public final class JarChangeScenario {
             cluster.restart(random.nextInt(4));
         }
         if (withDivergence) {
-            cluster.runUntil("the checkpoints", () -> hasMigrated || CORRECT.stream().allMatch(this::hasSignedWrites));
+            cluster.runUntil(
+                    "the checkpoints", () -> hasMigrated || CORRECT.stream().allMatch(this::hasSignedWrites));
             cluster.sleep(2_000);
             require(!hasMigrated, "a replica changes a jar in a state that no quorum shares");
         } else {
@@ -87,11 +89,15 @@ public final class JarChangeScenario {
     }
 
     private void write(String payload) {
-        writtenSeq = cluster.await(cluster.submit(0, "client", Service.prefix(SERVICE).concat(Bytes.utf8(payload)))).seq();
+        writtenSeq = cluster.await(
+                        cluster.submit(0, "client", Service.prefix(SERVICE).concat(Bytes.utf8(payload))))
+                .seq();
     }
 
     private Action.ChangeJar upgradeTo(int version) {
-        return new Action.ChangeJar(cluster.jar(version, "").version(), cluster.jar(version - 1, "").version().digest());
+        return new Action.ChangeJar(
+                cluster.jar(version, "").version(),
+                cluster.jar(version - 1, "").version().digest());
     }
 
     private final class Provider implements ServiceProvider, StateMachine {

@@ -1,9 +1,10 @@
 package io.pbft.simulator;
 
+import static org.assertj.core.api.Assertions.assertThat;
+
+import java.util.stream.LongStream;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
-import java.util.stream.LongStream;
-import static org.assertj.core.api.Assertions.assertThat;
 
 class JarChangeSimulationTest {
     @Test

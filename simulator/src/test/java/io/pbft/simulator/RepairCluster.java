@@ -1,6 +1,5 @@
 package io.pbft.simulator;
 
-import io.pbft.protocol.message.client.ReadReply;
 import static io.pbft.simulator.RepairScenario.require;
 
 import io.pbft.checkpoint.journal.JournalEntry;
@@ -27,6 +26,7 @@ import io.pbft.protocol.message.Message;
 import io.pbft.protocol.message.OutcomeVote;
 import io.pbft.protocol.message.PreparedBatch;
 import io.pbft.protocol.message.Signed;
+import io.pbft.protocol.message.client.ReadReply;
 import io.pbft.protocol.message.client.Reply;
 import io.pbft.protocol.message.client.Request;
 import io.pbft.protocol.repair.ApprovedRepair;

@@ -1,19 +1,20 @@
 package io.pbft.simulator;
 
+import static org.assertj.core.api.Assertions.assertThat;
+
 import io.pbft.checkpoint.journal.JournalEntry;
-import io.pbft.protocol.ReplyLeaf;
-import io.pbft.protocol.message.client.ReadRequest;
-import io.pbft.protocol.message.client.ReadReply;
 import io.pbft.crypto.Bytes;
-import io.pbft.protocol.service.Service;
+import io.pbft.protocol.ReplyLeaf;
 import io.pbft.protocol.governance.Action;
 import io.pbft.protocol.membership.FeatureLevel;
-import org.junit.jupiter.api.Test;
+import io.pbft.protocol.message.client.ReadReply;
+import io.pbft.protocol.message.client.ReadRequest;
+import io.pbft.protocol.service.Service;
+import java.util.List;
+import java.util.Set;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
-import java.util.Set;
-import java.util.List;
-import static org.assertj.core.api.Assertions.assertThat;
+import org.junit.jupiter.api.Test;
 
 /** Tests a cluster that cannot confirm its last batch, because its outcomes split two against two. */
 class UnconfirmedBatchTest {
@@ -89,7 +90,8 @@ class UnconfirmedBatchTest {
     @Test
     void staleReadDoesNotRunAJarWhoseActivationIsUnconfirmed() {
         confirmOneWrite();
-        cluster.propose(new Action.ChangeJar(cluster.jar(2, "").version(), cluster.jar(1, "").version().digest()));
+        cluster.propose(new Action.ChangeJar(
+                cluster.jar(2, "").version(), cluster.jar(1, "").version().digest()));
         cluster.sleep(500);
 
         assertThat(read(false)).isEmpty();

@@ -1,6 +1,5 @@
 package io.pbft.cli.service;
 
-import io.pbft.protocol.membership.FeatureLevel;
 import static io.pbft.cli.ClusterFixture.run;
 import static org.assertj.core.api.Assertions.assertThat;
 
@@ -24,6 +23,7 @@ import io.pbft.protocol.ClusterConfig;
 import io.pbft.protocol.codec.Codec;
 import io.pbft.protocol.membership.AdminOperation;
 import io.pbft.protocol.membership.AdminResult;
+import io.pbft.protocol.membership.FeatureLevel;
 import io.pbft.protocol.repair.ApprovedRepair;
 import io.pbft.protocol.repair.KeptState;
 import io.pbft.protocol.repair.Repair;

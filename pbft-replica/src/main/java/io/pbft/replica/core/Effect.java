@@ -213,7 +213,6 @@ public sealed interface Effect {
         public RunQuery at(long otherSeq, long otherMillis, Rights rights, Ownership owners) {
             return new RunQuery(client, nonce, otherSeq, otherMillis, fullResult, operation, rights, owners, upToDate);
         }
-
     }
 
     /**

@@ -26,10 +26,10 @@ public interface WrappedCore extends Core {
 
     @Override
     default long oldestReadableSeq() {
-return delegate().oldestReadableSeq();
-}
+        return delegate().oldestReadableSeq();
+    }
 
-@Override
+    @Override
     default long firstHeldSeq() {
         return delegate().firstHeldSeq();
     }

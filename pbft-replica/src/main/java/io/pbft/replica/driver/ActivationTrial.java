@@ -273,7 +273,8 @@ public final class ActivationTrial {
     }
 
     public Call query(Bytes query) {
-        return call(() -> runner.query(new Effect.RunQuery(0, 0, seq, timeMillis, true, query, Rights.ALL, ownership, true)));
+        return call(() ->
+                runner.query(new Effect.RunQuery(0, 0, seq, timeMillis, true, query, Rights.ALL, ownership, true)));
     }
 
     private Call call(Supplier<Input.Result> work) {

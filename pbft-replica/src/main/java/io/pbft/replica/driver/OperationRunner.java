@@ -1,8 +1,8 @@
 package io.pbft.replica.driver;
 
-import io.pbft.checkpoint.StateView;
 import io.pbft.checkpoint.SizeLimit;
 import io.pbft.checkpoint.State;
+import io.pbft.checkpoint.StateView;
 import io.pbft.checkpoint.StorageFailure;
 import io.pbft.checkpoint.store.StateStore;
 import io.pbft.crypto.Bytes;
@@ -461,10 +461,10 @@ final class OperationRunner {
 
     /** Runs a query against the current state. */
     Input.Result query(Effect.RunQuery query) {
- return query(query, store.state());
-}
+        return query(query, store.state());
+    }
 
-Input.Result query(Effect.RunQuery query, StateView state) {
+    Input.Result query(Effect.RunQuery query, StateView state) {
         ServiceCallTracker tracker = ServiceCallTracker.ofThisThread();
         tracker.begin(ServiceCallTracker.Kind.QUERY, query.client(), query.seq(), query.operation());
         try {
@@ -495,7 +495,7 @@ Input.Result query(Effect.RunQuery query, StateView state) {
                 settings.disabledBehindLayers(),
                 query.ownership());
         OperationView view = new OperationView(store, false, new OperationView.EventBudget());
-view.readFrom(state);
+        view.readFrom(state);
         Input.Result result = runCatching(OperationFailure.Kind.QUERY, query.client(), () -> {
             requireAvailable(operation);
             return stateMachine.query(operation, withTimers(view, query.client()));

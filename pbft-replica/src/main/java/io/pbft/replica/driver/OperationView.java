@@ -1,8 +1,8 @@
 package io.pbft.replica.driver;
 
-import io.pbft.checkpoint.StateView;
 import io.pbft.checkpoint.SizeLimit;
 import io.pbft.checkpoint.State;
+import io.pbft.checkpoint.StateView;
 import io.pbft.checkpoint.store.StateStore;
 import io.pbft.crypto.Bytes;
 import io.pbft.protocol.Limits;
@@ -136,9 +136,9 @@ public final class OperationView implements State {
             growthMeter.recordWrite(key, get(key), Optional.empty());
         }
         return accessStore(() -> {
-beforeWrite.accept(key);
-return state.delete(key);
-});
+            beforeWrite.accept(key);
+            return state.delete(key);
+        });
     }
 
     /** Starts to collect the {@link #writes}, which costs a lookup for each key. */

@@ -1,6 +1,5 @@
 package io.pbft.replica.driver;
 
-import io.pbft.replica.outcome.ConfirmedState;
 import io.pbft.checkpoint.StateView;
 import io.pbft.checkpoint.journal.Journal;
 import io.pbft.checkpoint.store.StateStore;
@@ -37,6 +36,7 @@ import io.pbft.replica.core.Reservation;
 import io.pbft.replica.core.replicated.SystemEntry;
 import io.pbft.replica.journal.PromiseSealer;
 import io.pbft.replica.limits.CallWork;
+import io.pbft.replica.outcome.ConfirmedState;
 import io.pbft.replica.outcome.DivergentBatch;
 import io.pbft.replica.outcome.RecentBatches;
 import io.pbft.replica.service.MissingJarError;
@@ -183,7 +183,7 @@ public final class ReplicaDriver {
                 settings,
                 dependencies.listener()::onOperationFailed);
         this.confirmedState = new ConfirmedState(dependencies.store());
-operationRunner.beforeWrite = confirmedState::beforeWrite;
+        operationRunner.beforeWrite = confirmedState::beforeWrite;
         this.queryMeter = new QueryMeter(dependencies.stateMachine());
         this.queryRunner = new OperationRunner(
                 queryMeter, dependencies.store(), settings, dependencies.listener()::onOperationFailed);
@@ -340,7 +340,7 @@ operationRunner.beforeWrite = confirmedState::beforeWrite;
     private void onStateInstalled(Input.StateInstalled state) {
         SystemEntry.requireKnown(state.systemEntries());
         settings.reload(state.systemEntries());
-confirmedState.onStateLoaded();
+        confirmedState.onStateLoaded();
         obsoleteVotes.setCertifiedOutcomeSeq(0);
         dependencies.listener().onStateInstalled(state.systemEntries());
         dependencies.listener().onVersionsMayHaveChanged();
@@ -483,7 +483,8 @@ confirmedState.onStateLoaded();
     private void executeBatch(Effect.Execute batch) {
         obsoleteVotes.onExecuted(batch.seq(), batch.orderedDigest());
         dependencies.listener().onStageEntered(batch.seq(), Stage.EXECUTE);
-confirmedState.onBatchStarted(batch.seq(), batch.timeMillis(), settings.confirmsOutcomes(), core.firstHeldSeq());
+        confirmedState.onBatchStarted(
+                batch.seq(), batch.timeMillis(), settings.confirmsOutcomes(), core.firstHeldSeq());
         BatchRunner.Finished finished = new BatchRunner(operationRunner, dependencies.store(), settings).run(batch);
         recentBatches.retainDisputed(peerVotes.differingOutcomeSeq());
         recentBatches.add(finished.outcome(), batch, core.firstHeldSeq());
@@ -576,10 +577,13 @@ confirmedState.onBatchStarted(batch.seq(), batch.timeMillis(), settings.confirms
      */
     private int runQuery(Effect.RunQuery query) {
         long heldSeq = core.firstHeldSeq();
-        ConfirmedState.View view = query.upToDate() || heldSeq <= core.oldestReadableSeq() ? null : confirmedState.before(heldSeq).orElse(null);
+        ConfirmedState.View view = query.upToDate() || heldSeq <= core.oldestReadableSeq()
+                ? null
+                : confirmedState.before(heldSeq).orElse(null);
         return view == null
                 ? runQuery(query, dependencies.store().state())
-                : runQuery(query.at(view.seq(), view.timeMillis(), query.permissions(), query.ownership()), view.state());
+                : runQuery(
+                        query.at(view.seq(), view.timeMillis(), query.permissions(), query.ownership()), view.state());
     }
 
     private int runQuery(Effect.RunQuery query, StateView state) {

@@ -1,15 +1,15 @@
 package io.pbft.replica.outcome;
 
+import io.pbft.checkpoint.StateView;
+import io.pbft.checkpoint.store.StateStore;
 import io.pbft.crypto.Bytes;
 import io.pbft.replica.core.replicated.SystemEntry;
-import io.pbft.checkpoint.store.StateStore;
-import io.pbft.checkpoint.StateView;
-import java.util.stream.Stream;
-import java.util.Comparator;
-import java.util.TreeMap;
-import java.util.Optional;
 import java.util.ArrayList;
+import java.util.Comparator;
 import java.util.List;
+import java.util.Optional;
+import java.util.TreeMap;
+import java.util.stream.Stream;
 
 /**
  * Retains the values that unconfirmed batches have overwritten, so that stale reads can see the last confirmed state (rule:
@@ -45,7 +45,9 @@ public final class ConfirmedState {
 
     public void onStateLoaded() {
         discardBefore(Long.MAX_VALUE);
-        timeMillis = store.systemEntry(SystemEntry.AGREED_TIME.key()).map(value -> value.getLong(0)).orElse(0L);
+        timeMillis = store.systemEntry(SystemEntry.AGREED_TIME.key())
+                .map(value -> value.getLong(0))
+                .orElse(0L);
     }
 
     public void onBatchStarted(long seq, long batchMillis, boolean needsConfirmation, long firstHeldSeq) {
@@ -77,7 +79,9 @@ public final class ConfirmedState {
     }
 
     private static long sizeOf(Bytes key, Optional<Bytes> value) {
-        return (long) ENTRY_OVERHEAD_BYTES + key.size() + value.orElse(Bytes.EMPTY).size();
+        return (long) ENTRY_OVERHEAD_BYTES
+                + key.size()
+                + value.orElse(Bytes.EMPTY).size();
     }
 
     /** Returns the state before the first held batch, unless there is no such batch or its old values were discarded. */
@@ -109,11 +113,13 @@ public final class ConfirmedState {
                 int count = Math.min(limit - found.size(), Integer.MAX_VALUE - 1);
                 List<Entry> page = current.scan(prefix, start, count + 1);
                 Bytes end = page.size() > count ? page.get(count).key() : null;
-                Stream<Entry> restored = (end == null ? old.tailMap(start) : old.subMap(start, end)).entrySet().stream()
-                        .takeWhile(entry -> entry.getKey().startsWith(prefix))
-                        .filter(entry -> entry.getValue().isPresent())
-                        .map(entry -> new Entry(entry.getKey(), entry.getValue().orElseThrow()))
-                        .limit(count);
+                Stream<Entry> restored = (end == null ? old.tailMap(start) : old.subMap(start, end))
+                        .entrySet().stream()
+                                .takeWhile(entry -> entry.getKey().startsWith(prefix))
+                                .filter(entry -> entry.getValue().isPresent())
+                                .map(entry -> new Entry(
+                                        entry.getKey(), entry.getValue().orElseThrow()))
+                                .limit(count);
                 Stream.concat(restored, page.stream().limit(count).filter(entry -> !old.containsKey(entry.key())))
                         .sorted(Comparator.comparing(Entry::key))
                         .limit(count)

@@ -140,7 +140,9 @@ public final class RepairEvidence {
 
     /** Returns whether no reply after {@code seq} can have been sent without a certificate, and none is known. */
     boolean isHeldAfter(long seq) {
-        return requestsAfter(seq).limit(1).allMatch(next -> next > lastRevealedSeq() && (hasOutcome(next) || latest.awaitsJarChangeAt(seq)));
+        return requestsAfter(seq)
+                .limit(1)
+                .allMatch(next -> next > lastRevealedSeq() && (hasOutcome(next) || latest.awaitsJarChangeAt(seq)));
     }
 
     /** Returns the call that a replica is stuck in, or else the last call during which a process has ended. */

@@ -81,7 +81,8 @@ class OperationRunnerTest {
                 true,
                 new KvOperation.Get(Bytes.utf8("k")).encode(),
                 Rights.ALL,
-                new Ownership(List.of(), Map.of(), Optional.empty(), granted), true);
+                new Ownership(List.of(), Map.of(), Optional.empty(), granted),
+                true);
         assertThat(new OperationRunner(new KvStateMachine(), new MemoryStateStore(new MemoryStateStore.Disk()))
                         .query(query)
                         .content()

@@ -4,8 +4,6 @@ import io.pbft.checkpoint.store.MemoryStateStore;
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Digest;
 import io.pbft.protocol.Administrators;
-import io.pbft.protocol.Rights;
-import io.pbft.protocol.governance.Ownership;
 import io.pbft.protocol.membership.AdminOperation;
 import io.pbft.protocol.membership.ServiceChange;
 import io.pbft.replica.StateMachine;

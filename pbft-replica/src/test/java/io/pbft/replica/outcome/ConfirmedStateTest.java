@@ -1,13 +1,14 @@
 package io.pbft.replica.outcome;
 
-import io.pbft.crypto.Bytes;
+import static org.assertj.core.api.Assertions.assertThat;
+
 import io.pbft.checkpoint.StateView;
 import io.pbft.checkpoint.store.MemoryStateStore;
-import org.junit.jupiter.api.Test;
-import java.util.Random;
+import io.pbft.crypto.Bytes;
 import java.util.ArrayList;
 import java.util.List;
-import static org.assertj.core.api.Assertions.assertThat;
+import java.util.Random;
+import org.junit.jupiter.api.Test;
 
 class ConfirmedStateTest {
     private final MemoryStateStore store = new MemoryStateStore(new MemoryStateStore.Disk());
@@ -48,9 +49,17 @@ class ConfirmedStateTest {
         Bytes from = randomKey();
         int limit = random.nextInt(6);
         assertThat(state.scan(Bytes.EMPTY, Bytes.EMPTY, Integer.MAX_VALUE)).isEqualTo(expected);
-        assertThat(state.scan(prefix, from, limit)).isEqualTo(expected.stream()
-                .filter(entry -> entry.key().startsWith(prefix) && entry.key().compareTo(from) >= 0).limit(limit).toList());
-        assertThat(state.get(from)).isEqualTo(expected.stream().filter(entry -> entry.key().equals(from)).map(StateView.Entry::value).findFirst());
+        assertThat(state.scan(prefix, from, limit))
+                .isEqualTo(expected.stream()
+                        .filter(entry ->
+                                entry.key().startsWith(prefix) && entry.key().compareTo(from) >= 0)
+                        .limit(limit)
+                        .toList());
+        assertThat(state.get(from))
+                .isEqualTo(expected.stream()
+                        .filter(entry -> entry.key().equals(from))
+                        .map(StateView.Entry::value)
+                        .findFirst());
     }
 
     @Test

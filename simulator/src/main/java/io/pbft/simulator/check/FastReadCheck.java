@@ -1,13 +1,13 @@
 package io.pbft.simulator.check;
 
-import io.pbft.replica.core.Promise;
-import io.pbft.replica.core.Effect;
-import java.util.HashSet;
-import java.util.Set;
 import io.pbft.crypto.Digest;
 import io.pbft.protocol.message.client.ReadReply;
+import io.pbft.replica.core.Effect;
+import io.pbft.replica.core.Promise;
 import java.util.HashMap;
+import java.util.HashSet;
 import java.util.Map;
+import java.util.Set;
 import java.util.TreeSet;
 
 /**
@@ -56,7 +56,7 @@ final class FastReadCheck {
     }
 
     void onCorrectReply(ReadReply reply) {
-onRevealed(reply.seq());
+        onRevealed(reply.seq());
         seqsByResult
                 .computeIfAbsent(new ResultId(reply.nonce(), reply.digest()), id -> new TreeSet<>())
                 .add(reply.seq());
@@ -74,7 +74,7 @@ onRevealed(reply.seq());
     }
 
     void onCompleted(int client, long callNumber, long nonce, Digest result) {
-boolean mayOmitUnconfirmed = confirmsOutcomes && immediateNonces.contains(nonce);
+        boolean mayOmitUnconfirmed = confirmsOutcomes && immediateNonces.contains(nonce);
         long required = (mayOmitUnconfirmed ? revealedSeqByCall : executedSeqByCall).getOrDefault(callNumber, 0L);
         TreeSet<Long> seqs = seqsByResult.get(new ResultId(nonce, result));
         Long seq = seqs == null ? null : seqs.last();

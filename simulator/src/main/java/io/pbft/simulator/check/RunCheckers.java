@@ -1,6 +1,5 @@
 package io.pbft.simulator.check;
 
-import io.pbft.protocol.message.client.Reply;
 import io.pbft.checkpoint.journal.JournalEntry;
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Digest;
@@ -19,6 +18,7 @@ import io.pbft.protocol.message.Message;
 import io.pbft.protocol.message.Signed;
 import io.pbft.protocol.message.client.ReadReply;
 import io.pbft.protocol.message.client.ReadRequest;
+import io.pbft.protocol.message.client.Reply;
 import io.pbft.protocol.validation.VerifierResult;
 import io.pbft.replica.core.Config;
 import io.pbft.replica.core.CoreEvent;
@@ -373,7 +373,7 @@ public final class RunCheckers implements RunObserver {
     public void onEffect(int replica, Effect effect) {
         certificateCheck(replica).onEffect(replica, effect);
         forkTable.onEffect(effect);
-fastReadCheck.onEffect(effect);
+        fastReadCheck.onEffect(effect);
         accessCheck.onEffect(replica, effect);
         if (hasEraChanges && effect instanceof Effect.RunQuery query) {
             boundaryCheck.checkReadReply(replica, replicas.apply(replica).config(), query);
@@ -486,8 +486,8 @@ fastReadCheck.onEffect(effect);
     public void onSent(int replica, Message message) {
         if (message instanceof ReadReply reply) {
             fastReadCheck.onCorrectReply(reply);
-} else if (message instanceof Reply reply) {
-reply.items().forEach(item -> fastReadCheck.onRevealed(item.leaf().seq()));
+        } else if (message instanceof Reply reply) {
+            reply.items().forEach(item -> fastReadCheck.onRevealed(item.leaf().seq()));
         }
         promiseCheck.onSent(replica, message);
         handoverCheck.onSent(replica, message);

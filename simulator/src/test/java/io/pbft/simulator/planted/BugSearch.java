@@ -1,10 +1,10 @@
 package io.pbft.simulator.planted;
 
-import io.pbft.simulator.JarChangeScenario;
 import io.pbft.protocol.membership.FeatureLevel;
 import io.pbft.simulator.BatchBudgetScenario;
 import io.pbft.simulator.CharterScenario;
 import io.pbft.simulator.ConfirmationDelay;
+import io.pbft.simulator.JarChangeScenario;
 import io.pbft.simulator.LedgerBudgetScenario;
 import io.pbft.simulator.NodeFault;
 import io.pbft.simulator.OutcomeScenario;
@@ -113,8 +113,8 @@ public final class BugSearch implements LongFunction<String> {
             return ConfirmationDelay.firstViolation(seed);
         }
         if (jarChange) {
-return JarChangeScenario.firstViolation(seed);
-}
+            return JarChangeScenario.firstViolation(seed);
+        }
         if (charter) {
             return CharterScenario.firstViolation(seed);
         }

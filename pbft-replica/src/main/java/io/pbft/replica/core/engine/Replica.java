@@ -461,10 +461,10 @@ public final class Replica implements Core {
 
     @Override
     public long oldestReadableSeq() {
-return state.oldestReadableSeq();
-}
+        return state.oldestReadableSeq();
+    }
 
-@Override
+    @Override
     public long firstHeldSeq() {
         return checkpoints.divergenceRecovery.isProven() ? 0 : state.outcomes.firstUnconfirmedSeq();
     }

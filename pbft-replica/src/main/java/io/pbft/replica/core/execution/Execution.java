@@ -213,9 +213,9 @@ public final class Execution {
                 continue;
             }
             requests.add(request);
-if (request.client() >= Administrators.FIRST_ID) {
-state.markAdminBatch();
-}
+            if (request.client() >= Administrators.FIRST_ID) {
+                state.markAdminBatch();
+            }
             if (!state.pacing.isPaced(request.client()) || !state.clientTable.isSettled(request)) {
                 state.pacing.onTurn(request.client());
             }

@@ -117,7 +117,7 @@ public final class ReadHandler {
                 request.operation(),
                 state.registry.permissions(reader),
                 state.registry.ownership(),
-request.upToDate()));
+                request.upToDate()));
     }
 
     /** Implements {@link io.pbft.replica.core.Core#mayRead}, consistently with {@link #onRead} and {@link #runQuery}. */

@@ -1,9 +1,9 @@
 package io.pbft.replica.core.replicated;
 
-import io.pbft.protocol.governance.Action;
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.PublicKey;
 import io.pbft.protocol.MalformedMessage;
+import io.pbft.protocol.governance.Action;
 import io.pbft.protocol.governance.Charter;
 import io.pbft.protocol.membership.AdminOperation;
 import io.pbft.protocol.membership.AdminResult;

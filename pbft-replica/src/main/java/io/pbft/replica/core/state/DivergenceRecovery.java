@@ -78,7 +78,10 @@ public final class DivergenceRecovery {
      * the window, at the end of a repair or before the change of a jar.
      */
     public static boolean mayHaveCheckpoint(ReplicaState state, long seq) {
-        return state.config.isCheckpoint(seq) || seq > orderingLimitSeq(state) || state.isEndOfRepair(seq) || state.jarBarrier.isEnabled();
+        return state.config.isCheckpoint(seq)
+                || seq > orderingLimitSeq(state)
+                || state.isEndOfRepair(seq)
+                || state.jarBarrier.isEnabled();
     }
 
     /**

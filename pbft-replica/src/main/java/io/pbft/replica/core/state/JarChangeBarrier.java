@@ -1,9 +1,8 @@
 package io.pbft.replica.core.state;
 
-import io.pbft.protocol.Administrators;
+import io.pbft.checkpoint.StateView;
 import io.pbft.protocol.message.Batch;
 import io.pbft.replica.core.replicated.StoredSettings;
-import io.pbft.checkpoint.StateView;
 import java.util.List;
 
 /**
@@ -43,8 +42,8 @@ public final class JarChangeBarrier {
     /** Examines the next committed batch, and returns true once if the current state needs a checkpoint before it. */
     public boolean onNextBatch(Batch batch) {
         long seq = state.lastExecuted() + 1;
-long timeMillis = Math.max(state.agreedTimeMillis(), batch.timeMillis());
-if (!isEnabled() || changeSeq == seq || !state.registry.hasApprovedJarChange(seq, batch, timeMillis)) {
+        long timeMillis = Math.max(state.agreedTimeMillis(), batch.timeMillis());
+        if (!isEnabled() || changeSeq == seq || !state.registry.hasApprovedJarChange(seq, batch, timeMillis)) {
             return false;
         }
         changeSeq = seq;
