@@ -47,7 +47,7 @@ class UnconfirmedBatchTest {
 
     private Set<Long> orderedSeqs() {
         return RepairCluster.CORRECT.stream()
-                .flatMap(id -> cluster.journal(id).stream())
+                .flatMap(id -> cluster.replicas.get(id).journalDisk().entries().stream())
                 .filter(entry -> entry.kind() == JournalEntry.Kind.OUTCOME)
                 .map(JournalEntry::seq)
                 .collect(Collectors.toSet());

@@ -91,11 +91,14 @@ public record ReplicaHistory(
 
     /** Returns whether execution has stopped at this unstable checkpoint (rule: checkpoint before a jar change). */
     boolean awaitsJarChangeAt(long seq) {
-        PreparedBatch next = bySeq().get(seq + 1);
-        return next != null
-                && signedRoot(seq).isPresent()
-                && !executed.contains(seq + 1, next.certificate().digest())
-                && Registry.jarChanges(next.batch()).findAny().isPresent();
+        return signedRoot(seq).isPresent()
+                && journal.batches().stream()
+                        .filter(next -> next.certificate().seq() == seq + 1)
+                        .filter(next ->
+                                !executed.contains(seq + 1, next.certificate().digest()))
+                        .flatMap(next -> Registry.jarChanges(next.batch()))
+                        .findAny()
+                        .isPresent();
     }
 
     Optional<Digest> signedRoot(long seq) {
