@@ -151,7 +151,7 @@ record StageTimes(
 
     private static String describeStage(Stage stage) {
         return switch (stage) {
-            case QUEUE -> "the proposal of its batch";
+            case QUEUE -> "the PRE-PREPARE of its batch";
             case PREPARE -> "PREPAREs of other replicas";
             case JOURNAL -> "the primary's disk";
             case COMMIT -> "COMMITs of other replicas";

@@ -60,7 +60,7 @@ class StageTimesTest {
                 100);
         assertThat(table(times)).isEqualTo("""
                                     mean ms  waiting for (measured by the primary, replica 1)
-                queue                 1.000  the proposal of its batch
+                queue                 1.000  the PRE-PREPARE of its batch
                 prepare               2.000  PREPAREs of other replicas
                 journal               3.000  the primary's disk
                 commit                4.000  COMMITs of other replicas

@@ -43,7 +43,7 @@ public interface DriverListener {
      * if {@code from} had sent it in full, and pass it to the driver if it is valid.
      */
     default void onPrePrepareReconstructed(NodeId from, ProposedBatch proposed) {
-        throw new IllegalStateException("this listener cannot verify reconstructed proposals");
+        throw new IllegalStateException("this listener cannot verify reconstructed batches");
     }
 
     /**

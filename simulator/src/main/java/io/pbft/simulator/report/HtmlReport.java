@@ -245,7 +245,7 @@ public final class HtmlReport {
                         + " or voted in a view that it had left.";
             case CERTIFICATES ->
                 "A correct replica journaled or sent an invalid certificate,"
-                        + " or started a view whose proposals do not follow from its VIEW-CHANGEs.";
+                        + " or started a view whose PRE-PREPAREs do not follow from its VIEW-CHANGEs.";
             case MODEL -> "A correct replica took a step that the protocol model does not allow.";
             case PERSISTENCE ->
                 "A replica sent a vote that was neither durable nor reserved, so it could contradict the vote"

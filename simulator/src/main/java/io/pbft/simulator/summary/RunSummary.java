@@ -121,7 +121,7 @@ public final class RunSummary {
         long delayMillis = result.options().latencyMaxMicros() / 1_000;
         String limit;
         if (delayMillis >= parameters.clockSkewMillis()) {
-            limit = "backups reject proposals older than clockSkewMillis = " + parameters.clockSkewMillis();
+            limit = "backups reject PRE-PREPAREs older than clockSkewMillis = " + parameters.clockSkewMillis();
         } else if (2 * delayMillis >= parameters.viewChangeTimeoutMaxMillis()) {
             limit = "timeouts stop growing at viewChangeTimeoutMaxMillis = " + parameters.viewChangeTimeoutMaxMillis();
         } else {

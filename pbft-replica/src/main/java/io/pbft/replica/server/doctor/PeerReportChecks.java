@@ -140,9 +140,9 @@ final class PeerReportChecks {
             if (naming.size() >= quorum.weak()) {
                 addFinding(
                         Kind.SLOW_PRIMARY.summary(slow),
-                        "Replicas " + naming + " were idle while they waited for its proposals.",
+                        "Replicas " + naming + " were idle while they waited for its PRE-PREPAREs.",
                         "Check its CPU, disk and network load. If these are normal, it may have delayed"
-                                + " proposals deliberately.");
+                                + " PRE-PREPAREs deliberately.");
             }
         });
     }
