@@ -82,6 +82,7 @@ public final class DoctorCommand implements Callable<Integer> {
         List<Finding> findings = new ArrayList<>(health.findings());
         localDifferences(directory, health).ifPresent(text -> findings.replaceAll(each -> withDifferences(each, text)));
         List<Integer> lostPromises = new ArrayList<>();
+        List<Integer> unreadable = new ArrayList<>();
         for (ProbeResult seen : health.replicas()) {
             if (seen.news() == null && !seen.silent() && directory.hostsReplica(seen.id())) {
                 ReplicaFolder folder = ReplicaFolder.of(directory.path(), seen.id());
@@ -89,8 +90,12 @@ public final class DoctorCommand implements Callable<Integer> {
                 LmdbStateStore.copyOnWriteFileSystem(folder.path())
                         .flatMap(type -> Diagnosis.checkCopyOnWrite(seen.id(), type))
                         .ifPresent(findings::add);
-                findings.addAll(checkDataDirectory(directory, cluster, seen.id(), lostPromises));
+                findings.addAll(checkDataDirectory(directory, cluster, seen.id(), lostPromises, unreadable));
             }
+        }
+        if (lostPromises.size() + unreadable.size() > cluster.quorum().faulty()) {
+            // No replica may rejoin until a remount has shown that the unreadable journals are intact.
+            lostPromises.addAll(unreadable);
         }
         if (!lostPromises.isEmpty()) {
             findings.add(journalsLostFinding(directory, cluster, lostPromises));
@@ -220,10 +225,11 @@ public final class DoctorCommand implements Callable<Integer> {
             return new Finding(
                     true,
                     Finding.Kind.TOO_MANY_JOURNALS_LOST.summary(),
-                    "The journals of replicas " + replicas + " are missing or corrupt, but the cluster tolerates only "
-                            + cluster.quorum().faulty() + ".",
+                    "The journals of replicas " + replicas + " are missing, corrupt or unreadable, but the cluster"
+                            + " tolerates only " + cluster.quorum().faulty() + ".",
                     "Start none of them with --rejoin, because acknowledged writes could be lost. Put their journals"
-                            + " back if you still have them. Otherwise, create a new cluster from a backup: "
+                            + " back if you still have them, and remount the volumes of unreadable ones."
+                            + " Otherwise, create a new cluster from a backup: "
                             + (cluster.charter().exists() ? "pbft genesis build --backup" : "pbft restore"));
         }
         return new Finding(
@@ -233,7 +239,8 @@ public final class DoctorCommand implements Callable<Integer> {
                 "This command cannot check the journals on other machines, so first run it on the machine of every"
                         + " stopped replica. If the cluster has lost more than "
                         + cluster.quorum().faulty()
-                        + " in total, including those of rejoining replicas, do not rejoin, because acknowledged"
+                        + " in total, including unreadable ones and those of rejoining replicas,"
+                        + " do not rejoin, because acknowledged"
                         + " writes could be lost. Otherwise, start these replicas once, one at a time, while all"
                         + " their peers are running: "
                         + replicas.stream()
@@ -255,9 +262,14 @@ public final class DoctorCommand implements Callable<Integer> {
      * Checks a local replica's directory for problems that could prevent it from starting.
      *
      * @param lostPromises receives the replica's ID if it has lost journaled votes
+     * @param unreadable receives the ID if read errors hide whether it has
      */
     private static List<Finding> checkDataDirectory(
-            ClusterDirectory directory, ClusterConfig cluster, int id, List<Integer> lostPromises) {
+            ClusterDirectory directory,
+            ClusterConfig cluster,
+            int id,
+            List<Integer> lostPromises,
+            List<Integer> unreadable) {
         ReplicaFolder replicaFolder = ReplicaFolder.of(directory.path(), id);
         try {
             DirectoryInspection.requireKey(cluster, id, replicaFolder);
@@ -266,6 +278,7 @@ public final class DoctorCommand implements Callable<Integer> {
                 return List.of();
             }
             if (found.journal().unreadable()) {
+                unreadable.add(id);
                 return List.of(new Finding(
                         false,
                         Finding.Kind.DATA_DIRECTORY_UNUSABLE.summary(id),

@@ -2,12 +2,14 @@ package io.pbft.cli.diagnose;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.pbft.checkpoint.journal.SegmentJournal;
 import io.pbft.cli.CommandRun;
 import io.pbft.cli.cluster.ClusterDirectory;
 import io.pbft.protocol.ClusterConfig;
 import io.pbft.protocol.Link;
 import io.pbft.protocol.membership.Plan;
 import io.pbft.protocol.message.CheckpointCertificate;
+import io.pbft.replica.server.net.FreePorts;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -26,7 +28,8 @@ class InspectCommandTest {
     @BeforeEach
     void create() {
         dir = temp.resolve("cluster");
-        new ClusterDirectory(dir).create(new ClusterDirectory.Layout("127.0.0.1", List.of(7001, 7002, 7003, 7004), 1));
+        new ClusterDirectory(dir)
+                .create(new ClusterDirectory.Layout("127.0.0.1", FreePorts.reserveOn("127.0.0.1", 4), 1));
     }
 
     private CommandRun inspect(Object... more) {
@@ -60,6 +63,20 @@ class InspectCommandTest {
         assertThat(run.out() + run.err())
                 .contains("cannot be read", "mount it again")
                 .doesNotContain("--rejoin");
+    }
+
+    @Test
+    void doctorCountsUnreadableJournalsBeforeItAdvisesARejoin() throws IOException {
+        Files.delete(dir.resolve("replica-1/never-started"));
+        SegmentJournal.open(dir.resolve("replica-2"), Runnable::run, failure -> {})
+                .close();
+        // Reading a directory fails like a media error.
+        Path segment = dir.resolve("replica-2/journal/segment-000000000001");
+        Files.delete(segment);
+        Files.createDirectory(segment);
+        assertThat(CommandRun.of("doctor", "--dir", dir).out())
+                .contains("[DATA_DIRECTORY_UNUSABLE]", "[TOO_MANY_JOURNALS_LOST]", "replicas [1, 2]")
+                .doesNotContain("--id 1 --rejoin");
     }
 
     @Test
