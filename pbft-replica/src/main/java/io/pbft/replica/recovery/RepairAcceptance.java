@@ -6,6 +6,7 @@ import io.pbft.protocol.Era;
 import io.pbft.protocol.ProtocolParameters;
 import io.pbft.protocol.Verifier;
 import io.pbft.protocol.message.Checkpoint;
+import io.pbft.protocol.message.OutcomeRecord;
 import io.pbft.protocol.message.PreparedBatch;
 import io.pbft.protocol.message.PreparedCertificate;
 import io.pbft.protocol.message.Signed;
@@ -99,12 +100,22 @@ public record RepairAcceptance(
     /** Checks the batches that are not chained (rule: repair keeps executed batches). */
     private boolean dropsExecutedBatch(RepairFile file) {
         long heldSeq = firstHeldSeq();
+        boolean isOutvoted = isOutvoted(file.outcomes());
         // If the repair drops the held outcome too, any peer that has confirmed it rejects the repair.
         return file.dropped().stream()
                 .map(PreparedBatch::certificate)
-                .takeWhile(each -> each.seq() != heldSeq)
+                .takeWhile(each -> isOutvoted ? each.seq() < heldSeq : each.seq() != heldSeq)
                 .anyMatch(each ->
                         each.seq() <= executed.seqBeforeUpgrade() || executed.contains(each.seq(), each.digest()));
+    }
+
+    /** Returns whether a certificate contradicts the first held outcome, which voids all later results of this replica. */
+    boolean isOutvoted(OutcomeHistory known) {
+        long heldSeq = firstHeldSeq();
+        List<Digest> own =
+                outcomes.records().stream().map(OutcomeRecord::digest).toList();
+        return known.certifiedRecords().stream()
+                .anyMatch(each -> each.seq() == heldSeq && !own.contains(each.digest()));
     }
 
     long firstHeldSeq() {

@@ -114,15 +114,17 @@ public final class RepairEvidence {
 
     /** Returns the last batch that is certified, or that a local replica has executed without needing a certificate. */
     long lastRevealedSeq() {
-        List<RepairAcceptance> disks =
-                replicas.stream().map(ReplicaHistory::acceptance).toList();
-        return batches.values().stream()
-                .map(PreparedBatch::certificate)
-                .filter(batch -> disks.stream()
-                        .filter(each -> batch.seq() < each.firstHeldSeq() || each.firstHeldSeq() <= certifiedSeq())
-                        .anyMatch(each -> each.executed().contains(batch.seq(), batch.digest())))
-                .map(PreparedCertificate::seq)
-                .reduce(certifiedSeq(), Math::max);
+        long last = certifiedSeq();
+        for (ReplicaHistory replica : replicas) {
+            RepairAcceptance own = replica.acceptance();
+            boolean isConfirmed = own.firstHeldSeq() <= certifiedSeq() && !own.isOutvoted(outcomes);
+            last = batches.headMap(isConfirmed ? Long.MAX_VALUE : own.firstHeldSeq()).values().stream()
+                    .map(PreparedBatch::certificate)
+                    .filter(batch -> replica.executed().contains(batch.seq(), batch.digest()))
+                    .map(PreparedCertificate::seq)
+                    .reduce(last, Math::max);
+        }
+        return last;
     }
 
     Stream<Long> unconfirmedSeqs() {

@@ -1,0 +1,66 @@
+package io.pbft.replica.recovery;
+
+import static io.pbft.replica.driver.DriverFixture.CONFIG;
+import static io.pbft.replica.driver.DriverFixture.VERIFIER;
+import static io.pbft.replica.driver.DriverFixture.batch;
+import static io.pbft.replica.driver.DriverFixture.signed;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.pbft.crypto.Digest;
+import io.pbft.protocol.message.Batch;
+import io.pbft.protocol.message.CheckpointCertificate;
+import io.pbft.protocol.message.OutcomeCertificate;
+import io.pbft.protocol.message.OutcomeRecord;
+import io.pbft.protocol.message.PrePrepare;
+import io.pbft.protocol.message.PreparedBatch;
+import io.pbft.protocol.message.PreparedCertificate;
+import io.pbft.protocol.repair.ApprovedRepair;
+import io.pbft.protocol.repair.OutcomeHistory;
+import io.pbft.protocol.repair.Repair;
+import io.pbft.protocol.repair.RepairFile;
+import java.nio.ByteBuffer;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import org.junit.jupiter.api.Test;
+
+/** The replica holds its outcome of sequence number 1, and has executed the unchained batch 2, which the repair drops. */
+class RepairAcceptanceTest {
+    private static final OutcomeRecord HELD = OutcomeRecord.of(1, Digest.ZERO, Digest.ZERO, out -> out.u8(1));
+
+    @Test
+    void batchAfterAnOutvotedOutcomeMayBeDropped() {
+        assertThat(lossIfCertified(OutcomeRecord.of(1, Digest.ZERO, Digest.ZERO, out -> out.u8(2))))
+                .isEmpty();
+    }
+
+    @Test
+    void batchAfterAnOutcomeThatPeersConfirmedMustSurvive() {
+        assertThat(lossIfCertified(HELD)).contains(RepairAcceptance.DROPS_EXECUTED_BATCHES);
+    }
+
+    private static Optional<String> lossIfCertified(OutcomeRecord certified) {
+        Batch batch = batch(0, 1, "write");
+        PreparedCertificate prepared =
+                new PreparedCertificate(signed(new PrePrepare(0, 2, batch.digest(), 0)), List.of());
+        Map<Long, PreparedBatch> batches = Map.of(2L, new PreparedBatch(prepared, batch));
+        Repair repair = new Repair(Digest.ZERO, 0, 0, 2, 3, "", RepairFile.digests(0, batches), Optional.empty());
+        OutcomeHistory carried = new OutcomeHistory(
+                List.of(certified), List.of(new OutcomeCertificate(1, certified.digest(), List.of())));
+        RepairFile file = new RepairFile(
+                new ApprovedRepair(repair, List.of()), CheckpointCertificate.GENESIS, batches, List.of(), carried);
+        OutcomeHistory own = new OutcomeHistory(List.of(HELD), List.of());
+        ExecutedBatches executed = new ExecutedBatches(ByteBuffer.allocate(ExecutedBatches.BYTES), 2);
+        return new RepairAcceptance(
+                        CONFIG.era(),
+                        CONFIG.parameters(),
+                        VERIFIER,
+                        0,
+                        List.of(prepared),
+                        List.of(),
+                        own,
+                        Optional.empty(),
+                        executed)
+                .loss(file);
+    }
+}
