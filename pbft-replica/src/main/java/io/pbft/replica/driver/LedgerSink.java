@@ -3,11 +3,15 @@ package io.pbft.replica.driver;
 import io.pbft.checkpoint.store.StateStore;
 import io.pbft.protocol.message.CheckpointCertificate;
 import io.pbft.replica.core.Effect;
+import java.util.function.IntSupplier;
 
 /** Receives a replica's ledger entries and heads from the driver. Methods run on the driver's thread and never block. */
 public interface LedgerSink {
     /** The sink of a replica without a ledger. */
     LedgerSink NONE = new LedgerSink() {};
+
+    /** Provides thread-safe access to the active feature level, which selects the format of the files. */
+    default void useFeatureLevel(IntSupplier level) {}
 
     default void append(Effect.AppendLedger entry) {}
 

@@ -177,6 +177,7 @@ public final class ReplicaDriver {
                 dependencies.store(),
                 dependencies.sealer().clusterId(),
                 config.era().genesisJars());
+        dependencies.ledger().useFeatureLevel(settings::featureLevel);
         this.operationRunner = new OperationRunner(
                 dependencies.stateMachine(),
                 dependencies.store(),

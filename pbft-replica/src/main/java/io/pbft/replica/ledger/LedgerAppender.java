@@ -64,10 +64,9 @@ final class LedgerAppender {
                 directory.resume(next.before());
             }
             List<Bytes> body = LedgerBody.encode(next.batch(), next.leaves());
-            directory.append(next.entry(), body);
+            int bodyBytes = directory.append(next.entry(), next.batch(), body);
             written = next.before().append(next.entry().leafHash());
-            writtenBytes.addAndGet(
-                    RECORD_BYTES + body.stream().mapToLong(Bytes::size).sum());
+            writtenBytes.addAndGet(RECORD_BYTES + bodyBytes);
         }
         directory.sync();
     }

@@ -294,9 +294,12 @@ public final class LedgerCopier {
                 return store(heads, proven.before(), proven.records(), List.of());
             }
             List<IndexRecord> group = LedgerReader.firstGroup(proven.records());
-            return source.storedBodies(group).thenCompose(bodies -> {
-                List<IndexRecord> valid = group.subList(0, countValid(group, bodies));
-                long bytes = valid.stream().mapToLong(IndexRecord::length).sum();
+            return source.leadingBodies(group).thenCompose(bodies -> {
+                List<IndexRecord> valid = group.subList(0, countValid(group.subList(0, bodies.size()), bodies));
+                long bytes = bodies.stream()
+                        .limit(valid.size())
+                        .mapToLong(Bytes::size)
+                        .sum();
                 if (from + valid.size() < to && bytes < LedgerSource.READ_BYTES_MAX) {
                     // A source must not hold on to the copier by supplying only a few entries per step.
                     rotation.yieldTurn();

@@ -7,6 +7,7 @@ import io.pbft.protocol.MalformedMessage;
 import io.pbft.protocol.ledger.LedgerEntry;
 import io.pbft.protocol.ledger.LedgerFrontier;
 import io.pbft.protocol.ledger.LedgerHead;
+import io.pbft.protocol.message.Batch;
 import io.pbft.protocol.message.CheckpointCertificate;
 import io.pbft.protocol.proof.EraProofChain;
 import io.pbft.protocol.proof.EraProofChain.ProofResponse;
@@ -20,6 +21,9 @@ import java.util.Optional;
 import java.util.OptionalLong;
 import java.util.Set;
 import java.util.TreeSet;
+import java.util.concurrent.CompletableFuture;
+import java.util.function.BooleanSupplier;
+import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -60,6 +64,12 @@ public final class LedgerDirectory implements AutoCloseable {
     private long firstAppended;
     private @Nullable Segment segment;
 
+    private final BodyCompactor compactor;
+    private boolean hasCopiedCompactBody;
+
+    /** An observer copies entries before its replay finds their feature level, so by default a copy follows its sources. */
+    private BooleanSupplier mayCompact = () -> hasCopiedCompactBody;
+
     /** The segment that was written last. Records below {@code indexBytes} may have been written before. */
     private static final class Segment {
         private final long number;
@@ -80,6 +90,7 @@ public final class LedgerDirectory implements AutoCloseable {
     /** Opens a copy, which may be empty. If its inventory is lost, the copier verifies the entries again. */
     public LedgerDirectory(LedgerFiles files) {
         this.files = files;
+        compactor = new BodyCompactor(files);
         publishedHead = HeadFrames.decode(files.readOrEmpty(LedgerLayout.HEAD, 0, HeadFrames.BYTES_MAX));
         CheckpointCertificate head = publishedHead.orElse(CheckpointCertificate.GENESIS);
         inventory = Inventory.decode(files.readOrEmpty(LedgerLayout.RANGES, 0, LedgerSource.READ_BYTES_MAX))
@@ -90,6 +101,11 @@ public final class LedgerDirectory implements AutoCloseable {
         if (inventory.newestHead().seq() > head.seq()) {
             headLog.recover(inventory.newestHead());
         }
+    }
+
+    /** Writes compact bodies exactly while the thread-safe {@code condition} holds. Earlier releases cannot read them. */
+    synchronized void compactIf(BooleanSupplier condition) {
+        mayCompact = condition;
     }
 
     /** Continues the ledger from the frontier of a checkpoint: at startup, or after a rollback or a state transfer. */
@@ -110,6 +126,7 @@ public final class LedgerDirectory implements AutoCloseable {
     public void append(LedgerEntry entry, LedgerBody body) {
         append(
                 entry,
+                body.batch(),
                 LedgerBody.encode(
                         body.batch(),
                         body.repair()
@@ -117,13 +134,16 @@ public final class LedgerDirectory implements AutoCloseable {
                                 .orElseGet(() -> LedgerBody.encodeLeaves(body.leaves()))));
     }
 
-    synchronized void append(LedgerEntry entry, List<Bytes> body) {
+    /** Returns the stored size of the body, or 0 if the copier has already stored the entry. */
+    synchronized int append(LedgerEntry entry, Batch batch, List<Bytes> body) {
         if (frontier.size() < inventory.confirmed().end()) {
             frontier = frontier.append(entry.leafHash());
             firstAppended = frontier.size();
-        } else {
-            frontier = write(frontier, entry, body);
+            return 0;
         }
+        IndexRecord record = writeBody(frontier.size(), entry, () -> batch, body);
+        frontier = writeRecord(frontier, record);
+        return record.length();
     }
 
     /** Makes all entries durable, and publishes the newest head if its last entry is confirmed. */
@@ -337,6 +357,7 @@ public final class LedgerDirectory implements AutoCloseable {
      * @param bodies one body for each record, or none if the entries are pruned
      */
     void store(LedgerFrontier before, List<IndexRecord> records, List<Bytes> bodies) {
+        boolean hasCompactBody = records.stream().anyMatch(IndexRecord::isCompact);
         LedgerFrontier next = before;
         for (int i = 0; i < records.size(); i++) {
             // Each entry takes the monitor separately, so that a voter's appends wait only briefly.
@@ -345,9 +366,14 @@ public final class LedgerDirectory implements AutoCloseable {
                 if (i == 0) {
                     writeFrontier(before, 0);
                 }
-                next = bodies.isEmpty()
-                        ? writeRecord(next, records.get(i))
-                        : write(next, records.get(i).entry(), List.of(bodies.get(i)));
+                IndexRecord record = records.get(i);
+                if (!bodies.isEmpty()) {
+                    Bytes body = bodies.get(i);
+                    hasCopiedCompactBody |= hasCompactBody;
+                    record = writeBody(
+                            record.index(), record.entry(), () -> Batch.read(WireReader.ofViews(body)), List.of(body));
+                }
+                next = writeRecord(next, record);
                 inventory = inventory.withConfirmed(next.size() - 1, next.size());
             }
         }
@@ -394,26 +420,32 @@ public final class LedgerDirectory implements AutoCloseable {
         }
     }
 
-    private LedgerFrontier write(LedgerFrontier before, LedgerEntry entry, List<Bytes> body) {
-        long index = before.size();
+    private IndexRecord writeBody(long index, LedgerEntry entry, Supplier<Batch> batch, List<Bytes> body) {
         Segment current = segment;
         if (current == null || current.number != LedgerLayout.segmentOf(index)) {
             current = new Segment(index, files);
             segment = current;
         }
         long position = LedgerLayout.recordOffset(index);
-        int length = body.stream().mapToInt(Bytes::size).sum();
-        long offset = position < current.indexBytes ? findBody(current, index, body) : -1;
-        if (offset < 0) {
-            offset = current.bodiesBytes;
-            for (Bytes part : body) {
+        IndexRecord record = position < current.indexBytes ? findBody(current, index, entry, body) : null;
+        if (record == null) {
+            CompactBody compact = mayCompact.getAsBoolean()
+                    ? compactor.compact(current.bodiesFile, current.bodiesBytes, batch.get(), body.get(0))
+                    : new CompactBody(List.of(), body.get(0));
+            List<Bytes> parts = compact.encode(body.subList(1, body.size()));
+            record = new IndexRecord(index, entry, current.bodiesBytes, size(parts), compact.referencedBlocks());
+            for (Bytes part : parts) {
                 files.write(current.bodiesFile, current.bodiesBytes, part);
                 current.bodiesBytes += part.size();
             }
         }
         current.indexBytes = Math.max(current.indexBytes, position + LedgerLayout.recordBytes(index));
         unsyncedFiles.add(current.bodiesFile);
-        return writeRecord(before, new IndexRecord(index, entry, offset, length));
+        return record;
+    }
+
+    private static int size(List<Bytes> parts) {
+        return parts.stream().mapToInt(Bytes::size).sum();
     }
 
     private LedgerFrontier writeRecord(LedgerFrontier before, IndexRecord record) {
@@ -428,24 +460,23 @@ public final class LedgerDirectory implements AutoCloseable {
     }
 
     /**
-     * Returns the offset at which this body is already stored, or -1. A batch that is executed again after a restart
+     * Returns a record for this body if it is already stored, or null. A batch that is executed again after a restart
      * therefore takes no space, and a second crash cannot destroy its synced record.
      */
-    private long findBody(Segment current, long index, List<Bytes> body) {
+    private @Nullable IndexRecord findBody(Segment current, long index, LedgerEntry entry, List<Bytes> body) {
         Bytes stored =
                 files.readOrEmpty(current.indexFile, LedgerLayout.recordOffset(index), LedgerLayout.RECORD_BYTES);
         try {
-            long offset = IndexRecord.read(index, new WireReader(stored)).offset();
-            long next = offset;
-            for (Bytes part : body) {
-                if (!files.readOrEmpty(current.bodiesFile, next, part.size()).equals(part)) {
-                    return -1;
-                }
-                next += part.size();
-            }
-            return offset;
+            IndexRecord old = IndexRecord.read(index, new WireReader(stored));
+            int length = old.isCompact() ? old.length() : size(body);
+            IndexRecord record = new IndexRecord(index, entry, old.offset(), length, old.referencedBlocks());
+            LedgerReader reader = new LedgerReader(
+                    (file, offset, bytes) -> CompletableFuture.completedFuture(files.readOrEmpty(file, offset, bytes)));
+            Bytes found =
+                    LedgerReader.await(reader.storedBodies(List.of(record))).get(0);
+            return found.equals(body.stream().reduce(Bytes::concat).orElseThrow()) ? record : null;
         } catch (MalformedMessage e) {
-            return -1;
+            return null;
         }
     }
 }

@@ -5,6 +5,7 @@ import io.pbft.crypto.Bytes;
 import io.pbft.crypto.SignatureScheme;
 import io.pbft.protocol.Link;
 import io.pbft.protocol.NodeId;
+import io.pbft.protocol.membership.Release;
 import io.pbft.protocol.message.CheckpointCertificate;
 import io.pbft.replica.LedgerStatus;
 import io.pbft.replica.core.Config;
@@ -24,6 +25,7 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.BiPredicate;
 import java.util.function.Consumer;
+import java.util.function.IntSupplier;
 import java.util.function.LongFunction;
 import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
@@ -89,6 +91,8 @@ public final class VoterLedger implements LedgerSink {
         this.environment = environment;
         adoptUntrustedRanges(environment.files());
         this.directory = new LedgerDirectory(environment.files());
+        // Only the feature level decides, or a faulty peer could make this copy unreadable for earlier releases.
+        directory.compactIf(() -> false);
         SupersededTails superseded = new SupersededTails(environment.files());
         this.appender = new LedgerAppender(directory, superseded);
         this.server = new LedgerServer(directory.source(), environment.executor());
@@ -143,6 +147,11 @@ public final class VoterLedger implements LedgerSink {
     public void start(Config config, Recovered recovered) {
         config.links().forEach(link -> certify(link.border()));
         certify(recovered.stable());
+    }
+
+    @Override
+    public void useFeatureLevel(IntSupplier level) {
+        directory.compactIf(() -> level.getAsInt() >= Release.V0_8.generation());
     }
 
     @Override

@@ -43,10 +43,12 @@ import io.pbft.replica.core.execution.Execution;
 import io.pbft.replica.core.replicated.Inheritance;
 import io.pbft.replica.core.replicated.StoredSettings;
 import io.pbft.replica.kv.KvStateMachine;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
+import java.util.function.IntSupplier;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -73,6 +75,22 @@ class FeatureLevelTest {
                     .endsWith("the replicas run the service \"shop\", not \"pbft-features\"");
         }
         assertThat(settings.addToSystemChanges(Map.of())).isEmpty();
+    }
+
+    @Test
+    void ledgerKnowsTheLevelBeforeTheFirstBatchAfterARestart() {
+        change(BASE, NEWEST);
+        store.takeCheckpoint(1, settings.addToSystemChanges(Map.of()), root -> {});
+        List<Integer> levels = new ArrayList<>();
+
+        new DriverFixture(input -> List.of(), store, new LedgerSink() {
+            @Override
+            public void useFeatureLevel(IntSupplier level) {
+                levels.add(level.getAsInt());
+            }
+        });
+
+        assertThat(levels).containsExactly(NEWEST);
     }
 
     @Test

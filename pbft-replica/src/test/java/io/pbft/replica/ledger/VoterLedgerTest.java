@@ -128,6 +128,26 @@ class VoterLedgerTest {
         assertComplete(voter);
     }
 
+    @ParameterizedTest
+    @CsvSource({"5, 20", "6, 1"})
+    void ownFeatureLevelDecidesHowOftenExecutedAndFetchedRequestsAreStored(int level, int copies) {
+        history.execute(20, "x".repeat(100_000)).checkpoint();
+        MemoryLedgerFiles executed = new MemoryLedgerFiles();
+        VoterLedger peer = start(1, executed);
+        peer.useFeatureLevel(() -> level == 5 ? 6 : 5);
+        executeAndCheckpoint(peer, history);
+        peer.certify(history.head());
+
+        VoterLedger joined = start(0, files);
+        joined.useFeatureLevel(() -> level);
+        joined.certify(history.head());
+        runSeconds(5);
+
+        assertComplete(joined);
+        assertThat(files.size("bodies/0/0") / 100_000).isEqualTo(copies);
+        assertThat(executed.size("bodies/0/0") / 100_000).isEqualTo(level == 5 ? 1 : 20);
+    }
+
     @Test
     void emptyLedgerIsNotReportedAsCorrupt() {
         VoterLedger voter = start(0, files);
