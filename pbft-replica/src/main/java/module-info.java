@@ -43,6 +43,9 @@ module io.pbft.replica {
             io.pbft.simulator,
             io.pbft.testing,
             io.pbft.zookeeper;
+    exports io.pbft.replica.environment to
+            io.pbft.audit,
+            io.pbft.cli;
     exports io.pbft.replica.frontend to
             io.pbft.etcd,
             io.pbft.guest,

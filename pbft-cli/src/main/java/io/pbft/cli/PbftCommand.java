@@ -10,6 +10,7 @@ import io.pbft.cli.run.ZookeeperCommand;
 import io.pbft.cli.support.CommandRunner;
 import io.pbft.cli.support.LogSetup;
 import io.pbft.cli.support.Version;
+import io.pbft.replica.environment.JarEnvironment;
 import java.io.PrintWriter;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Model.CommandSpec;
@@ -74,6 +75,8 @@ public final class PbftCommand implements Runnable, CommandRunner {
         if (command instanceof ReplicaCommand replica) {
             LogSetup.setUp(Level.INFO, verbose, replica.logFormat());
         } else {
+            // The log level can change the results of a jar below feature level 6, and replicas log at INFO by default.
+            System.getProperties().putIfAbsent(JarEnvironment.LOG_LEVEL_PROPERTY, "info");
             LogSetup.setUp(
                     command instanceof EtcdCommand
                                     || command instanceof ZookeeperCommand

@@ -1,9 +1,11 @@
 package io.pbft.audit.determinism;
 
+import io.pbft.replica.environment.JarEnvironment;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
 import java.util.Optional;
+import java.util.Set;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
@@ -45,7 +47,9 @@ final class ClassScan {
 
     private ClassScan() {}
 
-    static List<String> warnings(ClassNode type) throws AnalyzerException {
+    /** @param risks also receives the warnings that need a confirmation */
+    static List<String> warnings(ClassNode type, JarEnvironment environment, Set<String> risks)
+            throws AnalyzerException {
         List<String> warnings = new ArrayList<>();
         for (MethodNode method : type.methods) {
             Frame<SourceValue>[] frames = new Analyzer<>(new Origins()).analyze(type.name, method);
@@ -57,10 +61,16 @@ final class ClassScan {
                 }
                 String location = type.name.replace('/', '.') + "." + method.name + "("
                         + Objects.requireNonNullElse(type.sourceFile, "Unknown Source") + line + "): ";
-                usedMembers(instruction)
-                        .forEach(member -> Hazard.of(member)
-                                .ifPresent(hazard ->
-                                        warnings.add(location + shortName(member) + " " + hazard.explanation)));
+                for (String member : usedMembers(instruction).toList()) {
+                    Hazard.of(member, topic -> environment.fixes(topic, type.name))
+                            .ifPresent(hazard -> {
+                                String warning = location + shortName(member) + " " + hazard.explanation;
+                                warnings.add(warning);
+                                if (hazard.isRisk() && environment.isOwn(type.name)) {
+                                    risks.add(warning);
+                                }
+                            });
+                }
                 if (!method.name.equals("<clinit>")) {
                     // Compilers and coverage tools put a dollar sign into the names of their caches.
                     changedStaticField(instruction, frames[i])

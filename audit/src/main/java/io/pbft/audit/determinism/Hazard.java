@@ -1,10 +1,15 @@
 package io.pbft.audit.determinism;
 
+import io.pbft.replica.environment.Substitution;
+import io.pbft.replica.environment.Substitution.Topic;
+import java.util.List;
 import java.util.Optional;
+import java.util.function.Predicate;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
 
-/** The kinds of library members whose behavior can differ between replicas. */
+/** The kinds of library members whose behavior can differ between replicas. {@link Substitution} lists further members. */
 enum Hazard {
     CLOCK(
             "reads the clock. Use Transaction.now or Operation.timeMillis",
@@ -45,7 +50,7 @@ enum Hazard {
             "java/nio/channels/\\w+\\.open\\(",
             "java/net/(\\w*Socket\\.<init>|URL\\.open|InetAddress\\.get(All)?(ByName|LocalHost)|http/HttpClient\\.)",
             "java/sql/DriverManager\\.",
-            "java/lang/System\\.(getenv|getPropert|lineSeparator|load|in:)",
+            "java/lang/System\\.(getenv|getPropert|load|in:)",
             "java/lang/Runtime\\.(exec|\\w+Memory|availableProcessors|version)",
             "java/lang/(ProcessBuilder\\.start|ProcessHandle\\.)",
             "kotlin/io/FilesKt\\."),
@@ -57,39 +62,69 @@ enum Hazard {
             "java/nio/file/FileSystems\\.newFileSystem\\("),
     LOCALE(
             "uses the default locale. Pass Locale.ROOT",
-            "java/lang/String\\.(to(Lower|Upper)Case\\(\\)|format\\(Ljava/lang/String;|formatted\\()",
-            "java/util/Locale\\.getDefault\\(",
-            "java/text/\\w+\\.get\\w*Instance\\(I*\\)",
-            "java/text/(SimpleDate|Decimal|Message)Format\\.<init>\\((Ljava/lang/String;)?\\)",
-            "java/text/MessageFormat\\.format\\(Ljava/lang/String;",
-            "java/time/format/DateTimeFormatter\\.(ofPattern\\(Ljava/lang/String;\\)|ofLocalized)"),
+            "java/text/\\w+\\.getCompactNumberInstance\\(\\)",
+            "java/text/(Simple)?DateFormat\\.getInstance\\(|java/text/SimpleDateFormat\\.<init>\\(\\)",
+            "java/time/format/DateTimeFormatter\\.ofLocalizedPattern",
+            "java/util/(Locale|TimeZone)\\.getDisplay\\w+\\(\\)",
+            "java/util/ResourceBundle\\.getBundle\\(Ljava/lang/String;\\)"),
     TIME_ZONE(
             "uses the default time zone. Pass ZoneOffset.UTC",
-            "java/time/ZoneId\\.systemDefault\\(",
-            "java/util/TimeZone\\.getDefault\\(",
-            "java/util/Date\\.toString\\(",
+            "java/util/Date\\.(toString|[gs]et(Year|Month|Da|Hours|Minutes)|<init>\\(I)",
+            "java/util/GregorianCalendar\\.<init>\\((I|Ljava/util/Locale)",
             "java/sql/(Date|Time|Timestamp)\\.(valueOf|toLocal|toString)"),
-    CHARSET(
-            "uses the default charset. Pass StandardCharsets.UTF_8",
-            "java/lang/String\\.(getBytes\\(\\)|<init>\\(\\[B(II)?\\))",
-            "java/nio/charset/Charset\\.defaultCharset\\(",
-            "java/io/ByteArrayOutputStream\\.toString\\(\\)",
-            "java/(io/(InputStreamReader|OutputStreamWriter|PrintStream|PrintWriter)|util/Scanner)"
-                    + "\\.<init>\\(Ljava/io/(In|Out)putStream;Z?\\)",
-            "java/net/URL(En|De)coder\\.\\w+\\(Ljava/lang/String;\\)");
+    CHARSET("uses the default charset. Pass StandardCharsets.UTF_8"),
+    MATH("can differ between JDKs and CPUs. Use StrictMath"),
+    ORDER(
+            "has an order that can differ between JVMs. Do not iterate over the result, or sort it",
+            "java/lang/Class\\.get(Declared)?(Methods|Constructors)\\(",
+            "java/util/(Hashtable|(Identity|Weak)HashMap|concurrent/ConcurrentHashMap)\\.(<init>|newKeySet)",
+            "java/util/stream/Collectors\\.\\w+Concurrent",
+            "com/google/common/collect/((Maps|Sets)\\.newHash|Hash(Multimap|Multiset)\\.create)",
+            "com/google/common/collect/ArrayListMultimap\\.create",
+            "kotlin/collections/\\w+\\.(hash(Map|Set)Of|toHashSet)"),
+    LOG_LEVEL(
+            "has a level that can differ between replicas. Use SLF4J",
+            "java/(lang/System|util/logging/Logger)\\.getLogger\\(");
 
     final String explanation;
-    private final Pattern members;
+
+    @SuppressWarnings("ImmutableEnumChecker")
+    private final List<Pattern> members;
 
     Hazard(String explanation, String... members) {
         this.explanation = explanation;
-        this.members = Pattern.compile(String.join("|", members));
+        this.members = Stream.of(members).map(Pattern::compile).toList();
+    }
+
+    /** Returns whether a use in the service's own code needs a confirmation. The other hazards are usually harmless. */
+    boolean isRisk() {
+        return switch (this) {
+            case CLOCK, RANDOMNESS, THREAD, IO, LOCALE, TIME_ZONE, CHARSET -> true;
+            case CLASS_PATH, MATH, ORDER, LOG_LEVEL -> false;
+        };
     }
 
     /** @param member a method as {@code owner.name(parameters)result}, or a field as {@code owner.name:type} */
-    static Optional<Hazard> of(String member) {
+    static Optional<Hazard> of(String member, Predicate<Topic> isFixed) {
         return Stream.of(values())
-                .filter(hazard -> hazard.members.matcher(member).lookingAt())
-                .findFirst();
+                .filter(hazard -> hazard.members.stream()
+                        .anyMatch(it -> it.matcher(member).lookingAt()))
+                .findFirst()
+                .or(() -> Substitution.of(member)
+                        .map(Substitution::topic)
+                        .filter(isFixed.negate())
+                        .map(Hazard::of));
+    }
+
+    private static @Nullable Hazard of(Topic topic) {
+        return switch (topic) {
+            case LOCALE -> LOCALE;
+            case TIME_ZONE -> TIME_ZONE;
+            case CHARSET -> CHARSET;
+            case LINE_SEPARATOR -> IO;
+            case MATH -> MATH;
+            case IMMUTABLE_COLLECTION, HASH_TABLE -> ORDER;
+            case LINE_ENDING, LOGGER -> null;
+        };
     }
 }

@@ -1,5 +1,7 @@
 package io.pbft.audit.determinism;
 
+import io.pbft.protocol.membership.FeatureLevel;
+import io.pbft.replica.environment.JarEnvironment;
 import io.pbft.replica.limits.AgreedCode;
 import io.pbft.replica.service.PinnedJar;
 import io.pbft.replica.service.ServiceProvider;
@@ -14,6 +16,7 @@ import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Deque;
 import java.util.HashSet;
+import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Optional;
 import java.util.Set;
@@ -48,8 +51,17 @@ public final class JarScan {
 
     private JarScan() {}
 
-    /** Returns a warning for each finding, ordered by class. */
+    /** Returns the warnings for an activation at the newest feature level. */
     public static List<String> warnings(Path file) {
+        return warnings(file, FeatureLevel.NEWEST);
+    }
+
+    /** Returns a warning for each finding, ordered by class, for an activation at this feature level. */
+    public static List<String> warnings(Path file, int level) {
+        return truncate(scan(file, level, new HashSet<>()));
+    }
+
+    private static List<String> scan(Path file, int level, Set<String> risks) {
         SortedMap<String, List<String>> byClass = new TreeMap<>();
         boolean pinned = PinnedJar.isPinned(file);
         try (JarFile jar = new JarFile(file.toFile(), false, ZipFile.OPEN_READ, Runtime.Version.parse("17"))) {
@@ -70,6 +82,9 @@ public final class JarScan {
                                 .flatMap(provider -> budgetWarning(jar, provider).stream())
                                 .toList());
             }
+            JarEnvironment environment = new JarEnvironment(
+                    pending.stream().filter(name -> !name.isEmpty()).findFirst().orElse(""),
+                    pinned ? level : FeatureLevel.BASE);
             Set<String> seen = new HashSet<>();
             while (!pending.isEmpty()) {
                 String name = pending.remove().replace('.', '/');
@@ -80,7 +95,7 @@ public final class JarScan {
                     if (code.length > 0) {
                         pending.addAll(possibleClassNames(code));
                         List<String> found = new ArrayList<>(pinned ? LoadingScan.ofClass(jar, code) : List.of());
-                        found.addAll(ClassScan.warnings(ClassFiles.parse(code)));
+                        found.addAll(ClassScan.warnings(ClassFiles.parse(code), environment, risks));
                         byClass.put(name, found);
                     }
                 } catch (AnalyzerException | RuntimeException e) {
@@ -90,7 +105,10 @@ public final class JarScan {
         } catch (IOException e) {
             return List.of("cannot scan the jar, because of " + e);
         }
-        List<String> all = byClass.values().stream().flatMap(List::stream).toList();
+        return byClass.values().stream().flatMap(List::stream).toList();
+    }
+
+    private static List<String> truncate(List<String> all) {
         List<String> shown = new ArrayList<>(all.subList(0, Math.min(all.size(), WARNINGS_MAX)));
         if (all.size() > WARNINGS_MAX) {
             shown.add("the scan has " + (all.size() - WARNINGS_MAX) + " more findings");
@@ -115,9 +133,23 @@ public final class JarScan {
 
     /** Prints the warnings, for a command that makes a cluster run the jar. */
     public static void print(Path file, PrintWriter err) {
-        warnings(file)
-                .forEach(warning ->
-                        err.println(TerminalText.escapeLine("Warning: " + file.getFileName() + ": " + warning)));
+        print(file, warnings(file), err);
+    }
+
+    /** Returns the warnings that need a confirmation before an activation at this feature level, and prints the rest. */
+    public static List<String> review(Path file, int level, PrintWriter err) {
+        Set<String> risks = new LinkedHashSet<>();
+        List<String> others = new ArrayList<>(scan(file, level, risks));
+        others.removeAll(risks);
+        print(file, truncate(others), err);
+        return truncate(List.copyOf(risks)).stream()
+                .map(risk -> file.getFileName() + ": " + risk)
+                .toList();
+    }
+
+    private static void print(Path file, List<String> warnings, PrintWriter err) {
+        warnings.forEach(
+                warning -> err.println(TerminalText.escapeLine("Warning: " + file.getFileName() + ": " + warning)));
     }
 
     /** Returns no bytes if the jar has no such entry. */

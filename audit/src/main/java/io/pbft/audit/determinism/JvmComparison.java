@@ -3,6 +3,7 @@ package io.pbft.audit.determinism;
 import io.pbft.audit.determinism.Workload.Step;
 import io.pbft.checkpoint.io.Directories;
 import io.pbft.crypto.Bytes;
+import io.pbft.replica.environment.JarEnvironment;
 import io.pbft.simulator.world.ValueText;
 import java.io.DataInputStream;
 import java.io.IOException;
@@ -19,8 +20,8 @@ import java.util.stream.Stream;
 import java.util.zip.InflaterInputStream;
 
 /**
- * The result of executing a workload in two new JVMs, which differ in hash salt, identity hash codes, locale, time zone and
- * charset. Both run the replica's own code for operations, so a difference would also occur between replicas.
+ * The result of executing a workload in two new JVMs, which differ in hash salt, identity hash codes, locale, time zone,
+ * charset and log level. Both run the replica's own code for operations, so a difference would also occur between replicas.
  *
  * @param difference describes the first step whose effects differ
  * @param warnings the reasons why the comparison is incomplete, which are no evidence of non-determinism
@@ -33,12 +34,13 @@ public record JvmComparison(
     public static final Duration STEP_TIMEOUT = Duration.ofMinutes(1);
 
     /** @param hashCodeMode HotSpot's generator of identity hash codes (5 is pseudo-random, and 3 is a counter) */
-    private record Jvm(String name, long salt, int hashCodeMode, String locale, String zone, String charset) {}
+    private record Jvm(
+            String name, long salt, int hashCodeMode, String locale, String zone, String charset, String logLevel) {}
 
     /** The zones are more than 24 hours apart, so their dates always differ. */
     private static final List<Jvm> JVMS = List.of(
-            new Jvm("first", HashSalt.ASCENDING, 5, "en-US", "Etc/GMT+12", "UTF-8"),
-            new Jvm("second", HashSalt.DESCENDING, 3, "tr-TR-u-nu-arab", "Pacific/Chatham", "ISO-8859-1"));
+            new Jvm("first", HashSalt.ASCENDING, 5, "en-US", "Etc/GMT+12", "UTF-8", "error"),
+            new Jvm("second", HashSalt.DESCENDING, 3, "tr-TR-u-nu-arab", "Pacific/Chatham", "ISO-8859-1", "trace"));
 
     /** The options of this JVM that the jar or the storage may need, as opposed to agents and class archives. */
     private static final String INHERITED_OPTIONS =
@@ -108,6 +110,7 @@ public record JvmComparison(
                 "--enable-native-access=ALL-UNNAMED",
                 "-Duser.timezone=" + jvm.zone(),
                 "-Dfile.encoding=" + jvm.charset(),
+                "-D" + JarEnvironment.LOG_LEVEL_PROPERTY + "=" + jvm.logLevel(),
                 "-Dslf4j.provider=org.slf4j.helpers.NOP_FallbackServiceProvider",
                 "-Dslf4j.internal.verbosity=ERROR",
                 "-cp",
@@ -176,7 +179,7 @@ public record JvmComparison(
                             + one.get().describeDifference(other.get()) + ", and the second "
                             + other.get().describeDifference(one.get())
                             + ". Look for the iteration order of Set.of, Map.of and hash tables, for clocks,"
-                            + " and for the default locale, time zone and charset");
+                            + " and for the log level, locale, time zone and charset");
                 }
                 switch (one.get().kind()) {
                     case FIRED -> timer = one;

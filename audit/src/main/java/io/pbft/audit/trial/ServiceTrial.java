@@ -11,6 +11,7 @@ import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Digest;
 import io.pbft.protocol.ClusterConfig;
 import io.pbft.protocol.ClusterSettings;
+import io.pbft.protocol.membership.FeatureLevel;
 import io.pbft.protocol.service.Format;
 import io.pbft.protocol.service.JarVersion;
 import io.pbft.protocol.service.Service;
@@ -55,6 +56,8 @@ public final class ServiceTrial {
 
     /** The version of a jar with {@code Releases} that is active in the stored state. */
     private int activeRelease;
+
+    private int featureLevel = FeatureLevel.NEWEST;
 
     /** A sample query's result, of which only the digest is retained. */
     private record Answer(Bytes query, Digest result, Optional<Exception> failure) {}
@@ -125,6 +128,11 @@ public final class ServiceTrial {
         }
     }
 
+    /** Returns the feature level of the stored state, once {@link #run} has read it. */
+    public int featureLevel() {
+        return featureLevel;
+    }
+
     private LmdbStateStore openState() {
         return LmdbStateStore.open(directory, Runnable::run, failure -> {
             throw failure;
@@ -135,6 +143,7 @@ public final class ServiceTrial {
         try (LmdbStateStore store = openState()) {
             StateMachine machine = jar.newMachine(cluster);
             ActivationTrial trial = new ActivationTrial(cluster, store, machine);
+            featureLevel = trial.featureLevel();
             Optional<ActivationTrial.Call> activation = jar.pinned()
                     .map(pinned -> trial.activate(pinned.version(), jar.limits()))
                     .or(() -> activateRelease(trial, machine, store));
@@ -314,7 +323,7 @@ public final class ServiceTrial {
         try {
             // This runs without work limits, so it must not meet a row that has exceeded them.
             if (tables.isEmpty()) {
-                long count = Activation.decodeAll(jar.newProvider(build.name()), state);
+                long count = Activation.decodeAll(jar.pinned().orElseThrow().newProvider(featureLevel), state);
                 json.put("rowsAndTimers", count);
                 report.line("  data", count + " rows and timers read");
             }

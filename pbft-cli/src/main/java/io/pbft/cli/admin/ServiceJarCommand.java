@@ -110,11 +110,23 @@ abstract class ServiceJarCommand implements Callable<Integer> {
         }
 
         @Override
+        int run(Function<AdminClient, Action> proposed, Function<JarChanges, Action.ChangeJar> direct) {
+            return super.run(
+                    admin -> scan(admin.featureLevel(), proposed.apply(admin)),
+                    changes -> scan(changes.featureLevel(), direct.apply(changes)));
+        }
+
+        private <A extends Action> A scan(int level, A change) {
+            proposal.risks()
+                    .confirm(JarScan.review(file, level, spec.commandLine().getErr()));
+            return change;
+        }
+
+        @Override
         public Integer call() {
             PinnedJar pinned = ServiceFiles.readPinned(file);
             JarVersion jar = pinned.version();
             Optional<WorkLimits> limits = limitOptions.forJar(pinned);
-            JarScan.print(file, spec.commandLine().getErr());
             if (unconfirmed) {
                 WorkLimits named = limits.orElse(WorkLimits.DEFAULT);
                 return run(

@@ -66,7 +66,8 @@ public final class DoctorCommand implements Callable<Integer> {
 
     @Option(
             names = "--strict",
-            description = "Also report a rejoined replica's old key, a missing size limit and enabled guests.")
+            description = "Also report a rejoined replica's old key, different JDKs, a missing"
+                    + " size limit and enabled guests.")
     private boolean strict;
 
     @Override
@@ -103,14 +104,15 @@ public final class DoctorCommand implements Callable<Integer> {
         if (!cluster.charter().exists() && Files.exists(directory.droppedCharterMarker())) {
             findings.add(CharterChecks.dropped(directory.droppedCharterMarker()));
         }
-        List<Finding> rejoined = StrictChecks.rejoinedReplicas(health.replicas());
+        List<Finding> risks = new ArrayList<>(StrictChecks.rejoinedReplicas(health.replicas()));
+        StrictChecks.platforms(cluster.quorum(), health.replicas()).ifPresent(risks::add);
         if (strict) {
-            findings.addAll(rejoined);
+            findings.addAll(risks);
             StrictChecks.sizeLimit(cluster.quorum(), health.replicas()).ifPresent(findings::add);
             StrictChecks.guestService(cluster.quorum(), health.replicas()).ifPresent(findings::add);
         } else {
             PrintWriter err = spec.commandLine().getErr();
-            rejoined.forEach(risk -> err.println("Warning: " + risk.what() + " " + risk.todo()));
+            risks.forEach(risk -> err.println("Warning: " + risk.what() + " " + risk.how() + " " + risk.todo()));
         }
         Optional<PrimarySuggestion> suggestion = PrimarySuggestion.of(cluster, health.replicas());
         PrintWriter out = spec.commandLine().getOut();

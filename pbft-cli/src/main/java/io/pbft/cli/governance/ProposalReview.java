@@ -309,6 +309,7 @@ final class ProposalReview {
         } else {
             text.line("Activate " + change.next().describe());
             text.jar(change.next());
+            text.featureLevel(JarRisks.featureLevel(lastConfig));
             JarRisks.of(change, lastConfig).forEach(text::risk);
             change.limits().ifPresent(limits -> text.value("limits", limits.describe()));
             if (change.limits()

@@ -10,6 +10,7 @@ import io.pbft.protocol.governance.Charter;
 import io.pbft.protocol.governance.Identities;
 import io.pbft.protocol.governance.Organization;
 import io.pbft.protocol.membership.EraConfig;
+import io.pbft.protocol.membership.FeatureLevel;
 import io.pbft.protocol.service.JarVersion;
 import io.pbft.support.CliException;
 import io.pbft.support.jar.ServiceFiles;
@@ -32,6 +33,7 @@ final class ReviewText {
     private final List<JarVersion> jars = new ArrayList<>();
     private final Set<String> risks = new LinkedHashSet<>();
     private String digestHex = "";
+    private int featureLevel = FeatureLevel.NEWEST;
 
     /** Adds the line that identifies the reviewed content. */
     void title(String label, Digest digest) {
@@ -94,6 +96,11 @@ final class ReviewText {
                 + " reviewed, and compare the output of sha256sum.");
     }
 
+    /** Sets the level at which the described jars would be activated, unless they belong to a new cluster. */
+    void featureLevel(int level) {
+        featureLevel = level;
+    }
+
     /** Adds the warnings about the reviewer's copies of the described jars, without running their code. */
     ReviewText scanJars(List<Path> files) {
         for (Path file : files) {
@@ -101,7 +108,7 @@ final class ReviewText {
                 throw CliException.failed("cannot review " + file + ", because the document names no jar with its"
                         + " digest and version. Obtain the right jar before you approve");
             }
-            JarScan.warnings(file).forEach(warning -> warn(file.getFileName() + ": " + warning));
+            JarScan.warnings(file, featureLevel).forEach(warning -> warn(file.getFileName() + ": " + warning));
         }
         return this;
     }

@@ -14,6 +14,7 @@ import io.pbft.cli.support.InputFile;
 import io.pbft.crypto.Ed25519;
 import io.pbft.crypto.NativeProvider;
 import io.pbft.protocol.ClusterConfig;
+import io.pbft.protocol.membership.FeatureLevel;
 import io.pbft.replica.ledger.replay.CompleteReplay;
 import io.pbft.replica.ledger.replay.LedgerReplay;
 import io.pbft.replica.ledger.replay.ReplayBackup;
@@ -104,6 +105,7 @@ public final class TryCommand implements Callable<Integer> {
     private JournalOptions journal;
 
     private final TrialReport report = new TrialReport();
+    private int featureLevel = FeatureLevel.NEWEST;
 
     @Override
     public Integer call() throws Exception {
@@ -118,7 +120,6 @@ public final class TryCommand implements Callable<Integer> {
         report.json().put("kind", kind).put("sha256", digest).putArray("services");
         report.line("jar", jarFile + " (" + kind + ")");
         report.line("sha256", digest);
-        JarScan.warnings(jarFile).forEach(report::warn);
         Path temporary;
         try {
             temporary = Files.createTempDirectory(workDirectory, "pbft-try-");
@@ -138,6 +139,7 @@ public final class TryCommand implements Callable<Integer> {
         } finally {
             Directories.delete(temporary);
         }
+        JarScan.warnings(jarFile, featureLevel).forEach(report::warn);
         report.print(spec.commandLine().getOut(), json);
         return report.hasFaults() ? Exit.NEGATIVE_RESULT : Exit.OK;
     }
@@ -145,8 +147,9 @@ public final class TryCommand implements Callable<Integer> {
     private void tryServices(CandidateJar jar, ClusterConfig cluster, Path state)
             throws IOException, InterruptedException {
         for (ServiceBuild build : jar.builds()) {
-            new ServiceTrial(jar, build, cluster, state, report)
-                    .run(pauseMillisMax.orElse(cluster.parameters().requestTimeoutMillis()));
+            ServiceTrial trial = new ServiceTrial(jar, build, cluster, state, report);
+            trial.run(pauseMillisMax.orElse(cluster.parameters().requestTimeoutMillis()));
+            featureLevel = trial.featureLevel();
         }
     }
 

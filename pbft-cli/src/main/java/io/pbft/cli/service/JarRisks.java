@@ -6,10 +6,12 @@ import io.pbft.crypto.Digest;
 import io.pbft.protocol.Quorum;
 import io.pbft.protocol.governance.Action;
 import io.pbft.protocol.membership.Feature;
+import io.pbft.protocol.membership.FeatureLevel;
 import io.pbft.protocol.membership.JarRules;
 import io.pbft.protocol.membership.ServiceReport;
 import io.pbft.protocol.membership.ServiceReport.Entry;
 import io.pbft.protocol.service.WorkLimits;
+import io.pbft.protocol.service.rules.JarBehavior;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
@@ -33,6 +35,7 @@ public final class JarRisks {
                     .findFirst()
                     .ifPresent(rules -> saved.put("steps", rules.limits().steps())
                             .put("depth", rules.limits().depth())
+                            .put("level", rules.level())
                             .put("optedOut", rules.has(Feature.JAR_LEVELS) && !rules.confirmsOutcomes()));
         }
         return config;
@@ -60,7 +63,23 @@ public final class JarRisks {
                             : "The activation turns the confirmation of outcomes off, so a jar that is not"
                                     + " deterministic can lose acknowledged writes.");
         }
+        if (!before.isMissingNode()
+                && !JarBehavior.FIXED_ENVIRONMENT.appliesAt(before.path("level").asInt())
+                && JarBehavior.FIXED_ENVIRONMENT.appliesAt(featureLevel(config))) {
+            risks.add("This is the service's first version at feature level 6, so it switches to the"
+                    + " root locale, UTC, UTF-8, StrictMath and insertion order in hash tables. Its indexes are"
+                    + " unavailable until they are rebuilt, and a row whose key changes becomes unreadable."
+                    + " Run 'pbft service try' on a new backup.");
+        }
         return risks;
+    }
+
+    /** Returns the feature level in a configuration that {@link #save} has completed. */
+    public static int featureLevel(JsonNode config) {
+        return config.path("jarRules")
+                .path(FeatureLevel.SERVICE)
+                .path("version")
+                .asInt(FeatureLevel.BASE);
     }
 
     private static void compare(String option, JsonNode saved, long after, long standard, List<String> risks) {

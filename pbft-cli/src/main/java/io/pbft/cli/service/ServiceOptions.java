@@ -1,5 +1,6 @@
 package io.pbft.cli.service;
 
+import io.pbft.audit.determinism.JarScan;
 import io.pbft.protocol.service.JarVersion;
 import io.pbft.replica.StateMachine;
 import io.pbft.replica.kv.KvStateMachine;
@@ -10,6 +11,7 @@ import io.pbft.replica.service.Services;
 import io.pbft.support.CliException;
 import io.pbft.support.jar.ServiceFiles;
 import io.pbft.support.jar.ServiceJar;
+import java.io.PrintWriter;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.Comparator;
@@ -57,6 +59,11 @@ public final class ServiceOptions {
     /** @throws CliException if a jar cannot be loaded */
     public void requireLoadable() {
         load(Services.of(new KvStateMachine()));
+    }
+
+    /** Prints the warnings of the scan for each jar. */
+    public void printWarnings(PrintWriter err) {
+        ServiceFiles.jarFiles(jarFiles).forEach(file -> JarScan.print(file, err));
     }
 
     /** Returns the earliest version of each service among the pinned jars that were named as files. */

@@ -174,9 +174,20 @@ public final class TrialJars {
         public Bytes apply(Operation operation, State state) {
             if (operation.payload().toUtf8().equals("tag2")
                     && state.get(Bytes.utf8("a")).isPresent()) {
-                state.put(Bytes.utf8("tags"), Bytes.utf8(String.join(",", Set.of("red", "blue"))));
+                state.put(
+                        Bytes.utf8("tags"),
+                        Bytes.utf8(String.join(",", saltedSet("red", "blue").toArray(String[]::new))));
             }
             return Bytes.EMPTY;
+        }
+
+        /** Calls the JDK's {@code Set.of} by reflection, because the loader would replace a direct call. */
+        private static Set<?> saltedSet(Object... elements) {
+            try {
+                return (Set<?>) Set.class.getMethod("of", Object[].class).invoke(null, (Object) elements);
+            } catch (ReflectiveOperationException e) {
+                throw new LinkageError("cannot call Set.of", e);
+            }
         }
 
         @Override

@@ -85,10 +85,19 @@ public final class BuggyPayments extends TypedService {
      * second slot, so two JVMs agree with a probability of 1 in 100,000.
      */
     private static int firstOfALargeSet() {
-        Integer[] routes = new Integer[100_000];
+        Object[] routes = new Object[100_000];
         for (int i = 0; i < routes.length; i++) {
             routes[i] = 2 * i;
         }
-        return Set.of(routes).iterator().next();
+        return (Integer) saltedSet(routes).iterator().next();
+    }
+
+    /** Calls the JDK's {@code Set.of} by reflection, because the loader would replace a direct call. */
+    private static Set<?> saltedSet(Object... elements) {
+        try {
+            return (Set<?>) Set.class.getMethod("of", Object[].class).invoke(null, (Object) elements);
+        } catch (ReflectiveOperationException e) {
+            throw new LinkageError("cannot call Set.of", e);
+        }
     }
 }

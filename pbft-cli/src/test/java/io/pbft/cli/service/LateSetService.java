@@ -25,7 +25,16 @@ public final class LateSetService extends TypedService {
             return true;
         });
         onTimer(Tick.class, (tick, tx) -> tx.setTimer("tick", tx.now().plusSeconds(30), tick));
-        onTimer(Expire.class, (end, tx) -> tx.put(Bytes.utf8("k"), Bytes.utf8("x".repeat(500) + Set.of(1, 2))));
+        onTimer(Expire.class, (end, tx) -> tx.put(Bytes.utf8("k"), Bytes.utf8("x".repeat(500) + saltedSet(1, 2))));
+    }
+
+    /** Calls the JDK's {@code Set.of} by reflection, because the loader would replace a direct call. */
+    private static Set<?> saltedSet(Object... elements) {
+        try {
+            return (Set<?>) Set.class.getMethod("of", Object[].class).invoke(null, (Object) elements);
+        } catch (ReflectiveOperationException e) {
+            throw new LinkageError("cannot call Set.of", e);
+        }
     }
 
     @Override

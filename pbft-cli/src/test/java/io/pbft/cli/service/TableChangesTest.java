@@ -157,6 +157,18 @@ class TableChangesTest {
     }
 
     @Test
+    void onlyTheFirstActivationAtLevel6RebuildsUnchangedIndexes() throws IOException {
+        start(5, LARGE);
+        replica.activate("pbft-features", 5, 6);
+        activate();
+        assertThat(progress().get(0).unavailableIndexes()).containsExactly("a", "b");
+        finish();
+        assertComplete(7);
+        activate();
+        assertThat(progress().get(0).unavailableIndexes()).isEmpty();
+    }
+
+    @Test
     void tableMatchesAModelWhileVersionsInterruptEachOther() throws IOException {
         Random random = new Random(1);
         start(5, LARGE);

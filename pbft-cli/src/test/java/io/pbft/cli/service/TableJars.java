@@ -74,7 +74,11 @@ final class TableJars {
     private TableJars() {}
 
     /** @param edits pairs of a text in the source and its replacement */
-    static synchronized PinnedJar of(Path directory, int version, String... edits) throws IOException {
+    static PinnedJar of(Path directory, int version, String... edits) throws IOException {
+        return PinnedJar.read(write(directory, version, edits));
+    }
+
+    static synchronized Path write(Path directory, int version, String... edits) throws IOException {
         String source = SOURCE;
         for (int i = 0; i < edits.length; i += 2) {
             assertThat(source).contains(edits[i]);
@@ -86,7 +90,7 @@ final class TableJars {
         Map<String, String> entries = new TreeMap<>(COMPILED.get(source));
         entries.put("META-INF/MANIFEST.MF", "Pbft-Service: shop\nPbft-Service-Version: " + version + "\n");
         entries.put(TestJars.PROVIDERS, "Shop");
-        return PinnedJar.read(TestJars.write(Files.createTempFile(directory, "shop", ".jar"), entries));
+        return TestJars.write(Files.createTempFile(directory, "shop", ".jar"), entries);
     }
 
     private static Map<String, String> compile(Path directory, String source) throws IOException {

@@ -163,6 +163,10 @@ public final class ActivationTrial {
         return settings.get();
     }
 
+    public int featureLevel() {
+        return settings.featureLevel();
+    }
+
     public List<String> organizations() {
         return ownership.organizations();
     }

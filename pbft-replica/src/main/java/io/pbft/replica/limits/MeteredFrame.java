@@ -1,6 +1,7 @@
 package io.pbft.replica.limits;
 
 import io.pbft.crypto.Bytes;
+import io.pbft.protocol.service.rules.InsertionOrderedSet;
 import java.lang.reflect.Array;
 import java.util.Collection;
 import java.util.Map;
@@ -121,7 +122,8 @@ public final class MeteredFrame {
         } else if (value != null && value.getClass().isArray()) {
             boolean isWide = value instanceof long[] || value instanceof double[];
             allocate(Array.getLength(value), copies * (isWide ? Long.BYTES : Integer.BYTES), frame);
-        } else if (value != null && value.getClass().getClassLoader() == null) {
+        } else if (value instanceof InsertionOrderedSet
+                || (value != null && value.getClass().getClassLoader() == null)) {
             // A collection of the jar is exempt, because its iterator has probes and its size() may have effects.
             int size =
                     value instanceof Collection<?> all ? all.size() : value instanceof Map<?, ?> map ? map.size() : 0;

@@ -1,5 +1,6 @@
 package io.pbft.replica.service;
 
+import io.pbft.replica.environment.JarEnvironment;
 import io.pbft.replica.limits.AgreedCode;
 import io.pbft.replica.limits.Instrumenter;
 import java.io.IOException;
@@ -10,10 +11,12 @@ import org.jspecify.annotations.Nullable;
 /** Loads a test's class path again with the instrumentation of a pinned jar, so that the test needs no jar file. */
 final class ClassPathLoader extends ClassLoader {
     private final AgreedCode agreedCode;
+    private final JarEnvironment environment;
 
-    ClassPathLoader(Class<?> provider) {
+    ClassPathLoader(Class<?> provider, int level) {
         super("pinned-jar", provider.getClassLoader());
         agreedCode = new AgreedCode(provider.getName(), name -> JarClassLoader.isSupplied(name) ? null : read(name));
+        environment = new JarEnvironment(provider.getName(), level);
         clearAssertionStatus();
     }
 
@@ -28,6 +31,7 @@ final class ClassPathLoader extends ClassLoader {
             throw new ClassNotFoundException(name);
         }
         byte[] code = Instrumenter.instrument(original, this, owner -> !JarClassLoader.isSupplied(owner), agreedCode);
+        code = environment.apply(code, this);
         return defineClass(name, code, 0, code.length);
     }
 

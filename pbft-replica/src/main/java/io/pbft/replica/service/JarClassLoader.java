@@ -2,6 +2,7 @@ package io.pbft.replica.service;
 
 import io.pbft.protocol.membership.JarRules;
 import io.pbft.protocol.service.rules.JarBehavior;
+import io.pbft.replica.environment.JarEnvironment;
 import io.pbft.replica.legacy.NewApi;
 import io.pbft.replica.limits.AgreedCode;
 import io.pbft.replica.limits.Instrumenter;
@@ -74,11 +75,14 @@ final class JarClassLoader extends ClassLoader {
     /** The feature level of the jar's activation. */
     private final int level;
 
+    private final JarEnvironment environment;
+
     final AgreedCode agreedCode;
 
     JarClassLoader(Map<String, byte[]> entries, String provider, int level) {
         super("pinned-jar", getPlatformClassLoader());
         this.level = level;
+        this.environment = new JarEnvironment(provider, level);
         this.limited = level >= JarRules.FIRST_LEVEL;
         this.content = limited ? new JarContent(entries) : null;
         this.entries = content == null ? entries : content.entries();
@@ -147,6 +151,7 @@ final class JarClassLoader extends ClassLoader {
                 code = api.hideMembers(code, new JarClasses(entries), this);
             }
             code = JdkGenerators.adapt(code, this, JarBehavior.JDK_GENERATORS.appliesAt(level));
+            code = environment.apply(code, this);
             return defineClass(name, code, 0, code.length, domain);
         } else if (!limited) {
             return getParent().loadClass(name);

@@ -77,16 +77,22 @@ public final class PinnedJar {
      * the state count towards its limits; see {@link #ofClass}.
      */
     public static PinnedJar of(String service, int version, Supplier<? extends ServiceProvider> providers) {
+        return withoutFile(service, version, level -> providers.get());
+    }
+
+    private static PinnedJar withoutFile(String service, int version, IntFunction<ServiceProvider> providers) {
         Digest digest = Digest.of(Bytes.utf8("pbft.test-jar " + service + " " + version));
-        return new PinnedJar(new JarVersion(service, version, digest), Map.of(), level -> providers.get());
+        return new PinnedJar(new JarVersion(service, version, digest), Map.of(), providers);
     }
 
     /**
      * Returns a substitute for tests, to which all {@linkplain io.pbft.protocol.service.WorkLimits limits} apply. It loads the
      * provider and its dependencies from the class path again, so they share no objects or static fields with the test.
+     * They also have a jar's fixed locale, time zone, charset and order of collections.
      */
     public static PinnedJar ofClass(String service, int version, Class<? extends ServiceProvider> provider) {
-        return of(service, version, () -> instantiate(provider.getName(), new ClassPathLoader(provider), true));
+        return withoutFile(
+                service, version, level -> instantiate(provider.getName(), new ClassPathLoader(provider, level), true));
     }
 
     /** Returns whether the file is a readable jar whose manifest has one of the two attributes. */
@@ -314,7 +320,10 @@ public final class PinnedJar {
         return newProvider(FeatureLevel.NEWEST);
     }
 
-    ServiceProvider newProvider(int level) {
+    /** Internal. Creates the provider as for an activation at this feature level. */
+    @ApiStatus.Internal
+    @SuppressWarnings("exports")
+    public ServiceProvider newProvider(int level) {
         return providers.apply(level);
     }
 }

@@ -261,7 +261,10 @@ public final class Table<K, V> {
     }
 
     Bytes digest(Index<?> index) {
-        return digests.computeIfAbsent(index.name, name -> IndexDigest.of(index, format.type(), format.version()));
+        Bytes code =
+                digests.computeIfAbsent(index.name, name -> IndexDigest.of(index, format.type(), format.version()));
+        // The same bytecode can compute different keys in the fixed environment.
+        return code.isEmpty() || !JarBehavior.FIXED_ENVIRONMENT.applies() ? code : code.concat(Bytes.utf8(":fixed"));
     }
 
     /** Records the row versions and the index functions, which the next activation compares with its own. */

@@ -24,6 +24,7 @@ import java.util.function.BinaryOperator;
  * @param conditions the suspensions, failed timers and table changes, from feature level 5 on
  * @param rules the rules of each service whose pinned jar has work limits. Releases before 0.7.0 report none
  * @param classPath the services other than pinned jars, with "" for the unnamed one, or none if they are unknown
+ * @param platform the Java release and the version of its time zone data, or "" before release 0.8.0
  */
 @JsonIgnoreProperties(ignoreUnknown = true)
 public record ServiceReport(
@@ -33,7 +34,8 @@ public record ServiceReport(
         List<String> withoutLimits,
         List<ServiceCondition> conditions,
         Map<String, JarRules> rules,
-        List<String> classPath) {
+        List<String> classPath,
+        String platform) {
     /** The report of a release before 0.5.0. */
     public static final ServiceReport NONE = new ServiceReport(List.of(), List.of(), false);
 
@@ -89,6 +91,19 @@ public record ServiceReport(
         classPath = Objects.requireNonNullElse(classPath, List.<String>of()).stream()
                 .filter(name -> name.matches("[a-z0-9-]{0,32}"))
                 .toList();
+        platform = platform != null && platform.matches("Java \\d{1,3} with time zone data \\w{1,16}") ? platform : "";
+    }
+
+    /** Creates a report without a platform. */
+    public ServiceReport(
+            List<Entry> active,
+            List<Entry> jars,
+            boolean hostsJars,
+            List<String> withoutLimits,
+            List<ServiceCondition> conditions,
+            Map<String, JarRules> rules,
+            List<String> classPath) {
+        this(active, jars, hostsJars, withoutLimits, conditions, rules, classPath, "");
     }
 
     /** Creates a report without conditions or rules. */

@@ -33,8 +33,8 @@ class PackageOrderTest {
                             + " backup governance admin recover ledger bench demo guest"),
             entry(
                     "io.pbft.replica",
-                    "text core journal outcome votes transfer limits legacy kv timer table schema service driver"
-                            + " frontend ledger recovery server"),
+                    "text core journal outcome votes transfer limits legacy environment kv timer table schema"
+                            + " service driver frontend ledger recovery server"),
             entry("io.pbft.replica.ledger", "files location proof replay"),
             entry(
                     "io.pbft.simulator",

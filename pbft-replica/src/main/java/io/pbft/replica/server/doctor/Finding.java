@@ -76,6 +76,7 @@ public record Finding(String code, boolean blocks, String what, String how, Stri
         GUESTS_ENABLED("The experimental guest service is enabled."),
         SERVICE_MISMATCH("Replica I runs a different service program than its peers."),
         VERSION_MISMATCH("The replicas run different versions."),
+        JAVA_MISMATCH("The replicas report different Java releases or time zone data."),
         REPLICA_DIVERGES("Replica I repeatedly diverges from the state of its peers."),
         EQUIVOCATION("Replica I signed conflicting messages."),
         INVALID_MESSAGES("Replica I sends invalid messages."),

@@ -1,9 +1,14 @@
 package io.pbft.replica.server.doctor;
 
 import io.pbft.protocol.Quorum;
+import io.pbft.protocol.membership.ServiceReport;
 import io.pbft.replica.server.status.ProbeResult;
+import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
+import java.util.TreeMap;
+import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
 /**
@@ -25,6 +30,33 @@ public final class StrictChecks {
                                 + " because the next rejoin reads it from the secret. Start a new era instead, for"
                                 + " example by raising requestTimeoutMillis by 1 with 'pbft params set'."))
                 .toList();
+    }
+
+    /** Compares the JDKs if the cluster runs a jar. The reports cannot be verified, so the finding blames no replica. */
+    public static Optional<Finding> platforms(Quorum quorum, List<ProbeResult> probes) {
+        List<ServiceReport> reports = new ArrayList<>();
+        Map<String, List<Integer>> replicas = new TreeMap<>();
+        for (ProbeResult seen : probes) {
+            ServiceReport report = seen.news() == null
+                    ? ServiceReport.NONE
+                    : seen.news().status().services();
+            reports.add(report);
+            replicas.computeIfAbsent(report.platform(), platform -> new ArrayList<>())
+                    .add(seen.id());
+        }
+        replicas.remove("");
+        boolean runsJar = ServiceReport.confirmed(reports, quorum.weak()).stream()
+                .anyMatch(service -> !service.sha256().isEmpty());
+        return !runsJar || replicas.size() < 2
+                ? Optional.empty()
+                : Optional.of(new Finding(
+                        false,
+                        Finding.Kind.JAVA_MISMATCH.summary(),
+                        replicas.entrySet().stream()
+                                .map(group -> "Replicas " + group.getValue() + " report " + group.getKey() + ".")
+                                .collect(Collectors.joining(" ")),
+                        "Install the same JDK on all replicas, unless no service uses regional time zones, localized"
+                                + " text or the text of a double."));
     }
 
     public static Optional<Finding> sizeLimit(Quorum quorum, List<ProbeResult> probes) {

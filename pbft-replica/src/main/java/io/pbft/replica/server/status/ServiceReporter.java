@@ -18,6 +18,7 @@ import io.pbft.replica.server.config.ServiceBuild;
 import io.pbft.replica.service.PinnedServices;
 import io.pbft.replica.table.TableProgress;
 import io.pbft.replica.timer.FailedTimers;
+import java.time.zone.ZoneRulesProvider;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
@@ -36,6 +37,9 @@ public final class ServiceReporter {
     private static final int JARS_MAX = 256;
 
     private static final int CONDITIONS_MAX = 256;
+
+    private static final String PLATFORM = "Java " + Runtime.version().feature() + " with time zone data "
+            + ZoneRulesProvider.getVersions("UTC").lastKey();
 
     private final JarServices machine;
     private final Pacer jarStarts = new Pacer();
@@ -173,6 +177,7 @@ public final class ServiceReporter {
                 withoutLimits,
                 conditions,
                 rules,
-                machine.machine().classPathServiceNames());
+                machine.machine().classPathServiceNames(),
+                PLATFORM);
     }
 }

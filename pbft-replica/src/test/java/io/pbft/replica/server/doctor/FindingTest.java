@@ -118,6 +118,26 @@ class FindingTest {
                         + conditions + "]}");
     }
 
+    private void runsOn(int id, String platform, String active) {
+        says(id, "'state':'NORMAL','services':{'active':[" + active + "],'jars':[],'platform':'" + platform + "'}");
+    }
+
+    @ParameterizedTest
+    @ValueSource(strings = {"Java 25 with time zone data 2025a", "Java 17 with time zone data 2026b"})
+    void differentJdksAreReportedOnlyIfTheClusterRunsAJar(String other) {
+        String jar = "{'name':'bank','version':1,'kind':'pinned','sha256':'" + "a".repeat(64) + "'}";
+        each(2, id -> runsOn(id, "Java 17 with time zone data 2025a", ""));
+        runsOn(3, other, jar);
+        assertThat(StrictChecks.platforms(cluster.quorum(), seen)).isEmpty();
+
+        each(2, id -> runsOn(id, "Java 17 with time zone data 2025a", jar));
+        assertThat(StrictChecks.platforms(cluster.quorum(), seen).orElseThrow().how())
+                .contains("[0, 1] report Java 17", "[3] report " + other);
+
+        runsOn(3, "that replica 0 is faulty", jar);
+        assertThat(StrictChecks.platforms(cluster.quorum(), seen)).isEmpty();
+    }
+
     @Test
     void missingJarIsReportedUnlessItIsReplacedOrSuspended() {
         String jar = "{'name':'bank','version':1,'kind':'pinned','sha256':'" + "a".repeat(64) + "'}";
@@ -425,7 +445,7 @@ class FindingTest {
                     case CLIENT_THROTTLED, CLIENT_NOT_READING -> burdened(kind);
                     case HANDSHAKE_SLOTS_EXHAUSTED ->
                         after(() -> bears(3, List.of(), List.of(), List.of("192.0.2.7")), List.of(3));
-                    case REJOINED_WITH_OLD_KEY, NO_SIZE_LIMIT, GUESTS_ENABLED ->
+                    case REJOINED_WITH_OLD_KEY, NO_SIZE_LIMIT, GUESTS_ENABLED, JAVA_MISMATCH ->
                         throw new IllegalArgumentException(kind + " needs pbft doctor --strict");
                     case TOO_MANY_JOURNALS_LOST, JOURNAL_LOST, CHARTER_DROPPED, DATA_CORRUPT, DATA_DIRECTORY_UNUSABLE ->
                         throw new IllegalArgumentException(kind + " is read from folders, by pbft doctor");
@@ -442,6 +462,7 @@ class FindingTest {
                 "REJOINED_WITH_OLD_KEY",
                 "NO_SIZE_LIMIT",
                 "GUESTS_ENABLED",
+                "JAVA_MISMATCH",
                 "DATA_CORRUPT",
                 "DATA_DIRECTORY_UNUSABLE"
             })

@@ -29,7 +29,10 @@ public enum JarBehavior {
     ROW_VERSIONS(5),
 
     /** A write can replace or delete an unreadable row, and reads skip the index entries that this leaves behind. */
-    TOLERATES_UNREADABLE_ROWS(5);
+    TOLERATES_UNREADABLE_ROWS(5),
+
+    /** The class loader replaces the machine's defaults, such as the locale and the order of hash tables, with constants. */
+    FIXED_ENVIRONMENT(6);
 
     private final int firstLevel;
 

@@ -104,10 +104,19 @@ public final class BuggyService extends TypedService {
 
     /** The iteration starts at a slot that differs between JVMs. Two of them agree with a probability of 1 in 100,000. */
     private static int firstOfALargeSet() {
-        Integer[] elements = new Integer[100_000];
+        Object[] elements = new Object[100_000];
         for (int i = 0; i < elements.length; i++) {
             elements[i] = 2 * i;
         }
-        return Set.of(elements).iterator().next();
+        return (Integer) saltedSet(elements).iterator().next();
+    }
+
+    /** Calls the JDK's {@code Set.of} by reflection, because the loader would replace a direct call. */
+    private static Set<?> saltedSet(Object... elements) {
+        try {
+            return (Set<?>) Set.class.getMethod("of", Object[].class).invoke(null, (Object) elements);
+        } catch (ReflectiveOperationException e) {
+            throw new LinkageError("cannot call Set.of", e);
+        }
     }
 }

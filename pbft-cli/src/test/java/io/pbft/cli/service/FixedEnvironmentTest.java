@@ -1,0 +1,235 @@
+package io.pbft.cli.service;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.SoftAssertions.assertSoftly;
+
+import ch.qos.logback.classic.spi.ILoggingEvent;
+import ch.qos.logback.core.read.ListAppender;
+import io.pbft.audit.determinism.JarScan;
+import io.pbft.audit.determinism.JvmComparison;
+import io.pbft.audit.determinism.Workload;
+import io.pbft.checkpoint.store.MemoryStateStore;
+import io.pbft.cli.CommandRun;
+import io.pbft.crypto.Bytes;
+import io.pbft.crypto.Digest;
+import io.pbft.protocol.membership.ClusterIds;
+import io.pbft.protocol.service.Query;
+import io.pbft.protocol.service.Service;
+import io.pbft.replica.driver.ActivationTrial;
+import io.pbft.replica.environment.JarEnvironment;
+import io.pbft.replica.kv.KvStateMachine;
+import io.pbft.replica.service.JarStore;
+import io.pbft.replica.service.PinnedJar;
+import io.pbft.replica.service.Services;
+import io.pbft.replica.service.TypedService;
+import io.pbft.testing.InMemoryState;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.Locale;
+import java.util.Optional;
+import java.util.TimeZone;
+import java.util.stream.Collectors;
+import java.util.stream.IntStream;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+import org.slf4j.LoggerFactory;
+
+/** Evaluates expressions in a pinned jar, on a machine whose defaults are unusual. */
+class FixedEnvironmentTest {
+    /** Each line has an expression and its text at level 6. The jar's query has the number of the line. */
+    private static final List<String[]> CASES =
+            """
+            String.format("%.2f%n%%n", 1.5).replace((char) 10, '/') => 1.50/%n
+            logged() => 2 true false
+            "I".toLowerCase() + "%,d".formatted(1000) => i1,000
+            Optional.of("i").map(String::toUpperCase).get() + Optional.empty().orElseGet("I"::toLowerCase) => Ii
+            new DecimalFormat("0.0").format(2) + DecimalFormat.getInstance().format(.5) => 2.00.5
+            MessageFormat.format("{0} ", 1.5) + new Scanner("2.5").nextDouble() => 1.5 2.5
+            new SimpleDateFormat("HH:mm").format(0) + new SimpleDateFormat(" HH") {}.format(0) => 00:00 00
+            Optional.of("HH").map(SimpleDateFormat::new).get().format(0) => 00
+            java.time.ZoneOffset.systemDefault() + Calendar.getInstance().getTimeZone().getID() => UTCUTC
+            DateTimeFormatter.ofLocalizedDate(FormatStyle.LONG).getLocale().toLanguageTag() => und
+            IntStream.range(1, 999).allMatch(i -> Math.pow(i, .37) == StrictMath.pow(i, .37)) => true
+            Set.of(5, 3, 9, 1, 7) + "" + Set.copyOf(List.of(5, 3, 5, 9, 1)) => [5, 3, 9, 1, 7][5, 3, 9, 1]
+            Map.copyOf(Map.of(5, 0, 3, 0, 9, 0, 1, 0)) => {5=0, 3=0, 9=0, 1=0}
+            Set.of(1, 1) => java.lang.IllegalArgumentException
+            Set.of(1, null) => java.lang.NullPointerException
+            Set.of(1, 2).remove(1) => java.lang.UnsupportedOperationException
+            Map.of(1, 2, 1, 3) => java.lang.IllegalArgumentException
+            Map.copyOf(Collections.singletonMap(1, null)) => java.lang.NullPointerException
+            Stream.of(2, 1).collect(toCollection(HashSet::new)) + "" + Stream.of(2, 1).collect(toSet()) => [2, 1][2, 1]
+            Stream.of(2, 1, 2).collect(groupingBy(n -> n)) => {2=[2, 2], 1=[1]}
+            Stream.of(2, 1, 3).collect(toUnmodifiableMap(n -> n, n -> 0)) => {2=0, 1=0, 3=0}
+            Stream.of(1, 1).collect(toMap(n -> n, n -> n)) => java.lang.IllegalStateException
+            new HashMap<Integer, Integer>() {{ put(3, 0); super.clear(); super.put(2, 0); put(1, 0); }} => {2=0, 1=0}
+            io.pbft.protocol.service.Format.json(Tags.class).encode(new Tags(Set.of(2, 1))).toUtf8() => {"ids":[1,2]}
+            new ArrayList<>(Set.copyOf(IntStream.range(0, 999).boxed().toList())).size() => 999
+            """.lines().map(line -> line.split(" => ", 2)).toList();
+
+    private static final String IMPORTS = """
+            import static java.util.stream.Collectors.*;
+            import java.text.*; import java.time.format.*; import java.util.*; import java.util.stream.*;
+            """;
+
+    private static final String MEMBERS = """
+            public record Tags(Set<Integer> ids) {}
+            static String logged() {
+                var log = org.slf4j.LoggerFactory.getLogger("shop");
+                int[] calls = {0};
+                Object argument = new Object() { public String toString() { return "call " + ++calls[0]; } };
+                log.info("{}", argument);
+                log.atInfo().addArgument(() -> argument).setCause(new Exception("why")).log("{}");
+                log.debug("{}", argument);
+                return calls[0] + " " + log.isInfoEnabled() + " " + log.isDebugEnabled();
+            }
+            public Optional<Bytes> sampleQuery(long number, java.util.random.RandomGenerator random) {
+                return Optional.of(io.pbft.protocol.service.Service.prefix("shop").concat(Bytes.utf8("case 1")));
+            }
+            """;
+
+    private static final int FORMAT = 0;
+    private static final int LOGGING = 1;
+
+    private static Path file;
+
+    private final Locale locale = Locale.getDefault();
+    private final TimeZone zone = TimeZone.getDefault();
+    private final ch.qos.logback.classic.Logger logger =
+            (ch.qos.logback.classic.Logger) LoggerFactory.getLogger("shop");
+
+    @BeforeAll
+    static void compile(@TempDir Path temp) throws IOException {
+        String cases = IntStream.range(0, CASES.size())
+                .mapToObj(i -> "if (key == " + i + ") return Bytes.utf8(\"\" + (" + CASES.get(i)[0] + "));\n")
+                .collect(Collectors.joining());
+        file = TableJars.write(
+                temp, 1, "import java.util.*;", IMPORTS, "/*members*/", MEMBERS, "var range", cases + "var range");
+    }
+
+    @BeforeEach
+    void changeDefaults() {
+        Locale.setDefault(Locale.forLanguageTag("tr-TR"));
+        TimeZone.setDefault(TimeZone.getTimeZone("Pacific/Chatham"));
+        System.clearProperty(JarEnvironment.LOG_LEVEL_PROPERTY);
+        logger.setLevel(ch.qos.logback.classic.Level.OFF);
+    }
+
+    @AfterEach
+    void restoreDefaults() {
+        Locale.setDefault(locale);
+        TimeZone.setDefault(zone);
+        logger.setLevel(null);
+        logger.detachAndStopAllAppenders();
+    }
+
+    private static Digest clusterAt(int level) {
+        return ClusterIds.withGeneration(Digest.ZERO, level);
+    }
+
+    private static ActivationTrial activatedAt(int level) throws IOException {
+        PinnedJar jar = PinnedJar.read(file);
+        ActivationTrial replica = new ActivationTrial(
+                clusterAt(level),
+                List.of(),
+                List.of(),
+                new MemoryStateStore(new MemoryStateStore.Disk()),
+                Services.of(new KvStateMachine()).withJars(JarStore.of().add(jar)));
+        assertThat(replica.activate(jar.version(), Optional.empty()).failure()).isEmpty();
+        replica.activate("pbft-features", level, 6);
+        return replica;
+    }
+
+    private static ActivationTrial.Call call(ActivationTrial replica, int line) {
+        return replica.query(Service.prefix("shop").concat(Bytes.utf8("case " + line)));
+    }
+
+    private static String text(ActivationTrial replica, int line) {
+        return call(replica, line).result().content().toUtf8();
+    }
+
+    @Test
+    void resultsIgnoreTheMachine() throws IOException {
+        ActivationTrial replica = activatedAt(6);
+        assertSoftly(softly -> IntStream.range(0, CASES.size())
+                .forEach(i ->
+                        softly.assertThat(text(replica, i)).as(CASES.get(i)[0]).isEqualTo(CASES.get(i)[1])));
+    }
+
+    @Test
+    void releasedJarKeepsTheDefaultsOfItsReplica() throws IOException {
+        ActivationTrial replica = activatedAt(5);
+        assertThat(text(replica, FORMAT)).startsWith("1,50");
+        assertThat(text(replica, LOGGING)).isEqualTo("0 false false");
+    }
+
+    @Test
+    void substitutesCostAsMuchAsTheOriginals() throws IOException {
+        for (int line : List.of(FORMAT, CASES.size() - 1)) {
+            assertThat(call(activatedAt(6), line).usage())
+                    .isEqualTo(call(activatedAt(5), line).usage());
+        }
+    }
+
+    @Test
+    void realLoggerReceivesOnlyFinishedText() throws IOException {
+        ListAppender<ILoggingEvent> events = new ListAppender<>();
+        events.start();
+        logger.addAppender(events);
+        logger.setLevel(ch.qos.logback.classic.Level.TRACE);
+
+        assertThat(text(activatedAt(6), LOGGING)).isEqualTo("2 true false");
+        assertThat(events.list).map(ILoggingEvent::getMessage).containsExactly("call 1", "call 2");
+        assertThat(events.list.get(1).getThrowableProxy().getMessage()).isEqualTo("java.lang.Exception: why");
+    }
+
+    @Test
+    void commandsEvaluateTheLogArgumentsOfAReleasedJarLikeADefaultReplica() throws IOException {
+        CommandRun.of("version");
+        assertThat(logger.isInfoEnabled()).isFalse();
+        assertThat(text(activatedAt(5), LOGGING)).isEqualTo("2 true false");
+    }
+
+    @Test
+    @Tag("slow")
+    void comparisonOfJvmsVariesTheLogLevelOfAReleasedJar(@TempDir Path temp) throws Exception {
+        PinnedJar jar = PinnedJar.read(file);
+        Workload workload = new Workload(clusterAt(5), List.of(), List.of(), List.of(file), List.of());
+        workload.activate(jar.version(), Optional.empty());
+        workload.addSamples(jar.newProvider(), 1, 0, 1);
+        assertThat(JvmComparison.run(workload, temp, JvmComparison.STEP_TIMEOUT)
+                        .difference()
+                        .orElseThrow())
+                .contains("0 false false", "3 true true");
+    }
+
+    @Test
+    void scanOmitsTheCallsThatTheLoaderReplaces() {
+        assertThat(JarScan.warnings(file, 5).toString()).contains("String.format", "Math.pow", "Set.of has");
+        assertThat(JarScan.warnings(file, 6))
+                .filteredOn(warning -> !warning.contains("batch budget") && !warning.contains("overrides migrate"))
+                .singleElement()
+                .asString()
+                .contains("Calendar.getInstance reads the clock");
+    }
+
+    public record Price() implements Query<String> {}
+
+    public static final class Prices extends TypedService {
+        public Prices() {
+            super("prices");
+            onQuery(Price.class, (price, view) -> String.format("%.1f", 1.5));
+        }
+    }
+
+    @Test
+    void unitTestOfTheStarterHasTheSameEnvironment() {
+        TypedService service =
+                (TypedService) PinnedJar.ofClass("prices", 1, Prices.class).newProvider();
+        assertThat(new InMemoryState().call(service, new Price())).isEqualTo("1.5");
+    }
+}
