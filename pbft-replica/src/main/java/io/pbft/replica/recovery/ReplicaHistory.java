@@ -92,6 +92,7 @@ public record ReplicaHistory(
     /** Returns whether execution has stopped at this unstable checkpoint (rule: checkpoint before a jar change). */
     boolean awaitsJarChangeAt(long seq) {
         return signedRoot(seq).isPresent()
+                && journal.outcomes().lastComputedSeq() <= seq
                 && journal.batches().stream()
                         .filter(next -> next.certificate().seq() == seq + 1)
                         .filter(next ->
