@@ -14,8 +14,11 @@ import io.pbft.replica.Operation;
 import io.pbft.replica.StateMachine;
 import io.pbft.replica.service.ServiceProvider;
 import io.pbft.simulator.CharterCluster.Violation;
+import io.pbft.simulator.model.ModelCheck;
 import io.pbft.simulator.world.SplitMix64;
 import java.util.Random;
+import java.util.Set;
+import java.util.stream.IntStream;
 import java.util.stream.LongStream;
 
 /**
@@ -47,7 +50,11 @@ public final class JarChangeScenario {
         long session = proposeAfterWrites(withDivergence);
         for (int left = random.nextInt(4); left > 0; left--) {
             cluster.sleep(random.nextInt(100));
-            cluster.restart(random.nextInt(4));
+            switch (random.nextInt(4)) {
+                case 0 -> cluster.stop(0);
+                case 1 -> IntStream.range(0, 4).forEach(cluster::restart);
+                default -> cluster.restart(random.nextInt(4));
+            }
         }
         if (withDivergence) {
             cluster.runUntil(
@@ -61,6 +68,8 @@ public final class JarChangeScenario {
                 write("");
             }
         }
+        ModelCheck model = new ModelCheck(cluster.genesis.quorum(), cluster.genesis.parameters(), Set.of(0));
+        cluster.modelSteps.forEach(step -> model.apply(step).ifPresent(problem -> require(false, problem)));
     }
 
     /** Returns whether the change of a correct jar waits for a checkpoint of the earlier writes. */

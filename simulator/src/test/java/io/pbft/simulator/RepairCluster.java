@@ -27,6 +27,7 @@ import io.pbft.protocol.message.OutcomeVote;
 import io.pbft.protocol.message.PreparedBatch;
 import io.pbft.protocol.message.Signed;
 import io.pbft.protocol.message.client.ReadReply;
+import io.pbft.protocol.message.client.Refusal;
 import io.pbft.protocol.message.client.Reply;
 import io.pbft.protocol.message.client.Request;
 import io.pbft.protocol.repair.ApprovedRepair;
@@ -48,6 +49,7 @@ import io.pbft.simulator.byzantine.ByzantineReplica;
 import io.pbft.simulator.byzantine.CollusionState;
 import io.pbft.simulator.check.RunCheckers;
 import io.pbft.simulator.check.SubscriptionCheck;
+import io.pbft.simulator.model.ModelStep;
 import io.pbft.simulator.node.ReplicaNode;
 import io.pbft.simulator.node.RunObserver;
 import io.pbft.simulator.node.SimulatedIds;
@@ -102,6 +104,8 @@ final class RepairCluster {
     final long[] repliedSeqs = new long[4];
 
     final List<ReadReply> readReplies = new ArrayList<>();
+    final List<Refusal> refusals = new ArrayList<>();
+    final List<ModelStep> modelSteps = new ArrayList<>();
     final OutcomeCheck outcomeCheck = new OutcomeCheck();
     long registrationSeq;
 
@@ -159,6 +163,7 @@ final class RepairCluster {
                 switch (method.getName()) {
                     case "onEffect" -> onEffect((int) args[0], (Effect) args[1]);
                     case "onSent" -> onSent((int) args[0], (Message) args[1]);
+                    case "onModelStep" -> modelSteps.add((ModelStep) args[0]);
                     case "onStarted" -> hasDivergenceProof[(int) args[0]] = false;
                     case "onJournalEntryDurable" ->
                         outcomeCheck.onJournalEntryDurable((int) args[0], (JournalEntry) args[1]);
@@ -235,6 +240,8 @@ final class RepairCluster {
             reply.items().forEach(item -> onReply(replica, item.leaf()));
         } else if (message instanceof ReadReply read) {
             readReplies.add(read);
+        } else if (message instanceof Refusal refusal) {
+            refusals.add(refusal);
         } else if (message instanceof Signed<?> any
                 && any.statement() instanceof OutcomeVote vote
                 && replicas.get(replica).acceptedRepair().stream()

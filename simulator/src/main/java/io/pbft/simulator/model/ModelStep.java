@@ -14,6 +14,7 @@ import java.util.List;
     @JsonSubTypes.Type(value = ModelStep.Prepare.class, name = "PREPARE"),
     @JsonSubTypes.Type(value = ModelStep.Commit.class, name = "COMMIT"),
     @JsonSubTypes.Type(value = ModelStep.Execute.class, name = "execute"),
+    @JsonSubTypes.Type(value = ModelStep.AwaitJarChange.class, name = "jar"),
     @JsonSubTypes.Type(value = ModelStep.SendCheckpoint.class, name = "CHECKPOINT"),
     @JsonSubTypes.Type(value = ModelStep.Stabilize.class, name = "stable"),
     @JsonSubTypes.Type(value = ModelStep.Install.class, name = "install"),
@@ -40,6 +41,8 @@ public sealed interface ModelStep {
             return "executed sequence number " + s.seq();
         } else if (this instanceof SendCheckpoint s) {
             return "sent a CHECKPOINT for sequence number " + s.seq();
+        } else if (this instanceof AwaitJarChange s) {
+            return "took checkpoint " + s.seq() + " before the change of a jar";
         } else if (this instanceof Stabilize s) {
             return "marked checkpoint " + s.seq() + " as stable";
         } else if (this instanceof Install s) {
@@ -68,6 +71,9 @@ public sealed interface ModelStep {
 
     /** CHECKPOINT. */
     record SendCheckpoint(int by, long seq) implements ModelStep {}
+
+    /** Takes a checkpoint at {@code seq} that the change of a jar may require. The specification has no jars. */
+    record AwaitJarChange(int by, long seq) implements ModelStep {}
 
     /** The window begins at the stable checkpoint {@code seq}. */
     record Stabilize(int by, long seq) implements ModelStep {}

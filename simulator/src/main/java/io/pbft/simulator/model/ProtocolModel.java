@@ -103,6 +103,8 @@ final class ProtocolModel {
      */
     private final Map<Integer, Long> undoneSeqs = new TreeMap<>();
 
+    private final Set<Long> jarCheckpoints = new HashSet<>();
+
     /** The last sequence number that replicas may vote on, once the era boundary is known. */
     private long boundarySeq = Long.MAX_VALUE;
 
@@ -147,6 +149,7 @@ final class ProtocolModel {
         ProtocolModel copy =
                 new ProtocolModel(members, baseSeq, nullBatchId, replicaStates.clone(), sentMessages.copy());
         copy.boundarySeq = boundarySeq;
+        copy.jarCheckpoints.addAll(jarCheckpoints);
         decidedBatches.forEach((seq, batches) -> copy.decidedBatches.put(seq, new HashMap<>(batches)));
         return copy;
     }
@@ -181,6 +184,8 @@ final class ProtocolModel {
             return execute(s);
         } else if (step instanceof ModelStep.SendCheckpoint s) {
             return sendCheckpoint(s);
+        } else if (step instanceof ModelStep.AwaitJarChange s) {
+            return awaitJarChange(s);
         } else if (step instanceof ModelStep.Stabilize s) {
             return stabilize(s);
         } else if (step instanceof ModelStep.Install s) {
@@ -344,11 +349,21 @@ final class ProtocolModel {
     }
 
     /**
-     * Checkpoints are allowed at multiples of the interval and at null requests. Replicas whose states differ use null
-     * requests beyond the usual end of a window or era to try to agree on a state again.
+     * Checkpoints are allowed at multiples of the interval, before jar changes and at null requests. Replicas whose states
+     * differ use null requests beyond the usual end of a window or era to try to agree on a state again.
      */
     private boolean mayHaveCheckpoint(ReplicaState r, long seq) {
-        return (seq - baseSeq) % r.checkpointInterval == 0 || isDecided(seq, nullBatchId);
+        return (seq - baseSeq) % r.checkpointInterval == 0
+                || isDecided(seq, nullBatchId)
+                || jarCheckpoints.contains(seq);
+    }
+
+    private @Nullable String awaitJarChange(ModelStep.AwaitJarChange s) {
+        if (!mayHaveCheckpoint(replicaStates[s.by()], s.seq()) && !decidedBatches.containsKey(s.seq() + 1)) {
+            return "the next batch has not committed";
+        }
+        jarCheckpoints.add(s.seq());
+        return null;
     }
 
     private @Nullable String sendCheckpoint(ModelStep.SendCheckpoint s) {

@@ -64,6 +64,7 @@ public final class StepRecorder {
     };
 
     private long stableSeq;
+    private long unconfirmedJarSeq = -1;
 
     /**
      * The views entered only in memory. Each becomes a step with the first vote that depends on it, because the
@@ -115,6 +116,9 @@ public final class StepRecorder {
             @Override
             public void step(Input input, Effects out) {
                 core.step(input, effects);
+                if (input instanceof Input.UnconfirmedJarActive active) {
+                    unconfirmedJarSeq = active.seq();
+                }
                 // The core may skip this state in favor of a later one, but it is still on disk after a crash.
                 if (input instanceof Input.StateInstalled installed
                         && core.report().lastExecuted() <= installed.seq()) {
@@ -152,6 +156,8 @@ public final class StepRecorder {
     private void onEffect(Effect effect) {
         if (effect instanceof Effect.Execute execute) {
             stepSink.accept(new ModelStep.Execute(self, execute.seq(), batchId(execute.orderedDigest())));
+        } else if (effect instanceof Effect.TakeSnapshot snapshot && snapshot.seq() == unconfirmedJarSeq) {
+            stepSink.accept(new ModelStep.AwaitJarChange(self, snapshot.seq()));
         } else if (effect instanceof Effect.PersistStableProof proof) {
             recordStable(proof.stable());
         } else if (effect instanceof Effect.TruncateJournal truncate) {
