@@ -254,6 +254,11 @@ final class CallTracker {
                                 ? new ClosedException("the client was closed before the read was answered")
                                 : new ReadTimeoutException(
                                         "the read was not answered before its deadline" + causeSuffix()));
+            case READ_UNCONFIRMED ->
+                fail(
+                        call,
+                        new ReadTimeoutException("the stale read was not answered, because no quorum has confirmed the"
+                                + " replicas' state in time. Retry later, or run 'pbft doctor' to find the cause"));
             case UNKNOWN -> {
                 AbandonedOperation operation = new AbandonedOperation(call.operation, new CompletableFuture<>());
                 abandonedOperations.put(ticket, operation);

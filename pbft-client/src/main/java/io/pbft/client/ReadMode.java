@@ -14,7 +14,9 @@ public enum ReadMode {
      * At least f + 1 replicas, and therefore one correct replica, reply from committed state. The result was current at
      * some point, but it may be stale, and a later read may return an older state. {@link Reply#seq()} is a lower bound
      * for the state that was read. Without f + 1 matching replies, the read falls back to ordering, which needs a quorum. With a
-     * pinned jar, replicas reply from their last confirmed state, but not while an administrative request is unconfirmed.
+     * pinned jar, replicas reply from their last confirmed state. If that state is unavailable, for example behind an
+     * unconfirmed administrative request, the read waits. Once the confirmation is overdue, new reads fail immediately with a
+     * {@link ReadTimeoutException}.
      */
     STALE,
     /**

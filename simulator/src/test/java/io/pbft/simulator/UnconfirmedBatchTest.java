@@ -2,18 +2,18 @@ package io.pbft.simulator;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.pbft.checkpoint.journal.JournalEntry;
 import io.pbft.crypto.Bytes;
 import io.pbft.protocol.ReplyLeaf;
 import io.pbft.protocol.governance.Action;
 import io.pbft.protocol.membership.FeatureLevel;
 import io.pbft.protocol.message.client.ReadReply;
 import io.pbft.protocol.message.client.ReadRequest;
+import io.pbft.protocol.message.client.Refusal;
 import io.pbft.protocol.service.Service;
 import java.util.List;
-import java.util.Set;
-import java.util.stream.Collectors;
 import java.util.stream.IntStream;
+import java.util.stream.LongStream;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** Tests a cluster that cannot confirm its last batch, because its outcomes split two against two. */
@@ -45,37 +45,18 @@ class UnconfirmedBatchTest {
         return cluster.readReplies;
     }
 
-    private Set<Long> orderedSeqs() {
-        return RepairCluster.CORRECT.stream()
-                .flatMap(id -> cluster.replicas.get(id).journalDisk().entries().stream())
-                .filter(entry -> entry.kind() == JournalEntry.Kind.OUTCOME)
-                .map(JournalEntry::seq)
-                .collect(Collectors.toSet());
-    }
-
-    /** An approved repair would not list such a batch. */
     @Test
-    void restartedPrimaryOrdersNoFurtherBatch() {
-        confirmOneWrite();
-        write("split");
-        cluster.sleep(2_000);
-        Set<Long> ordered = orderedSeqs();
-        write("waiting");
-
-        for (int round = 0; round < 3; round++) {
-            IntStream.range(0, 4).forEach(cluster::stop);
-            IntStream.range(0, 4).forEach(cluster::restart);
-            cluster.sleep(3_000);
-        }
-
-        assertThat(orderedSeqs()).isEqualTo(ordered);
+    @Tag("slow")
+    void noFurtherBatchPreparesAfterRestarts() {
+        assertThat(LongStream.rangeClosed(1, Long.getLong("pause.seeds", 6)).mapToObj(PauseScenario::firstViolation))
+                .containsOnly("");
     }
 
     @Test
     void onlyStaleReadsAreAnsweredFromTheConfirmedState() {
         ReplyLeaf confirmed = confirmOneWrite();
         write("split");
-        cluster.sleep(500);
+        cluster.sleep(2_000);
         cluster.stop(0);
         cluster.stop(3);
 
@@ -85,6 +66,7 @@ class UnconfirmedBatchTest {
             assertThat(reply.timeMillis()).isEqualTo(confirmed.timeMillis());
         });
         assertThat(read(true)).isEmpty();
+        assertThat(cluster.refusals).isEmpty();
     }
 
     @Test
@@ -92,8 +74,32 @@ class UnconfirmedBatchTest {
         confirmOneWrite();
         cluster.propose(new Action.ChangeJar(
                 cluster.jar(2, "").version(), cluster.jar(1, "").version().digest()));
-        cluster.sleep(500);
+        cluster.sleep(2L * cluster.genesis.parameters().statusIntervalMillis());
 
         assertThat(read(false)).isEmpty();
+        assertThat(cluster.refusals).isEmpty();
+
+        cluster.sleep(1_000);
+        assertThat(read(false)).isEmpty();
+        assertThat(cluster.refusals).hasSize(3).containsOnly(Refusal.ofRead(1));
+    }
+
+    @Test
+    void staleReadIsRefusedIfARollbackCannotCatchUp() {
+        long seq = confirmOneWrite().seq();
+        splits = false;
+        while (seq < cluster.genesis.parameters().checkpointInterval() - 1) {
+            seq = cluster.await(write("more")).seq();
+        }
+        cluster.sleep(100);
+        splits = true;
+        write("split at a checkpoint");
+        cluster.sleep(500);
+        IntStream.range(0, 4).forEach(cluster::stop);
+        List.of(1, 2).forEach(cluster::restart);
+        cluster.sleep(2_000);
+
+        assertThat(read(false)).isEmpty();
+        assertThat(cluster.refusals).hasSize(2).containsOnly(Refusal.ofRead(1));
     }
 }

@@ -15,5 +15,7 @@ public enum CallFailure {
     /** The operation was sent, and then the replicas evicted the session. Its outcome will remain unknown. */
     SESSION_LOST,
     /** A read received no reply. It had no effect. */
-    READ_UNANSWERED
+    READ_UNANSWERED,
+    /** Too few replicas have a confirmed state for a stale read. */
+    READ_UNCONFIRMED
 }

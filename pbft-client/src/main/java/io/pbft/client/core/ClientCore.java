@@ -299,7 +299,14 @@ public final class ClientCore {
             case READ_REPLY ->
                 reads.onReply(from.index(), message.message(ReadReply.class), tick, out)
                         .ifPresent(this::countIgnored);
-            case REFUSAL -> replyCollector.onRefusal(from.index(), message.message(Refusal.class), tick, out);
+            case REFUSAL -> {
+                Refusal refusal = message.message(Refusal.class);
+                if (refusal.isForRead()) {
+                    reads.onRefusal(from.index(), refusal.number(), out);
+                } else {
+                    replyCollector.onRefusal(from.index(), refusal, tick, out);
+                }
+            }
             case EVENTS ->
                 subscriptions
                         .onEvents(from.index(), message.message(Events.class), out)

@@ -59,6 +59,9 @@ final class ReadInFlight {
     /** The tick of the last {@link #markFetched}. */
     long fetchedAtTick;
 
+    /** Bit i is set if replica i has refused the read. */
+    int refusedReplicaBits;
+
     /** Bit i is set if replica i was asked for the full result after it had sent the digest. */
     private int fetchedReplicaBits;
 

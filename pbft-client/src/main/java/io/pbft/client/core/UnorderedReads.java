@@ -207,6 +207,24 @@ final class UnorderedReads {
         return ignored;
     }
 
+    /** Fails a stale read if a correct replica has refused it and at most f replicas remain. Ordering would wait as well. */
+    void onRefusal(int from, long unsignedNonce, Effects out) {
+        ReadInFlight read = inFlight.getOrDefault(unsignedNonce, inFlight.get(unsignedNonce | Long.MIN_VALUE));
+        if (read == null || read.kind != ReadInFlight.Kind.STALE || checking.contains(read.ticket)) {
+            return;
+        }
+        read.refusedReplicaBits |= 1 << from;
+        int refusals = Integer.bitCount(read.refusedReplicaBits);
+        int faulty = replicas.quorum().faulty();
+        long remaining = replicas.connectedIds().stream()
+                .filter(id -> (read.refusedReplicaBits & (1 << id)) == 0)
+                .count();
+        if (refusals > faulty && remaining <= faulty) {
+            abandon(read.ticket);
+            out.add(new Effect.FailCall(read.ticket, CallFailure.READ_UNCONFIRMED));
+        }
+    }
+
     /** An administrator's query is not part of a service, and its result may depend on the replica's release. */
     private void reportReplies(ReadInFlight read) {
         if (!isAdministrator()) {

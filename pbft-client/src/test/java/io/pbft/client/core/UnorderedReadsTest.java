@@ -10,6 +10,7 @@ import io.pbft.protocol.Outcome;
 import io.pbft.protocol.ProtocolParameters;
 import io.pbft.protocol.message.client.ReadReply;
 import io.pbft.protocol.message.client.ReadRequest;
+import io.pbft.protocol.message.client.Refusal;
 import io.pbft.protocol.message.client.Request;
 import java.util.List;
 import java.util.Optional;
@@ -244,6 +245,26 @@ class UnorderedReadsTest extends ClientCoreFixture {
         assertThat(receive(2, read(1, 5, "value")))
                 .containsExactly(new Effect.CompleteRead(
                         1, new AgreedRead(Outcome.EXECUTED, Bytes.utf8("value"), 5, TestCluster.TIME + 5)));
+    }
+
+    @Test
+    void staleReadFailsOnceRefusalsLeaveTooFewReplicas() {
+        step(new Input.Read(1, OP, false));
+        for (int replica : List.of(0, 0, 1)) {
+            assertThat(receive(replica, Refusal.ofRead(NONCE + 1))).isEmpty();
+        }
+
+        assertThat(receive(2, Refusal.ofRead(NONCE + 1)))
+                .containsExactly(new Effect.FailCall(1, CallFailure.READ_UNCONFIRMED));
+    }
+
+    @Test
+    void oneRefusalDoesNotFailAStaleRead() {
+        step(new Input.ConnectionChanged(2, false));
+        step(new Input.ConnectionChanged(3, false));
+        step(new Input.Read(1, OP, false));
+
+        assertThat(receive(0, Refusal.ofRead(NONCE + 1))).isEmpty();
     }
 
     @Test

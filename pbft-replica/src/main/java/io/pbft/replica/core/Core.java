@@ -26,6 +26,11 @@ public interface Core {
         return Long.MAX_VALUE;
     }
 
+    /** Returns whether the replica has stopped expecting that it can soon reveal its latest state. */
+    default boolean isConfirmationOverdue() {
+        return false;
+    }
+
     /** Returns the oldest state that a stale read may see (rule: stale reads of confirmed state). */
     default long oldestReadableSeq() {
         return Long.MAX_VALUE;

@@ -25,6 +25,11 @@ public interface WrappedCore extends Core {
     }
 
     @Override
+    default boolean isConfirmationOverdue() {
+        return delegate().isConfirmationOverdue();
+    }
+
+    @Override
     default long oldestReadableSeq() {
         return delegate().oldestReadableSeq();
     }

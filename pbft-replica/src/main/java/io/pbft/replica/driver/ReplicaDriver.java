@@ -20,6 +20,8 @@ import io.pbft.protocol.message.Signed;
 import io.pbft.protocol.message.StateFetch;
 import io.pbft.protocol.message.StateNodes;
 import io.pbft.protocol.message.client.ReadReply;
+import io.pbft.protocol.message.client.ReadRequest;
+import io.pbft.protocol.message.client.Refusal;
 import io.pbft.protocol.message.client.Request;
 import io.pbft.protocol.service.JarVersion;
 import io.pbft.replica.Outbox;
@@ -361,6 +363,7 @@ public final class ReplicaDriver {
             }
             if (!handleStateTransfer(input)) {
                 peerVotes.onInput(input);
+                refuseBlockedStaleRead(input);
                 core.step(input, stepEffects);
                 responder.onStep(input);
                 pendingEffects.addAll(stepEffects.drain());
@@ -558,6 +561,23 @@ public final class ReplicaDriver {
         }
     }
 
+    /** The read still proceeds, because the client ignores the refusal unless enough replicas send one. */
+    private void refuseBlockedStaleRead(Input input) {
+        if (input instanceof Input.Received received
+                && received.message().message() instanceof ReadRequest read
+                && !read.upToDate()
+                && received.message().from().index() < Administrators.FIRST_ID
+                && core.isConfirmationOverdue()
+                && confirmedView().isEmpty()) {
+            dependencies.outbox().send(received.message().from(), Refusal.ofRead(read.nonce()));
+        }
+    }
+
+    private Optional<ConfirmedState.View> confirmedView() {
+        long heldSeq = core.firstHeldSeq();
+        return heldSeq > core.oldestReadableSeq() ? confirmedState.before(heldSeq) : Optional.empty();
+    }
+
     private void runOrQueueQuery(Effect.RunQuery query) {
         executedSeq = query.seq();
         agreedTimeMillis = query.timeMillis();
@@ -577,10 +597,7 @@ public final class ReplicaDriver {
      * Returns the cost in bytes: the operation, and either its result or its work, whichever is larger.
      */
     private int runQuery(Effect.RunQuery query) {
-        long heldSeq = core.firstHeldSeq();
-        ConfirmedState.View view = query.upToDate() || heldSeq <= core.oldestReadableSeq()
-                ? null
-                : confirmedState.before(heldSeq).orElse(null);
+        ConfirmedState.View view = query.upToDate() ? null : confirmedView().orElse(null);
         return view == null
                 ? runQuery(query, dependencies.store().state())
                 : runQuery(

@@ -322,7 +322,7 @@ public final class ClientNode implements SimNetwork.Endpoint {
     private void onCallFailed(long ticket, CallFailure failure) {
         world.hitProbe("failed " + failure);
         switch (failure) {
-            case NOT_SENT, OVERLOADED, READ_UNANSWERED -> withdrawUnexecutedCall(ticket);
+            case NOT_SENT, OVERLOADED, READ_UNANSWERED, READ_UNCONFIRMED -> withdrawUnexecutedCall(ticket);
             case UNKNOWN, SESSION_LOST, GIVEN_UP -> finishCall(ticket, Optional.empty(), 0);
         }
     }

@@ -8,6 +8,7 @@ import io.pbft.simulator.JarChangeScenario;
 import io.pbft.simulator.LedgerBudgetScenario;
 import io.pbft.simulator.NodeFault;
 import io.pbft.simulator.OutcomeScenario;
+import io.pbft.simulator.PauseScenario;
 import io.pbft.simulator.RepairScenario;
 import io.pbft.simulator.SimOptions;
 import io.pbft.simulator.SimResult;
@@ -44,6 +45,7 @@ public final class BugSearch implements LongFunction<String> {
     private final boolean outcomes;
     private final boolean exclusion;
     private final boolean jarChange;
+    private final boolean pause;
     private final AttackPlan attack;
     private final int attackSeconds;
     private final Pattern aim;
@@ -57,7 +59,8 @@ public final class BugSearch implements LongFunction<String> {
      *     {@code timers} selects the service of {@link TimerScenario}, which {@code rollout} then upgrades,
      *     {@code work} selects {@link BatchBudgetScenario},
      *     {@code repair} selects {@link RepairScenario}, {@code outcomes} selects {@link OutcomeScenario},
-     *     {@code exclusion} selects {@link ConfirmationDelay}, {@code jar-change} selects {@link JarChangeScenario}, and
+     *     {@code exclusion} selects {@link ConfirmationDelay}, {@code jar-change} selects {@link JarChangeScenario},
+     *     {@code pause} selects {@link PauseScenario}, and
      *     {@code attack} runs the {@link AttackPlan} after it, for the seconds after that or ten minutes
      * @param aim a regular expression; runs whose command line does not match it are skipped
      */
@@ -74,6 +77,7 @@ public final class BugSearch implements LongFunction<String> {
         outcomes = words.remove("outcomes");
         exclusion = words.remove("exclusion");
         jarChange = words.remove("jar-change");
+        pause = words.remove("pause");
         if ((rollout || timers) && !words.contains("--organizations")) {
             // A campaign does not vary the level of a user's service either.
             words.addAll(List.of("--feature-level", Integer.toString(FeatureLevel.NEWEST)));
@@ -111,6 +115,9 @@ public final class BugSearch implements LongFunction<String> {
         }
         if (exclusion) {
             return ConfirmationDelay.firstViolation(seed);
+        }
+        if (pause) {
+            return PauseScenario.firstViolation(seed);
         }
         if (jarChange) {
             return JarChangeScenario.firstViolation(seed);

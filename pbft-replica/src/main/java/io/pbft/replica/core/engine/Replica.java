@@ -139,7 +139,7 @@ public final class Replica implements Core {
         redundantRequests = new RedundantRequestMeter(state);
         forwarder = new RequestForwarder(state, slowPrimaryDetector);
         PendingPrePrepares pendingPrePrepares = new PendingPrePrepares(state);
-        deferredPrePrepares = new DeferredPrePrepares(state, idleCheckpoints);
+        deferredPrePrepares = new DeferredPrePrepares(state, idleCheckpoints, confirmer);
         equivocationDetector = new EquivocationDetector(state);
         agreement = new Agreement(
                 state,
@@ -457,6 +457,11 @@ public final class Replica implements Core {
     @Override
     public Optional<Rights> mayRead(int client) {
         return readHandler.readPermissions(client);
+    }
+
+    @Override
+    public boolean isConfirmationOverdue() {
+        return checkpoints.divergenceRecovery.isProven() || confirmer.isOverdue();
     }
 
     @Override

@@ -108,8 +108,8 @@ public final class OutcomeConfirmer {
 
     public void onStatusInterval(Effects out) {
         boolean isUnchanged = confirmedSeqAtLastInterval == state.outcomes.confirmedSeq();
+        stalledIntervals = isStalled() ? stalledIntervals + 1 : 0;
         confirmedSeqAtLastInterval = state.outcomes.confirmedSeq();
-        stalledIntervals = isUnchanged && !state.outcomes.unconfirmed().isEmpty() ? stalledIntervals + 1 : 0;
         if (state.isRepairing()) {
             return;
         }
@@ -121,6 +121,16 @@ public final class OutcomeConfirmer {
             state.reportEvent(out, CoreEvent.STATES_DIFFER, found.seq(), found.describe("outcome"));
         }
         divergence = found;
+    }
+
+    /** Returns whether nothing was confirmed in this interval, although a batch is unconfirmed or was rolled back. */
+    private boolean isStalled() {
+        return confirmedSeqAtLastInterval == state.outcomes.confirmedSeq()
+                && (!state.outcomes.unconfirmed().isEmpty() || state.lastExecuted() < state.highestExecuted());
+    }
+
+    public boolean isOverdue() {
+        return stalledIntervals >= TIMEOUT_INTERVALS && isStalled();
     }
 
     /** The last vote lets peers confirm the whole chain, and the first ones show them the batch at which it diverges. */
@@ -159,6 +169,11 @@ public final class OutcomeConfirmer {
     public boolean awaitsRecoveredOutcomes() {
         return recoveredSeq > state.lowWaterMark()
                 && (state.lastExecuted() < recoveredSeq || state.outcomes.firstUnconfirmedSeq() <= recoveredSeq);
+    }
+
+    /** Returns whether a new batch at {@code seq} could make a repair outdated (rule: backups pause too). */
+    public boolean isPausedAt(long seq) {
+        return (divergence != null || awaitsRecoveredOutcomes()) && seq > Math.max(recoveredSeq, state.lastExecuted());
     }
 
     /** Returns the votes for the first batch without a quorum, as of the last status interval. */

@@ -5,6 +5,18 @@ import io.pbft.protocol.message.Message;
 
 /** An unsigned hint that a replica cannot accept a request now. It is reliable only if f + 1 replicas send it. */
 public record Refusal(long epoch, long number, Reason reason) implements Message {
+    /** No session has this epoch, so clients of release 0.7.0 ignore the refusal of a read. */
+    private static final long READ_EPOCH = Long.MAX_VALUE;
+
+    /** Returns the hint that a stale read waits for an overdue confirmation. The number cannot encode the nonce's sign. */
+    public static Refusal ofRead(long nonce) {
+        return new Refusal(READ_EPOCH, nonce & Long.MAX_VALUE, Reason.OVERLOADED);
+    }
+
+    public boolean isForRead() {
+        return epoch == READ_EPOCH;
+    }
+
     /** The reason, with its wire code. */
     public enum Reason {
         OVERLOADED(1),
