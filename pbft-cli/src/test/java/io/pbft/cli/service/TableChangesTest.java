@@ -368,6 +368,32 @@ class TableChangesTest {
         assertThat(count("_index#t#a#")).isEqualTo(100);
     }
 
+    /** At level 5, the agreed steps would end the step of the first jar, and the shared limit that of the second. */
+    @ParameterizedTest
+    @CsvSource({";", "static int mutable;"})
+    void stepEndsByRowsOrAtTheFirstRowThatExceedsItsLimit(String member) throws IOException {
+        limits = Optional.of(new WorkLimits(1_000_000, 500));
+        start(6, 2_100, "A, B)", "B)");
+        IntStream.range(0, 30).forEach(id -> put(id, -4));
+        put(600, -3);
+        put(601, -3);
+        activate("group(r.n())", "group(trap(r.n()))", "/*members*/", member);
+        for (int processed : List.of(512, 601, 602, 602 + 512)) {
+            apply("cancel");
+            assertThat(progress().get(0).processed()).isEqualTo(processed);
+        }
+        assertThat(progress().get(0).failedRows()).isEqualTo(2);
+    }
+
+    @Test
+    void activationLeavesTheRowsAfterALoopingOneToTheTimer() throws IOException {
+        limits = Optional.of(new WorkLimits(1_000_000, 500));
+        start(6, 0, "A, B)", "B)");
+        IntStream.range(0, 5).forEach(id -> put(id, -3));
+        activate("group(r.n())", "group(trap(r.n()))");
+        assertThat(progress().get(0).failedRows()).isEqualTo(1);
+    }
+
     @Test
     void migrationCanUseTheNameOfADroppedTableAgain() throws IOException {
         start(5, 2_000);

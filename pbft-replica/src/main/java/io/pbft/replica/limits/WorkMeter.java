@@ -156,8 +156,11 @@ public final class WorkMeter {
     /**
      * Runs a part of the current call within the limit of one operation, and adds its steps to the call. A part that
      * exceeds the limit may stop at different points, so it costs a fixed quarter of it, and the call can continue.
+     *
+     * @param isIsolated omits the part's steps from the call, so that they decide nothing. If such a part exceeds the
+     *     limit, it uses up the batch budget
      */
-    public static <T> T runPart(Supplier<T> code) {
+    public static <T> T runPart(Supplier<T> code, boolean isIsolated) {
         current().requireWithinLimits();
         WorkMeter part = new WorkMeter(operationStepsMax(), current().depthMax, current().level);
         WorkMeter call = part.open();
@@ -178,7 +181,10 @@ public final class WorkMeter {
             throw new LimitExceededException(cause);
         } finally {
             call.makeCurrent();
-            if (part.exceeded == null) {
+            if (isIsolated) {
+                CallWork.ofThisThread().addMetered(part.totalSteps(), 0, false);
+                call.agreedSteps += part.exceeded == null ? 0 : Math.max(part.stepsMax, WorkBudget.STEPS);
+            } else if (part.exceeded == null) {
                 call.exactSteps += part.exactSteps;
                 call.variableSteps += part.variableSteps;
                 call.exactDataSteps += part.exactDataSteps;

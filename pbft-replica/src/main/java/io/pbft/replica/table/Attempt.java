@@ -1,5 +1,6 @@
 package io.pbft.replica.table;
 
+import io.pbft.protocol.service.rules.JarBehavior;
 import io.pbft.protocol.check.MachineErrors;
 import io.pbft.protocol.service.Rejection;
 import io.pbft.replica.limits.LimitExceededException;
@@ -13,6 +14,15 @@ record Attempt<T>(Optional<T> value, String failure) {
 
     /** Runs code that does not access the state, and contains its exceptions, errors and endless loops. */
     static <T> Attempt<T> of(Supplier<Optional<T>> code) {
+        return run(code, false);
+    }
+
+    /** Like {@link #of}, for one row of background work. */
+    static <T> Attempt<T> inBackground(Supplier<Optional<T>> code) {
+        return run(code, JarBehavior.ISOLATED_BACKGROUND_ROWS.applies());
+    }
+
+    private static <T> Attempt<T> run(Supplier<Optional<T>> code, boolean isIsolated) {
         try {
             return WorkMeter.runPart(() -> {
                 try {
@@ -20,7 +30,7 @@ record Attempt<T>(Optional<T> value, String failure) {
                 } catch (Exception e) {
                     return new Attempt<T>(Optional.empty(), describe(e));
                 }
-            });
+            }, isIsolated);
         } catch (Throwable e) {
             MachineErrors.rethrow(e);
             boolean exceeded = e instanceof LimitExceededException;

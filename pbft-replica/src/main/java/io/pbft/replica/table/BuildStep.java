@@ -1,5 +1,6 @@
 package io.pbft.replica.table;
 
+import io.pbft.protocol.service.rules.JarBehavior;
 import io.pbft.checkpoint.State;
 import io.pbft.checkpoint.StateView;
 import io.pbft.checkpoint.StateView.Entry;
@@ -23,6 +24,7 @@ final class BuildStep<V> {
     /** Limits the bytes that a step reads and writes, so that it uses about 1% of the outcome budget. */
     private static final int BYTES_MAX = 256 << 10;
 
+    /** From feature level 6 on, rows add no steps, so only a row that exceeds its own limit reaches this number. */
     private static final int STEPS_MAX = 600_000;
 
     private record Decoded<V>(Bytes value, V row) {}
@@ -111,9 +113,9 @@ final class BuildStep<V> {
         return chunk.size();
     }
 
-    /** If replicas do not agree on the steps of a jar's code, only a work limit can shorten a slow step. */
+    /** At feature level 5, the rows share one work limit, and a step that exceeds it is repeated with fewer rows. */
     private List<Visit> visitWithinLimit(List<Entry> rows) {
-        return rows.size() <= 1
+        return rows.size() <= 1 || JarBehavior.ISOLATED_BACKGROUND_ROWS.applies()
                 ? visitAll(rows)
                 : Attempt.of(() -> Optional.of(visitAll(rows)))
                         .value()
@@ -137,7 +139,7 @@ final class BuildStep<V> {
     }
 
     private Visit visit(Entry stored) {
-        Attempt<Decoded<V>> read = Attempt.of(() -> {
+        Attempt<Decoded<V>> read = Attempt.inBackground(() -> {
             Bytes value = table.convert(stored.key(), stored.value());
             return Optional.of(new Decoded<>(value, table.decode(stored.key(), value)));
         });
@@ -148,7 +150,7 @@ final class BuildStep<V> {
         List<Attempt<Bytes>> entries = new ArrayList<>();
         String failure = "";
         for (Index<V> index : table.indexes) {
-            Attempt<Bytes> entry = Attempt.of(() -> table.entry(index, stored.key(), decoded.row));
+            Attempt<Bytes> entry = Attempt.inBackground(() -> table.entry(index, stored.key(), decoded.row));
             entries.add(entry);
             failure = entry.failed() ? "the index " + index.name + " failed: " + entry.failure() : failure;
         }

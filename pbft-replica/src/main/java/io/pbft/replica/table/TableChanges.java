@@ -98,6 +98,7 @@ public final class TableChanges {
         tables.values().forEach(table -> start(state, table));
         Deque<String> waiting = new ArrayDeque<>(unfinished(state));
         boolean hasLarge = waiting.removeIf(table -> !isSmall(state, table));
+        // From feature level 6 on, only the accesses to the state and a row that exceeds its limit add to this count.
         long stepsMax = WorkMeter.agreedSteps() + WorkMeter.operationStepsMax();
         int left = ACTIVATION_STEPS_MAX;
         while (left > 0 && !waiting.isEmpty() && WorkMeter.agreedSteps() < stepsMax) {

@@ -32,7 +32,10 @@ public enum JarBehavior {
     TOLERATES_UNREADABLE_ROWS(5),
 
     /** The class loader replaces the machine's defaults, such as the locale and the order of hash tables, with constants. */
-    FIXED_ENVIRONMENT(6);
+    FIXED_ENVIRONMENT(6),
+
+    /** The code that background work runs for a row counts only towards its own limit, so rows and bytes end a step. */
+    ISOLATED_BACKGROUND_ROWS(6);
 
     private final int firstLevel;
 
