@@ -7,6 +7,7 @@ import io.pbft.checkpoint.store.MemoryStateStore;
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Digest;
 import io.pbft.protocol.governance.Action;
+import io.pbft.protocol.membership.ClusterIds;
 import io.pbft.protocol.membership.JarRules;
 import io.pbft.protocol.service.Command;
 import io.pbft.protocol.service.JarVersion;
@@ -302,6 +303,22 @@ class TypedUpgradeTest {
             assertThat(table.rowsBy(byText, "a").list(tx)).hasSize(1);
         });
         assertThat(activate(2, next)).isEqualTo(DONE);
+    }
+
+    @Test
+    void retirementDoesNotHideTheRowTypesOfAGenesisJar() {
+        replica = new ActivationTrial(
+                ClusterIds.withGeneration(Digest.ZERO),
+                List.of(install(1, new Shop(ROWS, Expire.class))),
+                List.of("acme"),
+                store,
+                Services.of(new KvStateMachine()).withJars(jars));
+        fill(1_200);
+        assertThat(replica.activate(JarVersion.retired("shop", 1), Optional.empty())
+                        .failure())
+                .isEmpty();
+        assertThat(activate(2, new Shop(BARE, Expire.class))).contains("Bare.note was removed");
+        assertThat(activate(2, new Shop(ROWS, Expire.class))).isEqualTo(DONE);
     }
 
     @Test

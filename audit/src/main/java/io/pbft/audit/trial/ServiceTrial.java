@@ -28,6 +28,7 @@ import io.pbft.replica.server.config.ServiceBuild;
 import io.pbft.replica.service.Activation;
 import io.pbft.replica.service.MissingJarError;
 import io.pbft.replica.service.ServiceProvider;
+import io.pbft.replica.table.IndexChange;
 import io.pbft.replica.table.TableProgress;
 import io.pbft.support.text.Literal;
 import java.io.IOException;
@@ -39,6 +40,7 @@ import java.util.Objects;
 import java.util.Optional;
 import java.util.Random;
 import java.util.SplittableRandom;
+import java.util.concurrent.atomic.AtomicLong;
 import java.util.stream.LongStream;
 import java.util.stream.Stream;
 
@@ -111,7 +113,8 @@ public final class ServiceTrial {
                 reportPause(second.pause(), pauseMillisMax);
                 boolean compared = reportDeterminism(first.replicatedEffects().equals(second.replicatedEffects()))
                         && compareJvms(first);
-                reportQueries(jar.pinned().isPresent() ? finishUpgrade(first, compared) : first.answers());
+                reportQueries(
+                        jar.pinned().isPresent() ? finishUpgrade(first, compared, pauseMillisMax) : first.answers());
             }
         } catch (MissingJarError | StorageFailure notTheJar) {
             throw notTheJar;
@@ -293,13 +296,18 @@ public final class ServiceTrial {
     }
 
     /** Activates a pinned jar once more, and returns the answers to the queries after its background work. */
-    private List<Answer> finishUpgrade(Run first, boolean compared) throws IOException {
+    private List<Answer> finishUpgrade(Run first, boolean compared, long pauseMillisMax) throws IOException {
         try (StateCopy copy = new StateCopy(directory)) {
             ActivationTrial trial = new ActivationTrial(cluster, copy.store(), jar.newMachine(cluster));
             Usage migration = trial.activate(jar.pinned().orElseThrow().version(), jar.limits())
                     .usage();
-            trial.finishBuilds(build.name(), copy::afterBatch)
-                    .ifPresent(reason -> fault("DATA", "the background work on the tables fails with " + reason));
+            List<IndexChange> indexes = IndexChange.read(
+                    copy.store().state(),
+                    build.name(),
+                    jar.newProvider(build.name()).tables());
+            finishBuilds(trial, copy, pauseMillisMax);
+            new IndexReport(jar.pinned().orElseThrow().version(), indexes)
+                    .addTo(report, json.putArray("indexes"), copy.store().state());
             reportData(copy.store().state());
             reportSize(first, trial.settings());
             List<Answer> answers = answerQueries(trial);
@@ -308,6 +316,21 @@ public final class ServiceTrial {
                 reportWork(trial, copy, migration);
             }
             return answers;
+        }
+    }
+
+    private void finishBuilds(ActivationTrial trial, StateCopy copy, long pauseMillisMax) {
+        AtomicLong startNanos = new AtomicLong(System.nanoTime());
+        AtomicLong longestMillis = new AtomicLong();
+        Optional<String> failure = trial.finishBuilds(build.name(), () -> {
+            longestMillis.accumulateAndGet((System.nanoTime() - startNanos.get()) / 1_000_000, Math::max);
+            copy.afterBatch();
+            startNanos.set(System.nanoTime());
+        });
+        failure.ifPresent(reason -> fault("DATA", "the background work on the tables fails with " + reason));
+        if (longestMillis.get() > pauseMillisMax) {
+            report.warn(build.name() + ": a step of the background work blocks all operations for " + longestMillis
+                    + " ms. Make the index functions and conversions faster");
         }
     }
 

@@ -126,6 +126,12 @@ public final class ProposalCommand extends CommandGroup {
                 description = "Check that FILE names this jar, and warn about risky code without running it.")
         private List<Path> jars = List.of();
 
+        @Option(
+                names = "--trial",
+                paramLabel = "REPORT",
+                description = "List the indexes and faults from your own run of 'pbft service try --json'.")
+        private Optional<Path> trial = Optional.empty();
+
         @Override
         public Integer call() {
             PrintWriter out = spec.commandLine().getOut();
@@ -138,12 +144,13 @@ public final class ProposalCommand extends CommandGroup {
                     Signable.decode(file, TextBlock.only(file, blocks), own())
                             .review()
                             .scanJars(jars)
+                            .addTrial(trial)
                             .print(out);
                 }
                 return Exit.OK;
             }
             Signable signable = read();
-            signable.review().scanJars(jars).print(out);
+            signable.review().scanJars(jars).addTrial(trial).print(out);
             if (approvalFiles != null) {
                 ApprovalReview.printVerified(approvalFiles, file, signable, out);
             }

@@ -322,6 +322,9 @@ final class ProposalReview {
                 text.warn("Replicas will reply before a quorum has confirmed this version's outcomes."
                         + " If the jar is not deterministic, acknowledged writes can be contradicted or lost.");
             }
+            if (change.previousVersion() > 0) {
+                text.warn(ReviewText.UNTRIED);
+            }
             text.warn("An activation cannot be undone. Give your replica the jar before you approve,"
                     + " or it will halt until it has it.");
         }

@@ -1,5 +1,7 @@
 package io.pbft.cli.governance;
 
+import com.fasterxml.jackson.databind.JsonNode;
+import com.fasterxml.jackson.databind.ObjectMapper;
 import io.pbft.audit.determinism.JarScan;
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Digest;
@@ -14,6 +16,7 @@ import io.pbft.protocol.membership.FeatureLevel;
 import io.pbft.protocol.service.JarVersion;
 import io.pbft.support.CliException;
 import io.pbft.support.jar.ServiceFiles;
+import java.io.IOException;
 import java.io.PrintWriter;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -28,6 +31,10 @@ import java.util.stream.Stream;
 
 /** Collects the description that a reviewer reads. It prints only ASCII, so no value can hide or imitate other text. */
 final class ReviewText {
+    static final String UNTRIED =
+            "The new version may take indexes offline, or fail to read stored rows. Run 'pbft service"
+                    + " try --json' on a new backup, and pass its output to 'pbft proposal show --trial'.";
+
     private final List<String> lines = new ArrayList<>();
     private final Set<String> warnings = new LinkedHashSet<>();
     private final List<JarVersion> jars = new ArrayList<>();
@@ -110,6 +117,35 @@ final class ReviewText {
             }
             JarScan.warnings(file, featureLevel).forEach(warning -> warn(file.getFileName() + ": " + warning));
         }
+        return this;
+    }
+
+    /** Adds the indexes and faults from the reviewer's own trial, because a review has no data and runs no code. */
+    ReviewText addTrial(Optional<Path> file) {
+        if (file.isEmpty()) {
+            return this;
+        }
+        JsonNode trial;
+        try {
+            trial = new ObjectMapper().readTree(file.get().toFile());
+        } catch (IOException e) {
+            throw CliException.usage(
+                    "--trial: cannot read " + file.get() + ". Pass the output of 'pbft service try --json'", e);
+        }
+        if (jars.stream()
+                .noneMatch(
+                        jar -> jar.digest().toHex().equals(trial.path("sha256").asText()))) {
+            throw CliException.failed("cannot use " + file.get() + ", because it is not the trial of a jar that the"
+                    + " document names. Run 'pbft service try --json' with that jar");
+        }
+        warnings.remove("Warning: " + UNTRIED);
+        line("Trial at sequence number " + trial.path("seq").asLong());
+        value("cluster", trial.path("clusterId").asText());
+        trial.at("/services/0/indexes")
+                .forEach(index -> value("index", index.path("summary").asText()));
+        trial.path("faults")
+                .forEach(fault ->
+                        warn("The trial failed: " + fault.path("message").asText()));
         return this;
     }
 

@@ -570,6 +570,23 @@ class OfflineCommandsTest {
     }
 
     @Test
+    void reviewListsTheIndexesAndFaultsOfATrial(@TempDir Path temp) throws Exception {
+        JarVersion version = new JarVersion("shop", 2, Digest.of(new byte[1]));
+        Path change = mail(proposal(Duration.ofDays(1), new Action.ChangeJar(version, Digest.ZERO)));
+        Path trial = Files.writeString(
+                temp.resolve("trial.json"), """
+                {"sha256": "%s", "faults": [{"message": "a key has changed"}],
+                 "services": [{"indexes": [{"summary": "due is unavailable"}]}]}
+                """.formatted(version.digest().toHex()));
+        assertThat(orgs.run("acme", "proposal show", change)).contains("--trial");
+        assertThat(orgs.run("acme", "proposal show", change, "--trial", trial))
+                .contains("due is unavailable", "The trial failed: a key has changed")
+                .doesNotContain("--trial");
+        assertThat(orgs.fail("acme", "proposal show", genesis, "--trial", trial))
+                .contains("not the trial of a jar");
+    }
+
+    @Test
     void reviewWithoutSavedValuesStatesItsLimits() throws Exception {
         assertThat(orgs.run("acme", "proposal show", mail(proposal(Duration.ofDays(1), new Action.SetThreshold(3)))))
                 .contains("even if it is accepted after you approve", "cluster.json only");

@@ -3,6 +3,7 @@ package io.pbft.cli.service;
 import io.pbft.protocol.service.Query;
 import io.pbft.protocol.service.TypedOperation;
 import io.pbft.replica.service.TypedService;
+import io.pbft.replica.table.Index;
 import io.pbft.replica.table.Table;
 import java.util.List;
 import java.util.random.RandomGenerator;
@@ -15,7 +16,8 @@ public final class ConvertingService extends TypedService {
 
     public record Get(long id) implements Query<Row> {}
 
-    private static final Table<Long, Row> TABLE = Table.of("rows", Row.class, Long.class, Row::id)
+    private static final Table<Long, Row> TABLE = Table.of(
+                    "rows", Row.class, Long.class, Row::id, Index.of("share", Long.class, Row::share))
             .withRowVersion(2)
             .withConversion(1, Old.class, old -> new Row(old.id(), 100 / (HandlerChecksTest.ROWS - old.id())));
 

@@ -112,10 +112,10 @@ class HandlerChecksTest {
         } finally {
             replicas.forEach(ReplicaServer::close);
         }
-        assertThat(attempt(0, ConvertingService.class, "good")
-                        .at("/services/0/rowsAndTimers")
-                        .asInt())
-                .isEqualTo(ROWS + 1);
+        JsonNode service = attempt(0, ConvertingService.class, "good").at("/services/0");
+        assertThat(service.path("rowsAndTimers").asInt()).isEqualTo(ROWS + 1);
+        assertThat(service.at("/indexes/0/summary").asText())
+                .isEqualTo("share of the table rows (14001 rows) is unavailable until it is built");
         assertThat(attempt(1, ConvertingService.class, "bad").path("faults"))
                 .singleElement()
                 .asString()

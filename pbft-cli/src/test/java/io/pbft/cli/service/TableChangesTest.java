@@ -2,6 +2,8 @@ package io.pbft.cli.service;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.pbft.audit.trial.IndexReport;
+import io.pbft.audit.trial.TrialReport;
 import io.pbft.checkpoint.store.MemoryStateStore;
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Digest;
@@ -14,6 +16,7 @@ import io.pbft.replica.limits.WorkBudget;
 import io.pbft.replica.service.JarStore;
 import io.pbft.replica.service.PinnedJar;
 import io.pbft.replica.service.Services;
+import io.pbft.replica.table.IndexChange;
 import io.pbft.replica.table.TableProgress;
 import java.io.IOException;
 import java.nio.file.Path;
@@ -197,6 +200,122 @@ class TableChangesTest {
         assertThat(finish()).isLessThan(WorkBudget.STEPS / 4);
         assertComplete(7);
         assertThat(count("_index")).isEqualTo(model.size());
+    }
+
+    /** Returns the edits for an index function with a statement about its keys, and for a conversion. */
+    private static String[] stating(int version, String function, String conversion) {
+        return new String[] {
+            "group(r.n())",
+            function,
+            "/*table*/",
+            ".withIndexKeysOfVersion(" + version + ", A)" + converting(conversion)[1]
+        };
+    }
+
+    /** Finishes the background work, and returns the findings of {@code pbft service try} about the indexes. */
+    private String finishAndReport() {
+        PinnedJar jar =
+                jars.find(replica.activeJar("shop").orElseThrow().digest()).orElseThrow();
+        List<IndexChange> changes =
+                IndexChange.read(store.state(), "shop", jar.newProvider().tables());
+        finish();
+        TrialReport report = new TrialReport();
+        new IndexReport(jar.version(), changes).addTo(report, report.json().putArray("indexes"), store.state());
+        return report.json().toString();
+    }
+
+    @ParameterizedTest
+    @CsvSource({"5", "6"})
+    void statementKeepsAnIndexReadableForOneActivation(int level) throws IOException {
+        start(level, 2_100);
+        String[] edits = stating(1, "r.n() % 7", "o.n() + 7");
+        if (level == 5) {
+            assertThat(tryActivate(edits).failure()).isPresent();
+            replica.activate("pbft-features", 5, 6);
+        }
+        assertThat(tryActivate(stating(2, "r.n() % 7", "o.n()")).failure().orElseThrow())
+                .hasMessageContaining("names version 2");
+        activate(edits);
+        model.replaceAll((id, n) -> n + 7);
+        for (int id = 0; id < 2_100; id += 400) {
+            assertThat(query("a 3")).isEqualTo(expected(7, 3));
+            put(id, 3);
+        }
+        assertThat(finishAndReport())
+                .contains(
+                        "a of the table t (2100 rows) stays readable",
+                        "version 1, and no row contradicts",
+                        "b of the table t (2100 rows) is unavailable")
+                .doesNotContain("INDEX_KEYS");
+        assertComplete(7);
+
+        activate(stating(1, "r.n() % 11", "o.n()"));
+        assertThat(query("a 3")).startsWith("[INDEX_BUILDING]");
+        assertThat(finishAndReport()).contains("version 1, which has no effect");
+        assertComplete(11);
+    }
+
+    @ParameterizedTest
+    @CsvSource({"r.n() % 7, 2100", "r.n() > 2099 ? null : r.n() % 7, 2099"})
+    void falseStatementAboutTheLastRowIsReportedAndCorrected(String function, int entries) throws IOException {
+        start(6, 2_100);
+        activate(stating(1, function, "o.n() + o.id() / 2099"));
+        assertThat(finishAndReport()).contains("which is false", "INDEX_KEYS", "t#0000000000000002099#");
+        model.put(2_099, 2_100);
+        model.remove(entries);
+        assertComplete(7);
+        assertThat(count("_index#t#a#")).isEqualTo(entries);
+
+        activate(stating(2, function, "o.n()"));
+        assertThat(finishAndReport()).doesNotContain("INDEX_KEYS");
+        assertThat(count("_check")).isZero();
+    }
+
+    @Test
+    void buildEndsAlthoughEachBatchAppendsMoreRowsThanAStepVisits() throws IOException {
+        start(6, 2_100, "A, B)", "B)");
+        activate();
+        for (int from = 2_100; from < 12_000 && !progress().isEmpty(); from += 1_000) {
+            apply("fill " + from + " " + (from + 1_000));
+            IntStream.range(from, from + 1_000).forEach(id -> model.put(id, id));
+        }
+        assertComplete(7);
+    }
+
+    @ParameterizedTest
+    @CsvSource(
+            delimiter = '|',
+            value = {
+                "state.delete(T.rowsBy(A, 6, 2099).prefix());",
+                "T.delete(state, 2099); Table.of(\"t\", Row.class, Integer.class, Row::id, B,"
+                        + " Index.of(\"a\".trim(), Integer.class, Row::n)).put(state, row(2099, 2099));"
+            })
+    void migrationThatBypassesAnIndexRebuildsOnlyThatIndex(String migration) throws IOException {
+        start(6, 2_100);
+        activate("/*migration*/", migration);
+        assertThat(progress().get(0).unavailableIndexes()).containsExactly("a");
+        finish();
+        assertComplete(7);
+    }
+
+    @Test
+    void entryOfAnUnreadableRowWhoseReplacementIsOmittedFailsNothingAndIsDeleted() throws IOException {
+        String[] edits = {
+            "group(r.n())", "r.n() < 0 ? null : group(r.n())",
+            "default ->", "case 'x' -> state.put(T.rows(n[0]).prefix(), Bytes.utf8(\"?\")); default ->",
+            "/*migration*/", "T.rowsBy(A, 3).list(state);"
+        };
+        start(6, 2_100, edits);
+        apply("x 3");
+        put(3, -1);
+        activate(edits);
+        assertThat(query("a 3")).isEqualTo(expected(7, 3));
+        assertThat(finishAndReport()).doesNotContain("INDEX_KEYS");
+        assertThat(count("_index#t#a#")).isEqualTo(2_099);
+
+        activate("/*migration*/", "T.drop(state);", "Tables.of(T)", "Tables.of()");
+        finish();
+        assertThat(count("")).isZero();
     }
 
     @Test

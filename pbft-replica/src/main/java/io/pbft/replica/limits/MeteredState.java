@@ -29,20 +29,22 @@ public final class MeteredState implements State {
     private final State state;
     private final Reads reads;
     private final Consumer<Bytes> onPut;
+    private final Consumer<Bytes> onDelete;
 
-    private MeteredState(State state, Consumer<Bytes> onPut) {
+    private MeteredState(State state, Consumer<Bytes> onPut, Consumer<Bytes> onDelete) {
+        this.onDelete = onDelete;
         this.onPut = onPut;
         this.state = state;
         this.reads = new Reads(state);
     }
 
     public static State of(State state) {
-        return of(state, key -> {});
+        return of(state, key -> {}, key -> {});
     }
 
-    /** Also reports the key after each put. */
-    public static State of(State state, Consumer<Bytes> onPut) {
-        return new MeteredState(state, onPut);
+    /** Also reports the key after each put, and before each delete. */
+    public static State of(State state, Consumer<Bytes> onPut, Consumer<Bytes> onDelete) {
+        return new MeteredState(state, onPut, onDelete);
     }
 
     public static StateView ofView(StateView state) {
@@ -102,6 +104,7 @@ public final class MeteredState implements State {
     @Override
     public boolean delete(Bytes key) {
         charge(WRITE_STEPS, 2L * key.size());
+        onDelete.accept(key);
         return state.delete(key);
     }
 

@@ -51,7 +51,7 @@ public final class Activation {
     /** Prepares the state of a new service, which runs no migration. */
     static ServiceSchema runFirst(ServiceProvider provider, int version, State own) {
         provider.typedService().ifPresent(typed -> typed.migrations.requireNoneAfter(version));
-        new TableChanges(provider.tables()).activate(MeteredState.of(own), false);
+        new TableChanges(provider.tables()).activate(MeteredState.of(own), version, false);
         return schemaOf(provider);
     }
 
@@ -72,11 +72,12 @@ public final class Activation {
 
         // The checks follow the migration, which may delete or replace the values that a change would affect.
         ServiceSchema next = schemaOf(provider);
-        before.ifPresent(stored -> checkRows(stored, next, tables, metered));
+        checkRows(before.map(ServiceSchema::tables).orElse(Map.of()), next, tables, metered);
         typed.ifPresent(service -> checkTimers(
                 before.flatMap(ServiceSchema::timers), next.timers().orElseThrow(), timersOf(service, own)));
         tables.activate(
                 MeteredState.of(own),
+                version,
                 before.isPresent() && !before.get().tables().isEmpty());
         return typed.isPresent() ? next : new ServiceSchema(migrated.orElse(0), next.tables(), next.timers());
     }
@@ -86,14 +87,15 @@ public final class Activation {
         return new BuildingMachine(machine, provider, rules);
     }
 
-    private static void checkRows(ServiceSchema before, ServiceSchema next, TableChanges tables, StateView own) {
+    private static void checkRows(
+            Map<String, Map<Integer, TypeSchema>> before, ServiceSchema next, TableChanges tables, StateView own) {
         next.tables().forEach((table, types) -> {
-            Map<Integer, TypeSchema> stored = before.tables().getOrDefault(table, Map.of());
+            Map<Integer, TypeSchema> stored = before.getOrDefault(table, Map.of());
             Optional<String> change = types.entrySet().stream()
-                    .flatMap(
-                            type -> Optional.ofNullable(stored.get(type.getKey()))
-                                    .flatMap(type.getValue()::findIncompatibility)
-                                    .stream())
+                    .flatMap(type -> Optional.ofNullable(stored.get(type.getKey()))
+                            .or(() -> tables.initialType(own, table, type.getKey()))
+                            .flatMap(type.getValue()::findIncompatibility)
+                            .stream())
                     .findFirst();
             if (change.isPresent() && TableChanges.hasRows(own, table)) {
                 rowsOf(tables, table, own)

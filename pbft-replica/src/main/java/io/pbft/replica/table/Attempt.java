@@ -1,8 +1,8 @@
 package io.pbft.replica.table;
 
-import io.pbft.protocol.service.rules.JarBehavior;
 import io.pbft.protocol.check.MachineErrors;
 import io.pbft.protocol.service.Rejection;
+import io.pbft.protocol.service.rules.JarBehavior;
 import io.pbft.replica.limits.LimitExceededException;
 import io.pbft.replica.limits.WorkMeter;
 import java.util.Optional;
@@ -24,13 +24,15 @@ record Attempt<T>(Optional<T> value, String failure) {
 
     private static <T> Attempt<T> run(Supplier<Optional<T>> code, boolean isIsolated) {
         try {
-            return WorkMeter.runPart(() -> {
-                try {
-                    return new Attempt<T>(code.get(), "");
-                } catch (Exception e) {
-                    return new Attempt<T>(Optional.empty(), describe(e));
-                }
-            }, isIsolated);
+            return WorkMeter.runPart(
+                    () -> {
+                        try {
+                            return new Attempt<T>(code.get(), "");
+                        } catch (Exception e) {
+                            return new Attempt<T>(Optional.empty(), describe(e));
+                        }
+                    },
+                    isIsolated);
         } catch (Throwable e) {
             MachineErrors.rethrow(e);
             boolean exceeded = e instanceof LimitExceededException;

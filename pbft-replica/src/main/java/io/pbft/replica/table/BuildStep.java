@@ -1,10 +1,10 @@
 package io.pbft.replica.table;
 
-import io.pbft.protocol.service.rules.JarBehavior;
 import io.pbft.checkpoint.State;
 import io.pbft.checkpoint.StateView;
 import io.pbft.checkpoint.StateView.Entry;
 import io.pbft.crypto.Bytes;
+import io.pbft.protocol.service.rules.JarBehavior;
 import io.pbft.replica.limits.WorkMeter;
 import java.util.ArrayList;
 import java.util.List;
@@ -22,7 +22,7 @@ final class BuildStep<V> {
     private static final int DELETES_MAX = 1_024;
 
     /** Limits the bytes that a step reads and writes, so that it uses about 1% of the outcome budget. */
-    private static final int BYTES_MAX = 256 << 10;
+    static final int BYTES_MAX = 256 << 10;
 
     /** From feature level 6 on, rows add no steps, so only a row that exceeds its own limit reaches this number. */
     private static final int STEPS_MAX = 600_000;
@@ -36,6 +36,7 @@ final class BuildStep<V> {
     private final Layout layout;
     private final State state;
     private final Set<String> building = new TreeSet<>();
+    private final Set<String> omitting = new TreeSet<>();
     private boolean restarts;
 
     BuildStep(Table<?, V> table, State state) {
@@ -91,11 +92,24 @@ final class BuildStep<V> {
             store(visit);
             next = Scan.after(visit.stored.key());
         }
+        omitting.forEach(index -> state.put(layout.sweepOf(index), Bytes.EMPTY));
         if (restarts || !state.scan(layout.rows(), next, 1).isEmpty()) {
             return new Pass(pass.phase(), pass.processed() + visits.size(), next);
         }
         building.forEach(index -> state.delete(layout.buildOf(index)));
-        return new Pass(Pass.Phase.FINISHED, pass.processed() + visits.size(), Bytes.EMPTY);
+        long processed = pass.processed() + visits.size();
+        if (JarBehavior.SWEPT_INDEXES.applies()) {
+            if (visits.stream().allMatch(visit -> visit.failure.isEmpty())) {
+                processed += new IndexSweep<>(table, state).step(Math.min(entriesMax, ROWS_MAX));
+            }
+            if (Scan.any(state, layout.sweeps())) {
+                return new Pass(pass.phase(), processed, layout.rows().concat(Range.HIGHEST));
+            }
+        }
+        if (JarBehavior.TABLE_BACKLOG.applies()) {
+            new Backlog(state, layout.table).close();
+        }
+        return new Pass(Pass.Phase.FINISHED, processed, Bytes.EMPTY);
     }
 
     /** Deletes old failures or entries of an index, and returns their number. If there are none, the build proceeds. */
@@ -177,16 +191,22 @@ final class BuildStep<V> {
                 state.put(layout.failure(index, key), Bytes.EMPTY);
             } else if (!visit.entries.isEmpty()) {
                 boolean isRetry = hadFailed && state.delete(layout.failure(index, key));
-                visit.entries.get(i).value().ifPresent(entry -> add(index, entry, isRetry));
+                Optional<Bytes> entry = visit.entries.get(i).value();
+                if (entry.isPresent()) {
+                    add(index, key, entry.get(), isRetry);
+                } else if (!building.contains(index) && JarBehavior.SWEPT_INDEXES.applies()) {
+                    omitting.add(index);
+                }
             }
         }
     }
 
-    private void add(String index, Bytes entry, boolean isRetry) {
+    private void add(String index, Bytes row, Bytes entry, boolean isRetry) {
         if (state.get(entry).isEmpty()) {
             state.put(entry, Bytes.EMPTY);
             if (!isRetry && building.add(index)) {
-                // The function has changed in a way that its digest does not cover.
+                // The function has changed in a way that its digest does not cover, or a statement is false.
+                layout.recordMismatch(state, index, row);
                 layout.startBuild(state, index);
                 restarts = true;
             }

@@ -13,7 +13,8 @@ import java.util.stream.Stream;
 
 /**
  * Locates the entries of a table, and compares its declaration with the one in the state. The stored layout consists of the
- * key type and the indexes, for example {@code text,integer;owner=text}. {@code docs/reference/tables.md} specifies all entries.
+ * key type and the indexes, for example {@code text,integer;owner=text}. {@code docs/reference/tables.md} and
+ * {@code spec/tables.md} specify the entries.
  */
 final class Layout {
     static final String LAYOUTS = "_table";
@@ -21,6 +22,8 @@ final class Layout {
     static final String PASSES = "_work";
     static final String FAILURES = "_failed";
     static final String WRITTEN = "_written";
+    static final String CHECKS = "_check";
+    static final String MISMATCH = "mismatch";
     static final String NAME = "[a-zA-Z][a-zA-Z0-9_-]{0,63}";
 
     /** Replaces the layout of a table while its entries are being deleted. */
@@ -96,11 +99,41 @@ final class Layout {
         return failuresOf(index).concat(row.view(rows.size(), row.size()));
     }
 
+    /** Returns the key of the row to which an index entry refers. */
+    Bytes rowOf(Index<?> index, Bytes entry) {
+        String parts = entry.view(entriesOf(index.name).size(), entry.size()).toUtf8();
+        String[] split = parts.split(PartType.END, index.keyType.parts().size() + 1);
+        return rows.concat(Bytes.utf8(split[split.length - 1]));
+    }
+
+    Bytes sweeps() {
+        return path(CHECKS, table, "sweep");
+    }
+
+    Bytes sweepOf(String index) {
+        return sweeps().concat(path(index));
+    }
+
+    Bytes initialType(int rowVersion) {
+        return path(CHECKS, table, "type", Integer.toString(rowVersion));
+    }
+
+    /** Records the first row that contradicts an index which the activation has kept. */
+    void recordMismatch(State state, String index, Bytes row) {
+        Bytes first = path(CHECKS, table, MISMATCH, index);
+        if (JarBehavior.SWEPT_INDEXES.applies() && state.get(first).isEmpty()) {
+            state.put(first, row);
+        }
+    }
+
     /** Returns the prefixes of all entries of a table, in the order in which they are deleted. */
     static List<Bytes> prefixes(String table) {
         Stream<String> kinds = JarBehavior.BACKGROUND_TABLE_CHANGES.applies()
                 ? Stream.of("_index", FAILURES, BUILDS, "_code", WRITTEN, PASSES, LAYOUTS)
                 : Stream.of("_index", BUILDS, LAYOUTS);
+        if (JarBehavior.SWEPT_INDEXES.applies()) {
+            kinds = Stream.concat(Stream.of(CHECKS), kinds);
+        }
         return Stream.concat(Stream.of(path(table)), kinds.map(kind -> path(kind, table)))
                 .toList();
     }

@@ -21,7 +21,7 @@ import org.jspecify.annotations.Nullable;
  */
 public final class Range<V> {
     /** Greater than every byte of UTF-8 text. */
-    private static final Bytes HIGHEST = Bytes.fromHex("ff");
+    static final Bytes HIGHEST = Bytes.fromHex("ff");
 
     /** Ends a page early, so that one client's costly rows cannot make it fail for all readers. */
     private static final long PAGE_STEPS_MAX = 600_000;
@@ -164,11 +164,7 @@ public final class Range<V> {
         if (used == null) {
             return entry;
         }
-        String parts = entry.key()
-                .view(table.layout.entriesOf(used.name).size(), entry.key().size())
-                .toUtf8();
-        String[] split = parts.split(PartType.END, used.keyType.parts().size() + 1);
-        Bytes key = table.layout.rows().concat(Bytes.utf8(split[split.length - 1]));
+        Bytes key = table.layout.rowOf(used, entry.key());
         Optional<Bytes> value = view.get(key);
         if (value.isEmpty() && !JarBehavior.TOLERATES_UNREADABLE_ROWS.applies()) {
             throw outdated(used);
@@ -178,12 +174,14 @@ public final class Range<V> {
 
     /**
      * A write cannot find the entries of an unreadable row, so it leaves them behind. Until a pass has verified the
-     * index, such an entry can also mean that the function has changed, unless the row has its current entry too.
+     * index, such an entry can also mean that the function has changed, unless the row has its current entry too,
+     * or needs none.
      */
     private void requireHarmless(StateView view, Index<V> used, Optional<Bytes> current) {
         if (!JarBehavior.TOLERATES_UNREADABLE_ROWS.applies()) {
             throw outdated(used);
-        } else if ((Layout.isMigrating() || !table.layout.isVerified(view))
+        } else if ((current.isPresent() || !JarBehavior.SWEPT_INDEXES.applies())
+                && (Layout.isMigrating() || !table.layout.isVerified(view))
                 && current.flatMap(view::get).isEmpty()) {
             throw table.layout.building(used);
         }

@@ -8,6 +8,7 @@ import io.pbft.crypto.Bytes;
 import io.pbft.protocol.service.BoundedEncoding;
 import io.pbft.protocol.service.Format;
 import io.pbft.protocol.service.Rejection;
+import io.pbft.protocol.service.TypeSchema;
 import io.pbft.protocol.service.rules.JarBehavior;
 import java.util.ArrayList;
 import java.util.Collection;
@@ -54,6 +55,7 @@ public final class Table<K, V> {
     final List<Index<V>> indexes;
     final boolean defersBuilds;
     final RowFormat<V> format;
+    private final Map<String, Integer> statedVersions;
     private final KeyType keyType;
     private final Function<V, K> keyOf;
     private final Map<String, Bytes> digests = new ConcurrentHashMap<>();
@@ -65,9 +67,15 @@ public final class Table<K, V> {
         this.indexes = indexes;
         this.layout = new Layout(name, keyType, indexes);
         this.defersBuilds = false;
+        this.statedVersions = Map.of();
     }
 
     private Table(Table<K, V> table, RowFormat<V> format, boolean defersBuilds) {
+        this(table, format, defersBuilds, table.statedVersions);
+    }
+
+    private Table(Table<K, V> table, RowFormat<V> format, boolean defersBuilds, Map<String, Integer> statedVersions) {
+        this.statedVersions = statedVersions;
         this.format = format;
         this.keyType = table.keyType;
         this.keyOf = table.keyOf;
@@ -123,6 +131,31 @@ public final class Table<K, V> {
         SortedMap<Integer, RowFormat.Conversion<?, V>> all = new TreeMap<>(format.conversions());
         all.put(oldVersion, new RowFormat.Conversion<>(oldType, Format.exactJson(oldType), conversion));
         return new Table<>(this, new RowFormat<>(format.type(), format.json(), format.version(), all), defersBuilds);
+    }
+
+    /**
+     * Returns a copy that states that every row has the same key in this index as in an earlier version of the service. The
+     * activation that replaces this version then keeps the index readable, even if the function has changed or the rows are
+     * converted. Later activations ignore the statement. A jar needs feature level 6.
+     *
+     * <p>If the statement is false, queries can omit rows until the background check finds one, so run {@code pbft service
+     * try} first.
+     *
+     * @param version the version of the replaced jar, which is not a row version
+     */
+    public Table<K, V> withIndexKeysOfVersion(int version, Index<V> index) {
+        if (version < 1 || !indexes.contains(index)) {
+            throw new IllegalArgumentException("withIndexKeysOfVersion needs a version of at least 1, and an index that"
+                    + " was passed to Table.of for the table " + layout.table);
+        }
+        Map<String, Integer> all = new TreeMap<>(statedVersions);
+        all.put(index.name, version);
+        return new Table<>(this, format, defersBuilds, all);
+    }
+
+    /** Returns the argument of {@link #withIndexKeysOfVersion}, or 0 without a statement. */
+    int statedVersion(Index<?> index) {
+        return statedVersions.getOrDefault(index.name, 0);
     }
 
     public Optional<V> get(StateView view, K key) {
@@ -332,9 +365,29 @@ public final class Table<K, V> {
         if (stored.isEmpty()) {
             // The jar of a genesis has no activation.
             storeCode(state, List.of(format.version()));
+            storeInitialType(state);
         }
-        commit(state, stored, key, row.map(present -> json), removed, added);
+        if (JarBehavior.TABLE_BACKLOG.applies() && (value.isEmpty() || !added.isEmpty())) {
+            long keyBytes = (2L + indexes.size()) * key.size()
+                    + added.stream().mapToLong(Bytes::size).sum();
+            new Backlog(state, layout.table).addRow(keyBytes + json.size());
+        }
+        TableChanges.MAINTAINED.set(indexes);
+        try {
+            commit(state, stored, key, row.map(present -> json), removed, added);
+        } finally {
+            TableChanges.MAINTAINED.set(List.of());
+        }
         return old;
+    }
+
+    private void storeInitialType(State state) {
+        if (JarBehavior.INITIAL_ROW_TYPES.applies()) {
+            Bytes type = Format.exactJson(TypeSchema.class).encode(TypeSchema.of(format.type()));
+            if (type.size() <= ROW_BYTES_MAX) {
+                state.put(layout.initialType(format.version()), type);
+            }
+        }
     }
 
     private void write(State state, Bytes key, Optional<V> row, Bytes json) {

@@ -4,10 +4,15 @@ import io.pbft.checkpoint.State;
 import io.pbft.checkpoint.StateView;
 import io.pbft.checkpoint.StateView.Entry;
 import io.pbft.crypto.Bytes;
+import io.pbft.protocol.service.Format;
+import io.pbft.protocol.service.TypeSchema;
+import io.pbft.protocol.service.rules.JarBehavior;
 import io.pbft.replica.limits.MeteredState;
+import io.pbft.replica.limits.WorkBudget;
 import io.pbft.replica.limits.WorkMeter;
 import java.util.ArrayDeque;
 import java.util.Deque;
+import java.util.List;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.SortedMap;
@@ -32,11 +37,17 @@ public final class TableChanges {
     /** An activation leaves the rest to the timer after this many steps that did not finish their table. */
     private static final int ACTIVATION_STEPS_MAX = 8;
 
+    /** Bounds the steps that each firing of the timer adds for the {@link Backlog}. */
+    private static final int EXTRA_STEPS_MAX = 32;
+
     private static final int SMALL_ROWS_MAX = 2_048;
     private static final int SMALL_BYTES_MAX = 1 << 20;
 
     /** The key of the row that a table is about to put for a migration on this thread. */
     static final ThreadLocal<Bytes> ANNOUNCED_ROW = ThreadLocal.withInitial(() -> Bytes.EMPTY);
+
+    /** The indexes of the table that is writing a row on this thread. */
+    static final ThreadLocal<List<? extends Index<?>>> MAINTAINED = ThreadLocal.withInitial(List::of);
 
     private final Tables listed;
     private final SortedMap<String, Table<?, ?>> tables = new TreeMap<>();
@@ -76,26 +87,52 @@ public final class TableChanges {
     /** Returns the metered state for a migration. A row that bypasses its table starts a build of that table's indexes. */
     public State forMigration(State own) {
         ANNOUNCED_ROW.remove();
-        return MeteredState.of(own, key -> {
-            if (key.equals(ANNOUNCED_ROW.get())) {
-                ANNOUNCED_ROW.remove();
-                return;
-            }
-            for (Table<?, ?> table : tables.values()) {
-                if (key.startsWith(table.layout.rows())) {
-                    table.indexes.forEach(index -> table.layout.ensureBuildAtStart(own, index.name));
-                }
-            }
-        });
+        return MeteredState.of(own, key -> onMigrationPut(own, key), key -> onMigrationDelete(own, key));
     }
 
-    /** Takes the place of {@link Tables#migrate}. Its cost does not grow with the size of the tables. */
-    public void activate(State state, boolean hadTables) {
+    private void onMigrationPut(State own, Bytes key) {
+        boolean isAnnounced = key.equals(ANNOUNCED_ROW.get());
+        if (isAnnounced) {
+            ANNOUNCED_ROW.remove();
+        }
+        for (Table<?, ?> table : tables.values()) {
+            for (Index<?> index : table.indexes) {
+                if (key.startsWith(table.layout.rows()) && (!isAnnounced || isBypassed(index))) {
+                    table.layout.ensureBuildAtStart(own, index.name);
+                }
+            }
+        }
+    }
+
+    private void onMigrationDelete(State own, Bytes key) {
+        for (Table<?, ?> table : tables.values()) {
+            for (Index<?> index : table.indexes) {
+                if (isBypassed(index) && key.startsWith(table.layout.entriesOf(index.name))) {
+                    table.layout.ensureBuildAtStart(own, index.name);
+                }
+            }
+        }
+    }
+
+    private static boolean isBypassed(Index<?> index) {
+        return JarBehavior.WATCHED_INDEX_ENTRIES.applies() && !MAINTAINED.get().contains(index);
+    }
+
+    /** Returns the type that the first write has stored, if no activation has covered the table since. */
+    public Optional<TypeSchema> initialType(StateView view, String table, int rowVersion) {
+        return JarBehavior.INITIAL_ROW_TYPES.applies()
+                ? view.get(Objects.requireNonNull(tables.get(table)).layout.initialType(rowVersion))
+                        .map(json -> Format.exactJson(TypeSchema.class).decode(json))
+                : Optional.empty();
+    }
+
+    /** Takes the place of {@link Tables#migrate} for a version of the service. Its cost does not grow with the tables. */
+    public void activate(State state, int version, boolean hadTables) {
         if (tables.isEmpty() && !hadTables) {
             return;
         }
         listed.requireAllListed(state);
-        tables.values().forEach(table -> start(state, table));
+        tables.values().forEach(table -> start(state, table, version));
         Deque<String> waiting = new ArrayDeque<>(unfinished(state));
         boolean hasLarge = waiting.removeIf(table -> !isSmall(state, table));
         // From feature level 6 on, only the accesses to the state and a row that exceeds its limit add to this count.
@@ -122,7 +159,7 @@ public final class TableChanges {
         return !rows.hasNext();
     }
 
-    private static void start(State state, Table<?, ?> table) {
+    private static void start(State state, Table<?, ?> table, int serviceVersion) {
         Layout layout = table.layout;
         if (!Scan.any(state, layout.rows()) && !BuildStep.drop(state, layout.table)) {
             // Only entries of old indexes are left, which the pass deletes.
@@ -145,14 +182,34 @@ public final class TableChanges {
             table.checkConversion(state);
         }
         for (Index<?> index : table.indexes) {
-            Bytes digest = table.digest(index);
-            if (digest.isEmpty() || !state.get(layout.codeOf(index.name)).equals(Optional.of(digest))) {
+            if (!keepsKeys(state, table, index, serviceVersion)) {
                 layout.startBuild(state, index.name);
             }
+        }
+        if (JarBehavior.SWEPT_INDEXES.applies()) {
+            new Scan(state, Layout.path(Layout.CHECKS, layout.table), Bytes.EMPTY)
+                    .forEachRemaining(old -> state.delete(old.key()));
+        }
+        if (JarBehavior.TABLE_BACKLOG.applies()) {
+            new Backlog(state, layout.table).open();
         }
         table.storeCode(state, versions);
         new Pass(versions.size() > 1 ? Pass.Phase.CONVERTING : Pass.Phase.VERIFYING, 0, Bytes.EMPTY)
                 .store(state, layout.table);
+    }
+
+    /** A statement covers only one activation, so that a forgotten one cannot hide a later change. */
+    private static boolean keepsKeys(StateView view, Table<?, ?> table, Index<?> index, int version) {
+        int stated = table.statedVersion(index);
+        if (stated >= version) {
+            throw new IllegalStateException("the index " + index.name + " of the table " + table.layout.table
+                    + " names version " + stated + ", but the jar has version " + version
+                    + ". Pass the version that the jar replaces to withIndexKeysOfVersion");
+        }
+        Bytes digest = table.digest(index);
+        return (stated > 0 && stated == version - 1)
+                || (!digest.isEmpty()
+                        && view.get(table.layout.codeOf(index.name)).equals(Optional.of(digest)));
     }
 
     /** Returns the versions that rows may have. */
@@ -178,11 +235,24 @@ public final class TableChanges {
             return true;
         }
         String table = Objects.requireNonNullElse(waiting.higher(previous), waiting.first());
-        boolean hasEnded = step(state, table);
+        boolean hasEnded = step(state, table) || (JarBehavior.TABLE_BACKLOG.applies() && catchUp(state, table));
         if (!hasEnded || waiting.size() > 1) {
             schedule(state, table);
         }
         return hasEnded;
+    }
+
+    /** Runs the steps for the backlog, within the timer's limits on accesses and bytes. Returns whether the pass has ended. */
+    private boolean catchUp(State state, String table) {
+        long limit = WorkMeter.operationStepsMax();
+        long accessStepsMax = Math.min(WorkBudget.STEPS, 4 * limit);
+        long left = Math.min(EXTRA_STEPS_MAX, 2 * limit / BuildStep.BYTES_MAX);
+        for (; left > 0 && WorkMeter.agreedSteps() < accessStepsMax && new Backlog(state, table).takeStep(); left--) {
+            if (step(state, table)) {
+                return true;
+            }
+        }
+        return false;
     }
 
     private static TreeSet<String> unfinished(StateView view) {

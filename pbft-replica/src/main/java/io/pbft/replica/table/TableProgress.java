@@ -14,6 +14,7 @@ import org.jetbrains.annotations.ApiStatus;
  *
  * @param phase checking, building, converting, dropping or done
  * @param processed the rows and index entries so far
+ * @param staleIndexes the number of kept indexes that a row has contradicted
  * @param failedRows counts up to 100
  * @param firstFailure the key of the first failed row and the reason, or empty
  */
@@ -25,6 +26,7 @@ public record TableProgress(
         String phase,
         long processed,
         List<String> unavailableIndexes,
+        int staleIndexes,
         int failedRows,
         String firstFailure) {
     private static final int ENTRIES_MAX = 100;
@@ -60,6 +62,8 @@ public record TableProgress(
             case FINISHED -> "done";
         };
         String first = failed.isEmpty() ? "" : failed.get(0).value().toUtf8();
-        return new TableProgress(service, table, phase, pass.processed(), building, failed.size(), first);
+        int stale =
+                scan.apply(Layout.path(Layout.CHECKS, table, Layout.MISMATCH)).size();
+        return new TableProgress(service, table, phase, pass.processed(), building, stale, failed.size(), first);
     }
 }

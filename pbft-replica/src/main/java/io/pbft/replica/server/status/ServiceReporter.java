@@ -41,9 +41,12 @@ public final class ServiceReporter {
     private static final String PLATFORM = "Java " + Runtime.version().feature() + " with time zone data "
             + ZoneRulesProvider.getVersions("UTC").lastKey();
 
+    /** One read can be slow because it loads classes or is preempted, which must not freeze the reported progress. */
+    private static final long READ_PAUSE_NANOS_MAX = 2_000_000_000;
+
     private final JarServices machine;
-    private final Pacer jarStarts = new Pacer();
-    private final Pacer conditionReads = new Pacer();
+    private final Pacer jarStarts = new Pacer(Long.MAX_VALUE);
+    private final Pacer conditionReads = new Pacer(READ_PAUSE_NANOS_MAX);
     private volatile List<Entry> releases = List.of();
     private volatile List<ServiceCondition> conditions = List.of();
 
@@ -76,17 +79,23 @@ public final class ServiceReporter {
         conditionReads.runIfDue(nanoClock, () -> readConditions(store, pinned));
     }
 
-    /** Limits a recurring task to 5% of its thread's time. Not thread-safe. */
+    /** Limits a recurring task to 5% of its thread's time, unless that needs a longer pause than allowed. Not thread-safe. */
     private static final class Pacer {
+        private final long pauseNanosMax;
         private long startedNanos;
         private long periodNanos;
+
+        Pacer(long pauseNanosMax) {
+            this.pauseNanosMax = pauseNanosMax;
+        }
 
         void runIfDue(LongSupplier nanoClock, Runnable task) {
             long now = nanoClock.getAsLong();
             if (periodNanos == 0 || now - startedNanos >= periodNanos) {
                 task.run();
                 startedNanos = now;
-                periodNanos = 20 * (nanoClock.getAsLong() - now);
+                long elapsed = nanoClock.getAsLong() - now;
+                periodNanos = elapsed + Math.min(19 * elapsed, pauseNanosMax);
             }
         }
     }
@@ -124,6 +133,14 @@ public final class ServiceReporter {
     private void addTable(TableProgress table, List<ServiceCondition> found) {
         if (!table.phase().equals("done")) {
             found.add(new ServiceCondition(table.service(), table.phase(), table.table(), table.processed()));
+            if (table.staleIndexes() > 0 && found.size() < CONDITIONS_MAX) {
+                ServiceCondition stale = new ServiceCondition(
+                        table.service(), ServiceCondition.STALE_INDEXES, table.table(), table.staleIndexes());
+                found.add(stale);
+                if (!conditions.contains(stale)) {
+                    LOG.warn("The service {} {}", table.service(), stale.describe());
+                }
+            }
         }
         if (table.failedRows() > 0 && found.size() < CONDITIONS_MAX) {
             ServiceCondition failed = new ServiceCondition(

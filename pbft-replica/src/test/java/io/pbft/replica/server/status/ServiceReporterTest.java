@@ -32,6 +32,7 @@ class ServiceReporterTest {
         Bytes bank = Service.prefix("bank");
         store.state().put(bank.concat(Bytes.utf8("_work#rows#")), Bytes.fromHex("430000000000000007"));
         store.state().put(bank.concat(Bytes.utf8("_failed#rows##alice#")), Bytes.utf8("alice: invalid"));
+        store.state().put(bank.concat(Bytes.utf8("_check#rows#mismatch#due#")), Bytes.utf8("rows#alice#"));
         List<JarVersion> pinned = List.of(new JarVersion("bank", 2, Digest.of(bank)));
         ServiceReporter reporter = new ServiceReporter(JarServices.of(new KvStateMachine()));
 
@@ -41,7 +42,25 @@ class ServiceReporterTest {
                 .extracting(ServiceCondition::describe)
                 .containsExactly(
                         "is converting the table rows (7 rows and index entries so far)",
+                        "is correcting a stale index of the table rows, so earlier queries may have omitted rows",
                         "has at least 1 failed row in the table rows");
+    }
+
+    @Test
+    void oneSlowReadDoesNotFreezeTheProgress() {
+        MemoryStateStore store = new MemoryStateStore(new MemoryStateStore.Disk());
+        Bytes pass = Service.prefix("bank").concat(Bytes.utf8("_work#rows#"));
+        List<JarVersion> pinned = List.of(new JarVersion("bank", 2, Digest.of(pass)));
+        ServiceReporter reporter = new ServiceReporter(JarServices.of(new KvStateMachine()));
+        AtomicLong seconds = new AtomicLong();
+        store.state().put(pass, Bytes.fromHex("430000000000000000"));
+        reporter.refresh(store, pinned, Map.of(), () -> SECONDS.toNanos(seconds.incrementAndGet()));
+
+        store.state().put(pass, Bytes.fromHex("430000000000000007"));
+        reporter.refresh(store, pinned, Map.of(), () -> SECONDS.toNanos(seconds.get() + 2));
+        assertThat(reporter.report(pinned, Map.of(), FeatureLevel.NEWEST).conditions())
+                .extracting(ServiceCondition::count)
+                .containsExactly(7L);
     }
 
     @Test

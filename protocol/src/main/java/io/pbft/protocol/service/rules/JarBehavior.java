@@ -35,7 +35,19 @@ public enum JarBehavior {
     FIXED_ENVIRONMENT(6),
 
     /** The code that background work runs for a row counts only towards its own limit, so rows and bytes end a step. */
-    ISOLATED_BACKGROUND_ROWS(6);
+    ISOLATED_BACKGROUND_ROWS(6),
+
+    /** The background check records a stale index and deletes surplus entries, which no longer fail a read. */
+    SWEPT_INDEXES(6),
+
+    /** Background work speeds up with the rows that clients add. */
+    TABLE_BACKLOG(6),
+
+    /** A migration also causes a rebuild if it deletes an index entry, or writes a row with different index declarations. */
+    WATCHED_INDEX_ENTRIES(6),
+
+    /** The write that creates a table stores the type of its rows, because the jar of a genesis has no activation. */
+    INITIAL_ROW_TYPES(6);
 
     private final int firstLevel;
 

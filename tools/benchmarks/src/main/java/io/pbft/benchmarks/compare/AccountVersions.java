@@ -22,6 +22,9 @@ public final class AccountVersions {
     /** Sums the cents of the accounts of one owner. */
     public record Total(long owner) implements Query<Long> {}
 
+    /** Reads the cents of one account through the index that exists from version 1 on. */
+    public record Balance(long id) implements Query<Long> {}
+
     record InEuros(long id, String owner, long euros) {}
 
     record InCents(long id, String owner, long cents) {}
@@ -31,11 +34,15 @@ public final class AccountVersions {
 
     private static final Index<InEuros> OLD_OWNER = Index.of("owner", String.class, InEuros::owner);
     private static final Index<InCents> OWNER = Index.of("owner", String.class, InCents::owner);
-    private static final Table<Long, InEuros> PLAIN = Table.of("accounts", InEuros.class, Long.class, InEuros::id);
+    private static final Index<InEuros> OLD_NUMBER = Index.of("number", Long.class, InEuros::id);
+    private static final Index<InCents> NUMBER = Index.of("number", Long.class, InCents::id);
+    private static final Table<Long, InEuros> PLAIN =
+            Table.of("accounts", InEuros.class, Long.class, InEuros::id, OLD_NUMBER);
     private static final Table<Long, InEuros> INDEXED =
-            Table.of("accounts", InEuros.class, Long.class, InEuros::id, OLD_OWNER);
+            Table.of("accounts", InEuros.class, Long.class, InEuros::id, OLD_NUMBER, OLD_OWNER);
     private static final Table<Long, InCents> CONVERTED = Table.of(
-                    "accounts", InCents.class, Long.class, InCents::id, OWNER)
+                    "accounts", InCents.class, Long.class, InCents::id, NUMBER, OWNER)
+            .withIndexKeysOfVersion(2, NUMBER)
             .withRowVersion(2)
             .withConversion(1, InEuros.class, old -> new InCents(old.id(), old.owner(), 100 * old.euros()));
 
@@ -62,6 +69,13 @@ public final class AccountVersions {
     public static final class V1 extends Version {
         public V1() {
             super((tx, id) -> PLAIN.put(tx, new InEuros(id, owner(id), id)), (view, name) -> LongStream.of(), PLAIN);
+            onQuery(
+                    Balance.class,
+                    (get, view) -> 100
+                            * PLAIN.rowsBy(OLD_NUMBER, get.id())
+                                    .list(view)
+                                    .get(0)
+                                    .euros());
         }
     }
 
@@ -72,6 +86,13 @@ public final class AccountVersions {
                     (view, name) ->
                             INDEXED.rowsBy(OLD_OWNER, name).list(view).stream().mapToLong(row -> 100 * row.euros()),
                     INDEXED);
+            onQuery(
+                    Balance.class,
+                    (get, view) -> 100
+                            * INDEXED.rowsBy(OLD_NUMBER, get.id())
+                                    .list(view)
+                                    .get(0)
+                                    .euros());
         }
     }
 
@@ -82,6 +103,10 @@ public final class AccountVersions {
                     (view, name) ->
                             CONVERTED.rowsBy(OWNER, name).list(view).stream().mapToLong(InCents::cents),
                     CONVERTED);
+            onQuery(
+                    Balance.class,
+                    (get, view) ->
+                            CONVERTED.rowsBy(NUMBER, get.id()).list(view).get(0).cents());
         }
     }
 

@@ -1,5 +1,6 @@
 package io.pbft.benchmarks.compare;
 
+import io.pbft.benchmarks.compare.AccountVersions.Balance;
 import io.pbft.benchmarks.compare.AccountVersions.Put;
 import io.pbft.benchmarks.compare.AccountVersions.Total;
 import io.pbft.benchmarks.programs.Poll;
@@ -42,10 +43,12 @@ import picocli.CommandLine.Option;
         mixinStandardHelpOptions = true,
         showDefaultValues = true,
         description = "Index, convert and drop a table under load, and kill a backup during each change."
-                + " Exits with 1 after a view change or a pause of more than one second.")
+                + " Exits with 1 after a view change, a pause of more than one second,"
+                + " or a failed read of the existing index.")
 public final class TablesCommand implements Callable<Integer> {
     private static final List<String> CHANGES = List.of("index", "convert", "drop");
     private static final int ROWS_PER_PUT = 500;
+    private static final int READ_PAUSE_MILLIS = 20;
 
     /** The replicas index at most 5,120 rows per second, so the kill precedes the middle of the change. */
     private static final int ROWS_PER_MILLI_BEFORE_KILL = 12;
@@ -72,7 +75,8 @@ public final class TablesCommand implements Callable<Integer> {
         Path cluster = directory.resolve("cluster");
         try (PbftService replicas = PbftService.start(cluster, 2, List.of("--service=" + jars), "--ledger");
                 PbftClient client = PbftClient.connect(
-                        ClientConfig.fromDirectory(cluster, 1).withDeadline(Duration.ofMinutes(2)))) {
+                        ClientConfig.fromDirectory(cluster, 1).withDeadline(Duration.ofMinutes(2)));
+                PbftClient second = PbftClient.connect(ClientConfig.fromDirectory(cluster, 0))) {
             TypedClient accounts = new TypedClient(client, "accounts");
             activate(1);
             for (int from = 0; from < rows; from += ROWS_PER_PUT) {
@@ -80,14 +84,14 @@ public final class TablesCommand implements Callable<Integer> {
             }
             List<Verdict> verdicts = new ArrayList<>();
             for (int version = 2; version <= 4; version++) {
-                verdicts.add(change(version, replicas, accounts));
+                verdicts.add(change(version, replicas, accounts, new IndexReader(new TypedClient(second, "accounts"))));
                 System.out.println(verdicts.get(version - 2).figures());
             }
             return Verdict.all(rows + " rows", verdicts);
         }
     }
 
-    private Verdict change(int version, PbftService replicas, TypedClient accounts)
+    private Verdict change(int version, PbftService replicas, TypedClient accounts, IndexReader reader)
             throws IOException, InterruptedException {
         int primary = replicas.leader();
         int backup = (primary + version - 1) % PbftService.REPLICAS;
@@ -95,8 +99,11 @@ public final class TablesCommand implements Callable<Integer> {
                 replicas.awaitStatus(primary, "report its status", any -> true).view();
         long start = System.nanoTime();
         Load load = new Load(accounts);
-        ScheduledExecutorService writer = Executors.newSingleThreadScheduledExecutor();
-        Future<?> writing = writer.scheduleAtFixedRate(load::write, 0, 1_000_000 / rate, TimeUnit.MICROSECONDS);
+        ScheduledExecutorService clients = Executors.newScheduledThreadPool(2);
+        Future<?> writing = clients.scheduleAtFixedRate(load::write, 0, 1_000_000 / rate, TimeUnit.MICROSECONDS);
+        // The last change drops the index together with its table.
+        Future<?> reading = clients.scheduleWithFixedDelay(
+                version < 4 ? reader::read : () -> {}, 0, READ_PAUSE_MILLIS, TimeUnit.MILLISECONDS);
         boolean killedInTime;
         try {
             activate(version);
@@ -109,20 +116,23 @@ public final class TablesCommand implements Callable<Integer> {
                     .until("the change is complete", () -> isComplete(version, accounts, 0));
         } finally {
             writing.cancel(false);
-            writer.shutdown();
+            reading.cancel(false);
+            clients.shutdown();
         }
         long seconds = Duration.ofNanos(System.nanoTime() - start).toSeconds();
+        boolean readAll = clients.awaitTermination(2, TimeUnit.MINUTES) && reader.failures.isEmpty();
         long[] millis =
                 load.writes.stream().mapToLong(CompletableFuture::join).sorted().toArray();
         ReplicaStatus end = replicas.awaitStatus(primary, "report its status", any -> true);
         replicas.awaitStatus(backup, "catch up", status -> status.lastExecuted() >= end.lastExecuted());
         boolean complete = IntStream.range(0, 100).allMatch(i -> isComplete(version, accounts, 99 * i));
         return new Verdict(
-                complete && killedInTime && end.view() == view && load.pauseMillis() <= 1_000,
+                complete && readAll && killedInTime && end.view() == view && load.pauseMillis() <= 1_000,
                 CHANGES.get(version - 2) + " " + seconds + " s, " + (end.view() - view)
                         + " view changes, longest pause "
                         + load.pauseMillis() + " ms, latency p50 " + millis[millis.length / 2] + " ms, max "
-                        + millis[millis.length - 1] + " ms" + (killedInTime ? "" : ", ended before the kill"));
+                        + millis[millis.length - 1] + " ms, " + reader.describe()
+                        + (killedInTime ? "" : ", ended before the kill"));
     }
 
     /** Throws if the index gives an incomplete answer. */
@@ -140,6 +150,34 @@ public final class TablesCommand implements Callable<Integer> {
                 return false;
             }
             throw e;
+        }
+    }
+
+    /** Reads random rows through the existing index, without retries. */
+    private final class IndexReader {
+        final Queue<String> failures = new ConcurrentLinkedQueue<>();
+        private final TypedClient accounts;
+        private long reads;
+
+        IndexReader(TypedClient accounts) {
+            this.accounts = accounts;
+        }
+
+        synchronized void read() {
+            long id = ThreadLocalRandom.current().nextInt(rows);
+            reads++;
+            try {
+                if (accounts.query(new Balance(id)) != 100 * id) {
+                    failures.add("a wrong balance of account " + id);
+                }
+            } catch (RuntimeException e) {
+                failures.add(e.toString());
+            }
+        }
+
+        synchronized String describe() {
+            return failures.size() + " of " + reads + " index reads failed"
+                    + (failures.isEmpty() ? "" : ", the first with " + failures.peek());
         }
     }
 

@@ -1,0 +1,58 @@
+package io.pbft.audit.trial;
+
+import com.fasterxml.jackson.databind.node.ArrayNode;
+import io.pbft.checkpoint.StateView;
+import io.pbft.protocol.service.JarVersion;
+import io.pbft.replica.table.IndexChange;
+import java.util.List;
+import java.util.Optional;
+
+/** Reports the indexes that an activation takes offline, and checks the statements that keep indexes readable. */
+public record IndexReport(JarVersion jar, List<IndexChange> changes) {
+    /** @param finished the state after the background work */
+    public void addTo(TrialReport report, ArrayNode json, StateView finished) {
+        for (IndexChange change : changes) {
+            Optional<String> mismatch = change.findMismatch(finished, jar.service());
+            String name = change.index() + " of the table " + change.table();
+            String summary = name + " (" + change.rows() + " rows) "
+                    + (change.unavailable()
+                            ? "is unavailable until it is built"
+                            : mismatch.isPresent() ? "has stale entries" : "stays readable")
+                    + describeStatement(change, mismatch.isPresent());
+            report.line("  index", summary);
+            json.addObject()
+                    .put("table", change.table())
+                    .put("index", change.index())
+                    .put("rows", change.rows())
+                    .put("unavailable", change.unavailable())
+                    .put("keysOfVersion", change.keysOfVersion())
+                    .put("summary", summary);
+            mismatch.ifPresent(row -> report.fault(
+                    "INDEX_KEYS",
+                    jar.service() + ": the activation keeps the index " + name + ", but its key for the row " + row
+                            + " has changed, so queries could omit rows. "
+                            + (isStated(change) ? "Remove withIndexKeysOfVersion" : "Rename the index")
+                            + " to rebuild it"));
+        }
+    }
+
+    private boolean isStated(IndexChange change) {
+        return change.keysOfVersion() > 0 && change.keysOfVersion() == jar.version() - 1;
+    }
+
+    private String describeStatement(IndexChange change, boolean isFalse) {
+        if (change.keysOfVersion() == 0) {
+            return "";
+        }
+        String statement = ". The jar states that it has the keys of version " + change.keysOfVersion();
+        if (!isStated(change)) {
+            return statement + ", which has no effect, because the jar does not replace that version";
+        }
+        return statement
+                + (isFalse
+                        ? ", which is false"
+                        : change.unavailable()
+                                ? ", but the index needs a build anyway"
+                                : ", and no row contradicts that");
+    }
+}
