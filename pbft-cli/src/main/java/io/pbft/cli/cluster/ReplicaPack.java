@@ -9,7 +9,7 @@ import io.pbft.crypto.io.DurableFiles;
 import io.pbft.protocol.ClusterConfig;
 import io.pbft.protocol.wire.Addresses;
 import io.pbft.replica.server.ReplicaFolder;
-import io.pbft.replica.server.disk.RejoinMarker;
+import io.pbft.replica.server.files.RejoinMarker;
 import io.pbft.support.CliException;
 import io.pbft.support.text.Phrases;
 import java.io.IOException;

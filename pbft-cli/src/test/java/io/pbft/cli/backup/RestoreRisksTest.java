@@ -12,7 +12,7 @@ import io.pbft.protocol.ClusterConfig;
 import io.pbft.replica.server.NewCluster;
 import io.pbft.replica.server.ReplicaFolder;
 import io.pbft.replica.server.ReplicaServer;
-import io.pbft.replica.server.disk.RejoinMarker;
+import io.pbft.replica.server.files.RejoinMarker;
 import io.pbft.support.text.Json;
 import java.io.IOException;
 import java.nio.file.Files;

@@ -8,6 +8,7 @@ import io.pbft.replica.core.Recovered;
 import io.pbft.replica.journal.JournalRecovery;
 import io.pbft.replica.server.ReplicaFolder;
 import io.pbft.replica.server.files.DirectoryMarkers;
+import io.pbft.replica.server.files.RejoinMarker;
 import java.util.EnumSet;
 import java.util.concurrent.Executor;
 import java.util.function.Consumer;

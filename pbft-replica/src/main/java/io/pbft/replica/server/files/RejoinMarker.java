@@ -1,8 +1,7 @@
-package io.pbft.replica.server.disk;
+package io.pbft.replica.server.files;
 
 import io.pbft.checkpoint.StorageFailure;
 import io.pbft.replica.server.ReplicaFolder;
-import io.pbft.replica.server.files.DurableFile;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
