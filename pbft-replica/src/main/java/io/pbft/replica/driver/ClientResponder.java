@@ -24,6 +24,7 @@ final class ClientResponder {
     private long repliedSeq;
 
     private int awaitedSyncs;
+    private boolean awaitsEndOfStep;
 
     ClientResponder(int self, Core core, ReplicaDriver.Dependencies dependencies, BooleanSupplier isHalted) {
         this.core = core;
@@ -84,12 +85,21 @@ final class ClientResponder {
         dependencies.journal().append(List::of, () -> awaitedSyncs--);
     }
 
+    /** Also waits for the entries that the effects of the current step will append. */
+    void holdUntilStepIsDurable() {
+        awaitsEndOfStep = true;
+    }
+
     private long firstHeldSeq() {
-        return awaitedSyncs > 0 ? 0 : core.firstHeldSeq();
+        return awaitsEndOfStep || awaitedSyncs > 0 ? 0 : core.firstHeldSeq();
     }
 
     /** Runs after each step of the core. */
     void onStep(Input input) {
+        if (awaitsEndOfStep) {
+            awaitsEndOfStep = false;
+            holdUntilDurable();
+        }
         if (input instanceof Input.StateInstalled) {
             held.clear();
         }

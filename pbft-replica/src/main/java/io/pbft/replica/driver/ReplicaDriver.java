@@ -366,9 +366,18 @@ public final class ReplicaDriver {
                 refuseBlockedStaleRead(input);
                 core.step(input, stepEffects);
                 responder.onStep(input);
+                if (input instanceof Input.StateInstalled state && hasChainEnded(state)) {
+                    responder.holdUntilStepIsDurable();
+                }
                 pendingEffects.addAll(stepEffects.drain());
             }
         }
+    }
+
+    /** If so, only the checkpoint shows a repair that replies are no longer held (rule: repair keeps executed batches). */
+    private boolean hasChainEnded(Input.StateInstalled state) {
+        return !settings.confirmsOutcomes()
+                && state.systemEntries().stream().anyMatch(entry -> SystemEntry.LAST_OUTCOME.matches(entry.key()));
     }
 
     /** Stops this driver at the era boundary. The next era's driver takes over. */

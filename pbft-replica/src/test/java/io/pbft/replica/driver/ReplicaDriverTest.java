@@ -6,6 +6,7 @@ import static io.pbft.replica.driver.DriverFixture.machine;
 import static io.pbft.replica.driver.DriverFixture.signed;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.pbft.checkpoint.StateView;
 import io.pbft.checkpoint.StorageFailure;
 import io.pbft.checkpoint.journal.JournalEntry;
 import io.pbft.checkpoint.journal.JournalEntry.Kind;
@@ -119,6 +120,24 @@ class ReplicaDriverTest {
         assertThat(bench.halts).isEmpty();
         assertThat(bench.driver.transferReport()).isEmpty();
         assertThat(bench.core.learned(Input.StateInstalled.class)).hasSize(1);
+    }
+
+    /** Until then, a crash leaves a journal that shows a held outcome, so a repair could drop the revealed batch. */
+    @Test
+    void replyAfterAFetchedChainWaitsUntilTheJournalShowsTheTransfer() {
+        Effect.UnsignedReply reply =
+                new Effect.UnsignedReply(1, 1, 1, 129, 5_000, Digest.ZERO, Outcome.EXECUTED, Bytes.EMPTY, true);
+        DriverFixture bench =
+                DriverFixture.emitting(DriverFixture.IDLE, vouch(128), new Effect.SendReplies(0, List.of(reply)));
+        StateView.Entry chain = new StateView.Entry(SystemEntry.LAST_OUTCOME.key(), Bytes.EMPTY);
+
+        bench.driver.handle(new Input.StateInstalled(128, Digest.ZERO, List.of(chain)));
+        bench.driver.handle(TICK);
+        assertThat(bench.sent).isEmpty();
+
+        bench.journal.sync();
+        bench.driver.handle(TICK);
+        assertThat(bench.sent).extracting(DriverFixture.Sent::to).containsExactly("all", "client-1");
     }
 
     @Test
