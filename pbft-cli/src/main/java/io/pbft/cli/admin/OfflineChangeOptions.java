@@ -82,14 +82,16 @@ final class OfflineChangeOptions {
             localFolders.forEach(folder -> requireWritable(folder.path()));
         }
         ExecutionParametersChange change = inspectReplicas(before, localFolders);
+        // This also fails a mere check if a journal is incomplete.
+        long lowestSeq = afterSeq == 0 ? change.lowestSafeSeq() : 0;
         if (dryRun && afterSeq == 0) {
-            return change.lowestSafeSeq();
+            return lowestSeq;
         }
         if (localFolders.size() < before.replicas().size() && afterSeq == 0) {
             throw CliException.usage("only " + localFolders.size() + " of "
                     + before.replicas().size() + " replicas are in "
                     + directory.path() + ". Run with --dry-run on each machine, then pass the highest number to --after"
-                    + " on all of them. The minimum for this machine is " + change.lowestSafeSeq());
+                    + " on all of them. The minimum for this machine is " + lowestSeq);
         }
         try {
             if (apply) {
@@ -115,9 +117,7 @@ final class OfflineChangeOptions {
         try {
             return new ExecutionParametersChange(cluster, localFolders);
         } catch (StorageFailure e) {
-            throw e.isDamageOf(StorageFailure.Part.JOURNAL)
-                    ? e
-                    : CliException.usage(e.getMessage() + ". Stop all replicas before making this change", e);
+            throw CliException.usage(e.getMessage() + ". Stop all replicas before making this change", e);
         }
     }
 }

@@ -7,6 +7,7 @@ import io.pbft.replica.core.ExecutionParameters;
 import io.pbft.replica.journal.JournalContents;
 import io.pbft.replica.server.ReplicaFolder;
 import io.pbft.replica.server.files.DirectoryMarkers;
+import io.pbft.replica.server.files.RejoinMarker;
 import java.nio.file.Files;
 import java.util.ArrayList;
 import java.util.List;
@@ -19,6 +20,7 @@ import java.util.List;
 public final class ExecutionParametersChange {
     private final ClusterConfig cluster;
     private final List<DirectoryState> directories = new ArrayList<>();
+    private final List<ReplicaFolder> incompleteJournals = new ArrayList<>();
 
     /**
      * The current content of a data directory.
@@ -51,7 +53,7 @@ public final class ExecutionParametersChange {
      *
      * @param cluster the configuration with which the replicas last ran
      * @param folders the data directories of all replicas on this machine
-     * @throws StorageFailure if a replica is running, its journal is corrupt, or its directory cannot be read
+     * @throws StorageFailure if a replica is running or its directory cannot be read
      */
     public ExecutionParametersChange(ClusterConfig cluster, List<ReplicaFolder> folders) {
         this.cluster = cluster;
@@ -71,12 +73,11 @@ public final class ExecutionParametersChange {
         SegmentJournal.JournalSummary journal = SegmentJournal.inspect(folder.path());
         JournalContents contents =
                 JournalContents.read(journal.entries(), folder.newest(cluster).era());
-        if (journal.votesLost() || !contents.problems().isEmpty() || !SegmentJournal.exists(folder.path())) {
-            throw StorageFailure.damaged(
-                    StorageFailure.Part.JOURNAL,
-                    "cannot determine how far the replica in " + folder.path() + " has executed, because its journal is"
-                            + " corrupt or missing. Follow the advice of 'pbft doctor', and retry once"
-                            + " the replica has caught up");
+        if (journal.votesLost()
+                || !contents.problems().isEmpty()
+                || !SegmentJournal.exists(folder.path())
+                || new RejoinMarker(folder).isSet()) {
+            incompleteJournals.add(folder);
         }
         return contents.highestSeq() + cluster.parameters().window();
     }
@@ -87,8 +88,21 @@ public final class ExecutionParametersChange {
         return ExecutionParameters.of(after, clients, cluster.parameters());
     }
 
-    /** Returns the lowest sequence number after which a change can apply. Use the maximum over all machines. */
+    /**
+     * Returns the lowest sequence number after which a change can apply. Use the maximum over all machines.
+     *
+     * @throws StorageFailure if a journal is incomplete. Its replica can still adopt the number of its peers
+     */
     public long lowestSafeSeq() {
+        if (!incompleteJournals.isEmpty()) {
+            throw StorageFailure.damaged(
+                    StorageFailure.Part.JOURNAL,
+                    "cannot determine how far the replica in "
+                            + incompleteJournals.get(0).path()
+                            + " has executed, because its journal is corrupt or missing, or it is still rejoining."
+                            + " Follow the advice of 'pbft doctor', and retry once the replica has caught up."
+                            + " If a quorum has intact journals, you can instead pass their highest number to --after");
+        }
         return directories.stream()
                 .mapToLong(DirectoryState::lowestSafeSeq)
                 .max()

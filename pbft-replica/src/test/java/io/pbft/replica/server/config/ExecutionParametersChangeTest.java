@@ -15,6 +15,7 @@ import io.pbft.replica.core.ExecutionParameters;
 import io.pbft.replica.journal.PromiseSealer;
 import io.pbft.replica.server.ReplicaFolder;
 import io.pbft.replica.server.TestCluster;
+import io.pbft.replica.server.files.RejoinMarker;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -142,7 +143,25 @@ class ExecutionParametersChangeTest {
     }
 
     @Test
-    void lostJournalPreventsAChange() throws IOException {
+    void journalOfARejoiningReplicaDoesNotDetermineTheSequenceNumber() {
+        new RejoinMarker(folders.get(0)).set();
+
+        assertThatThrownBy(() -> change(folders.subList(0, 1), 0)).hasMessageContaining("still rejoining");
+        assertThat(after()).containsOnly(0L);
+    }
+
+    @Test
+    void replicaWithoutAJournalAdoptsTheSequenceNumberOfItsPeers() throws IOException {
+        Files.move(folders.get(0).journal(), directory.resolve("lost"));
+
+        change(folders.subList(1, 4), 640);
+        change(folders.subList(0, 1), 640);
+
+        assertThat(after()).containsOnly(640L);
+    }
+
+    @Test
+    void lostJournalDoesNotDetermineTheSequenceNumber() throws IOException {
         Files.move(folders.get(0).journal(), directory.resolve("lost"));
 
         assertThatThrownBy(() -> change(folders.subList(0, 1), 0))
